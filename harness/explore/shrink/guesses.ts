@@ -23,9 +23,13 @@ const ZOOM_REPETITIONS = 4;
 /** The guesses for a failed run on this runtime, each once, in the order in which to try them. */
 export function listGuesses(run: FailedRun, kind: Kind['name'], runtime: Runtime): Scenario[] {
   const clues = readClues(run, kind);
-  if (run.scenario.steps !== undefined && !runtime.simulates) return listRealStepTries(clues);
   // Only continued load shows that a system does not recover, so a few listed calls cannot repeat that failure.
   const needsLoad = run.checker === RECOVERY;
+  if (run.scenario.steps !== undefined && !runtime.simulates) {
+    // Steps attack whichever node leads, but a list names its nodes. So lists are guessed only if no fault came first.
+    const unstepped = needsLoad || clues.faults.length > 0 ? [] : guessForRealCluster(clues, runtime);
+    return [...listRealStepTries(clues), ...unstepped.filter(({ operations }) => operations !== undefined)];
+  }
   const guesses = kind === 'application' && !needsLoad ? guessForApplication(clues, runtime) : [];
   if (runtime.simulates)
     guesses.push(...scheduleTries(zoomIn(clues), ZOOM_REPETITIONS), cutAtViolation(clues));

@@ -85,7 +85,10 @@ describe('search and shrinking on real clusters', () => {
   it("should find and shrink etcd's stale reads", async () => {
     const target = 'targets/external/etcd.ts --variant serializable --workload register --runtime process';
     const { code, found } = await run(`explore ${target} --nemesis partition`);
-    tell(found[0].shrunk);
-    assert.ok(code === 1 && found[0].shrunk.operations <= 20, JSON.stringify(found));
+    const [{ shrunk }] = found;
+    tell(shrunk);
+    // A read can be stale with or without a partition. A failure that needs the partition stays in steps.
+    const isSmall = shrunk.recipe?.isInSteps ? shrunk.faults === 1 : shrunk.operations <= 20;
+    assert.ok(code === 1 && isSmall, JSON.stringify(found));
   });
 });

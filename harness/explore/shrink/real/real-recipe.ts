@@ -26,8 +26,7 @@ const ORIGINAL_LISTS_MIN = { ms: 60_000, budgetShare: 0.5 };
 
 /** Ends when a list of operations has replaced the recipe, or when no smaller recipe fails. */
 export async function shrinkRecipe(session: RealSession): Promise<void> {
-  const leastShare = Math.min(ORIGINAL_LISTS_MIN.budgetShare, ORIGINAL_LISTS_MIN.ms / session.budgetMs);
-  await tryGuessedLists(session, Math.max(leastShare, LISTS_BUDGET_SHARE.original));
+  await tryFirstLists(session);
   while (session.isRecipe) {
     const acceptedBefore = session.acceptedCount;
     await reduceFaultsAndTime(session);
@@ -44,6 +43,12 @@ export async function shrinkRecipe(session: RealSession): Promise<void> {
     const hasChanged = wasLucky || session.acceptedCount > acceptedBefore;
     if (!hasChanged) return;
   }
+}
+
+/** The first attempt to replace a recipe by a list of operations. It gets more time than later attempts. */
+export function tryFirstLists(session: RealSession): Promise<void> {
+  const leastShare = Math.min(ORIGINAL_LISTS_MIN.budgetShare, ORIGINAL_LISTS_MIN.ms / session.budgetMs);
+  return tryGuessedLists(session, Math.max(leastShare, LISTS_BUDGET_SHARE.original));
 }
 
 async function reduceFaultsAndTime(session: RealSession): Promise<void> {

@@ -1,9 +1,11 @@
 /**
  * The stage of shrinking on real clusters (real.ts) for a run in *steps*. A step is a fault, a wait until some node
  * serves, and a few operations. Such a scenario loses steps, and keeps its load. Each run that fails suggests versions
- * with fewer steps (steps.ts), and this file decides in which order and how often they are tried.
+ * with fewer steps (steps.ts), and this file decides in which order and how often they are tried. A run that has failed
+ * before any fault also suggests lists of operations, which are tried last.
  */
 import type { Scenario } from '../../../run/repro/scenario.ts';
+import { tryFirstLists } from './real-recipe.ts';
 import type { RealSession } from './real-session.ts';
 
 const TRIES_PER_CANDIDATE = 3;
@@ -20,8 +22,9 @@ interface StepTry {
 }
 
 export async function shrinkSteps(session: RealSession): Promise<void> {
+  const stepGuesses = session.best.guesses.filter(({ operations }) => operations === undefined);
   // The first guess has just the steps that the failed run took. It has failed already, and needs no try.
-  const [asItRan = session.best.scenario, ...candidates] = session.best.guesses;
+  const [asItRan = session.best.scenario, ...candidates] = stepGuesses;
   session.restateBest(asItRan);
   for (const { scenario, tryNumber } of orderTries(candidates)) {
     if (session.isUnfinished) return;
@@ -29,6 +32,7 @@ export async function shrinkSteps(session: RealSession): Promise<void> {
     const threshold = { failures: 1, misses: tryNumber };
     if (await session.acceptIfFailing(scenario, threshold)) return shrinkSteps(session);
   }
+  await tryFirstLists(session);
 }
 
 /**

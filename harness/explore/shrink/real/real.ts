@@ -2,9 +2,9 @@
  * Shrinks a failing scenario (the description of a run) on real clusters. Unlike in the simulator (shrink.ts), one run
  * costs seconds, and a failure does not show every time. The stages are:
  *
- * 1. A run in steps (a fault, a wait, a few operations) loses steps (real-steps.ts). Any other *recipe*, a scenario
- *    whose workload generates the operations, is replaced by a short list of operations, or else gets shorter and
- *    lighter (real-recipe.ts).
+ * 1. A run in steps (a fault, a wait, a few operations) loses steps (real-steps.ts). If it needs no fault, a short list
+ *    of operations may replace it. Any other *recipe*, a scenario whose workload generates the operations, is replaced
+ *    by such a list, or else gets shorter and lighter (real-recipe.ts).
  * 2. A scenario that lists its operations loses operations and faults (real-list.ts).
  * 3. This file measures how often the result fails, and goes back to the previous scenario if the result never does.
  *

@@ -69,6 +69,12 @@ describe('the guesses of a failed run', () => {
     );
   });
 
+  it('should list no operations for a run in steps that has failed after a fault', () => {
+    const run = failedRun();
+    const guesses = listReal({ ...run, scenario: { ...run.scenario, operations: undefined, steps: {} } });
+    assert.ok(guesses.length > 0 && guesses.every(({ operations }) => operations === undefined));
+  });
+
   it('should keep the threads of clients that do not take the nodes in turn', () => {
     assert.equal(listReal(failedRun('n3'))[0].operations[0].thread, 0);
   });
@@ -96,7 +102,7 @@ describe('the guesses of a failed run', () => {
 
 describe('the guess for a replica that lags', () => {
   /** A read misses the write on n2 that has ended 1 ms earlier. */
-  function findGuesses(reader, faults = []): object[] {
+  function findGuesses(reader, faults = [], settings = {}): object[] {
     const history = [
       ...call(100, 0, 'write', 'a', 'n1'),
       ...faults.flatMap(({ id, start, end }) => fault(id, start, end)),
@@ -104,7 +110,7 @@ describe('the guess for a replica that lags', () => {
       ...call(2006, reader === 'n2' ? 1 : 2, 'read', 'b', reader),
     ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
     const nodes = ['n1', 'n2', 'n3'];
-    const planned = { ...madeUp('1'), operations: undefined, nodes, concurrency: 3, faults };
+    const planned = { ...madeUp('1'), operations: undefined, nodes, concurrency: 3, faults, ...settings };
     const [write, culprit] = [history.length - 4, history.length - 2];
     const problem = { title: 'Stale', explanation: '', operations: [write], culprit };
     return listReal({ scenario: planned, history, problem }, 'delay').filter(
@@ -123,6 +129,11 @@ describe('the guess for a replica that lags', () => {
     );
     const plan = { family: 'slow-link', kind: 'n3', parameters: { delayMs: 400, nodes: ['n3'] } };
     assert.deepEqual(faults, [{ id: 0, start: 250, end: 900, plan }]);
+  });
+
+  it('should also follow a run in steps, which then has no steps', () => {
+    const [{ operations, steps }] = findGuesses('n3', [], { steps: {}, recoveryLimitMs: 1000 });
+    assert.deepEqual([operations.length, steps], [2, undefined]);
   });
 
   it('should be missing if one node served all of the evidence, or if a fault may be the cause', () => {

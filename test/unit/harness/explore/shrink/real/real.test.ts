@@ -90,6 +90,15 @@ describe('shrinking on real clusters', () => {
     assert.deepEqual([await countLeft(2), await countLeft(Infinity)], [2, 3]);
   });
 
+  it('should replace steps by a guessed list of operations, if that list fails too', async () => {
+    const inSteps = { ...FIRST, operations: undefined, steps: {}, faults: [] };
+    const given = { scenario: inSteps, guesses: [inSteps, { ...FIRST, faults: [] }] };
+    const isLeftInSteps = async (fails) =>
+      (await shrunkBy(failing(fails), given)).scenario.steps !== undefined;
+    assert.equal(await isLeftInSteps(() => true), false);
+    assert.equal(await isLeftInSteps(({ steps }) => steps !== undefined), true);
+  });
+
   it('should give a rarer failure more tries', () => {
     assert.deepEqual(
       [5, 3, 1, 0].map((times) => countTriesNeeded({ times, of: 5 })),
