@@ -29,7 +29,7 @@ interface Functions {
 const FILES: Readonly<Record<keyof Functions, readonly string[]>> = {
   findTestbed: ['stock/testbed.ts', 'explore/testbed.ts'],
   prepareExploration: ['tasks/search/plan.ts', 'cli/explore-plan.ts'],
-  drawScenario: ['explore/strategies/swarm.ts'],
+  drawScenario: ['explore/strategies/swarm.ts', 'explore/swarm.ts'],
   poolEvaluator: ['explore/evaluate/pool.ts', 'explore/pool.ts'],
 };
 
