@@ -76,7 +76,7 @@ export const TIERS = {
         'integration/process/application/barrier',
         // Runtimes.
         'e2e/commands/running',
-        'integration/docker/pods/{compose,pods}',
+        'integration/docker/{pods/{compose,pods},start-engine}',
         'integration/explore/{determinism,shrink}',
         'integration/process/{cluster,maelstrom,service}',
         'integration/serial/docker',

@@ -3,9 +3,9 @@
  * that would keep the engine running.
  */
 import { spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../../base/errors.ts';
-import { poll } from '../../base/polling.ts';
+import { eventually, poll, type Polling } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { installPackages } from '../../platform/apt.ts';
 import { remedyForNamed, remedyForPodman } from '../../platform/docker/address.ts';
@@ -13,11 +13,12 @@ import { findOnPath } from '../../platform/executable.ts';
 import { runCommand } from '../../platform/run-command.ts';
 import { findEngine, type DockerEngine } from '../../platform/docker/engine.ts';
 import { osRelease } from '../../platform/image/recipes.ts';
+import { findRunningDockerd, removeStalePidFiles } from './pid-files.ts';
 
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';
 
 const READY_TIMEOUT_MS = 30_000;
-const POLL_MS = 200;
+const UNTIL_READY: Polling = { withinMs: READY_TIMEOUT_MS, everyMs: 200 };
 const LOG_LINES_SHOWN = 8;
 
 /** Debian's packages, by the program that they install. */
@@ -68,6 +69,8 @@ export async function installPrograms(
 export async function startEngine(progress: (line: string) => void): Promise<void> {
   const engine = findEngine(1000);
   if (!existsSync('/run/systemd/system')) {
+    if (await waitForRunningDockerd(engine, progress)) return;
+    removeStalePidFiles();
     progress(`starting dockerd in the background, its log in ${ENGINE_LOG}`);
     await startDaemon(engine, ['dockerd'], ENGINE_LOG);
     return;
@@ -81,6 +84,24 @@ export async function startEngine(progress: (line: string) => void): Promise<voi
 }
 
 /**
+ * A dockerd that runs without answering may be starting or shutting down, and no second dockerd can start meanwhile.
+ * Returns true once it answers, and false once no dockerd runs. Rejects with a HarnessError if it stays silent.
+ */
+async function waitForRunningDockerd(
+  engine: DockerEngine,
+  progress: (line: string) => void,
+): Promise<boolean> {
+  const pid = findRunningDockerd();
+  if (pid === undefined) return false;
+  progress(`waiting for dockerd, which runs as process ${pid} but does not respond yet`);
+  const hasEnded = (): boolean => findRunningDockerd() === undefined;
+  if (await eventually(async () => hasEnded() || (await answers(engine)), UNTIL_READY)) return !hasEnded();
+  throw new HarnessError(
+    `${describeSilence(engine)}; stop the dockerd that runs as process ${pid}, and try again`,
+  );
+}
+
+/**
  * Starts a daemon that outlives this process, and waits until the engine answers. Rejects with a HarnessError that
  * shows the end of the daemon's log when the daemon ends at once or never answers.
  */
@@ -91,6 +112,8 @@ export async function startDaemon(
 ): Promise<void> {
   const [program = '', ...parameters] = command;
   const log = openSync(logFile, 'a');
+  // The lines of earlier daemons would be mistaken for the cause of a failure.
+  const earlierBytes = fstatSync(log).size;
   let ended: string | undefined;
   // The daemon gets a session and a log of its own, so that it keeps no resource of the command that started it.
   const daemon = spawn(program, parameters, { detached: true, cwd: '/', stdio: ['ignore', log, log] });
@@ -104,15 +127,19 @@ export async function startDaemon(
   try {
     await untilReady(engine, () => ended);
   } catch (error) {
-    const words = lastLines(readFileSync(logFile, 'utf8'), LOG_LINES_SHOWN);
+    const words = lastLines(readFileSync(logFile).toString('utf8', earlierBytes), LOG_LINES_SHOWN);
     throw new HarnessError(`${program}: ${messageOf(error)}. The end of its log, ${logFile}:\n${words}`);
   }
 }
 
 async function untilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
   const isDecided = (isUp: boolean): boolean => isUp || ended() !== undefined;
-  if (await poll(() => answers(engine), isDecided, { withinMs: READY_TIMEOUT_MS, everyMs: POLL_MS })) return;
-  throw new HarnessError(ended() ?? `no response at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`);
+  if (await poll(() => answers(engine), isDecided, UNTIL_READY)) return;
+  throw new HarnessError(ended() ?? describeSilence(engine));
+}
+
+function describeSilence(engine: DockerEngine): string {
+  return `no response at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`;
 }
 
 export async function answers(engine: DockerEngine): Promise<boolean> {

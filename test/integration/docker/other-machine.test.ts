@@ -7,11 +7,9 @@ import { demultiplex } from '../../../harness/platform/docker/archive.ts';
 import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { imageName } from '../../../harness/platform/image/image.ts';
 import { labelsFor } from '../../../harness/platform/docker/labels.ts';
-import { findOnPath } from '../../../harness/platform/executable.ts';
 import { ROOT, splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
-import { requireDocker } from './engine.ts';
+import { requireDocker, requireOwnEngine } from './engine.ts';
 import { startSecondEngine, type SecondEngine } from './second-engine.ts';
-import { skip } from '../../support/skip.ts';
 
 const RUN_TIMEOUT_MS = 100_000;
 const TEST = [
@@ -27,18 +25,6 @@ const TEST = [
   '--nemesis',
   'none',
 ];
-
-/**
- * A `before` hook that requires an engine on this machine and the right to start another one. Build machines never
- * skip.
- */
-function requireOwnEngine(this: Mocha.Context): void {
-  if (process.env['SPLITBRAIN_REQUIRE_DOCKER'] === '1') return;
-  const isHere = process.platform === 'linux' && findEngine().address.startsWith('unix://');
-  if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every((name) => findOnPath(name)))
-    return;
-  skip(this, 'it takes root on Linux, with dockerd, ip and nsenter');
-}
 
 describe('docker engine on another machine', () => {
   const scratch = temporaryDirectory();

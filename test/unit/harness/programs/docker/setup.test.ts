@@ -42,12 +42,13 @@ describe('docker setup', () => {
     process.kill(-pid, 'SIGTERM');
   });
 
-  it('should show the last output of a daemon that ends at once', async () => {
+  it('should show the last output of a daemon that ends at once, and none of an earlier daemon', async () => {
+    writeFileSync(log, 'an earlier daemon – now gone\n');
     const engine = new DockerEngine(`unix://${socket}`, 60_000);
     const dies = ['sh', '-c', 'echo no space for a graph driver >&2; exit 3'];
     await assert.rejects(startDaemon(engine, dies, log), {
       name: 'HarnessError',
-      message: /sh: exited immediately \(exit code 3\)[^]*no space for a graph driver/,
+      message: /^sh: exited immediately \(exit code 3\).*:\nno space for a graph driver$/,
     });
   });
 
