@@ -15,7 +15,7 @@ import { Catalogue } from '../tasks/pages/catalogue.ts';
 import { WHOLE } from '../suite/shards.ts';
 import { prepareOutDirectory } from '../plan/values.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
-import { type Selection, type SuiteSource, confirmEntries, planSuite } from '../tasks/suite/plan.ts';
+import { type Selection, type SuiteSource, planSuite } from '../tasks/suite/plan.ts';
 import { Simulators, runShard } from '../tasks/suite/run.ts';
 import { loadInMainContext } from './sandbox.ts';
 
@@ -89,8 +89,6 @@ async function runAndJudge(
   only?: Selection['only'],
 ): Promise<Gate> {
   const plan = await planSuite(source, { shard: WHOLE, only });
-  // The test runner owns the terminal.
-  await confirmEntries(plan, false);
   const watch = { observer: terminalObserver(true), signal };
   const header = { ...plan.header, leftOut: 0 };
   const journal = await runShard(

@@ -237,6 +237,10 @@ export interface SystemAccess {
   /** Precedes every key. Empty, unless the cluster may hold data from before this run. */
   readonly keyPrefix: string;
   access(node: NodeId, timeoutMs: number): Access;
+  /** Aborts if the barrier refuses a connection to one of the user's own databases. `collect` then says which. */
+  readonly refused?: AbortSignal;
+  /** Calls a function of the target that gets no `Access`, such as an invariant, behind the barrier. */
+  readonly runHook?: <T>(hook: () => T) => T;
   /** The node or bystander that a client reaches at this address, `host:port`. */
   findNode(address: string): NodeId | undefined;
   readonly users: SystemUsers;

@@ -9,6 +9,7 @@ import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
+import type { Barrier } from './barrier.ts';
 import type { Transport } from './http/direct.ts';
 import type { Stage } from './launch.ts';
 import type { Tracer } from './origins/tracer.ts';
@@ -40,6 +41,8 @@ export interface Site {
   readonly launch: (node: NodeId, start: () => Promise<void>) => Promise<void>;
   /** The error for a first start that has failed. */
   readonly explain: (unready: Unready) => Error;
+  /** Undefined unless the user's programs must be kept from the user's own databases. */
+  readonly findBarrier: () => Barrier | undefined;
   /** Aborts when the cluster is stopped, which may happen while it starts. */
   readonly stopped: AbortSignal;
 }
@@ -76,6 +79,8 @@ export interface Deployment
   restart(node: NodeId): Promise<void>;
   /** Gives a service's node that is down the program, arguments and files of this stage. Its data stays. */
   reinstall?(node: NodeId, stage: Stage): Promise<void>;
+  /** Tells the barrier about the connections that the deployment has refused in its place. */
+  reportRefusals?(): Promise<void>;
   /** The proxy in front of a database of an application. It is open before any program starts. */
   statements?(database: NodeId): Remote<StatementProxy>;
   /** What the functions of the node's role get. Only for a program of this machine. */

@@ -52,6 +52,7 @@ export function mergeProtocols(roles: readonly PlacedRole[]): Protocol {
   const timeouts = roles.flatMap(({ spec }) => spec.readyTimeoutMs ?? []);
   return defined({
     http: roles.find(({ spec }) => spec.clients)?.spec.http,
+    barrier: roles.at(0)?.spec.barrier,
     readyTimeoutMs: timeouts.length === 0 ? undefined : Math.max(...timeouts),
   });
 }
@@ -96,6 +97,11 @@ export function isMock({ main, protocol }: Behaviour): boolean {
 /** Mocks, migrations and tests are not nodes, so no fault of nodes or links affects them. */
 export function isBystander(role: Behaviour): boolean {
   return isMock(role) || role.runs === 'once' || role.runs === 'tests';
+}
+
+/** A database runs none of the user's code, and may reach its replicas at ports that the target does not list. */
+export function isBehindBarrier({ protocol = 'bytes' }: Behaviour): boolean {
+  return protocol === 'bytes' || protocol === 'http';
 }
 
 export function listNodes(roles: readonly PlacedRole[], isWanted: (role: Behaviour) => boolean): NodeId[] {

@@ -7,6 +7,7 @@ import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
 import type { Testcontainer } from './app/start-testcontainer.ts';
+import type { RaiseBarrier } from './barrier.ts';
 import type { Credentials } from '../databases/credentials.ts';
 import type { Wire } from '../databases/wire.ts';
 import type { Address } from '../node/config.ts';
@@ -58,6 +59,8 @@ export interface Protocol<Port extends string = string> {
    * action returns false if it had nothing to do on this node.
    */
   readonly maintenance?: Readonly<Record<string, { run(this: void, node: Access<Port>): unknown }['run']>>;
+  /** Internal: keeps an application from the user's own databases. */
+  readonly barrier?: RaiseBarrier;
   /** The headers and TLS settings for the HTTP helpers, such as `get` and `post`. */
   readonly http?: {
     /** Sent with every request, for example `authorization`. */
@@ -182,8 +185,6 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly notes?: ReadonlySet<string>;
   /** Internal: fills the data directory of a local process before its first start. */
   prepareData?(this: void, env: NodeJS.ProcessEnv, user?: { uid: number; gid: number }): void;
-  /** Internal: changes how a local process is started, once its command has been found. */
-  enclose?(this: void, start: ProcessStart, config: string): ProcessStart;
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
   findServer?(this: void): ServerProgram;
   /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */
@@ -198,14 +199,6 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
    * different address for the same peer. Use `per-peer` only if nodes never compare or forward addresses.
    */
   readonly addresses?: 'shared' | 'per-peer';
-}
-
-/** Internal: how a local process is started. */
-export interface ProcessStart {
-  readonly command: string;
-  readonly args: readonly string[];
-  readonly env: NodeJS.ProcessEnv;
-  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
 /** A group of nodes with the same settings. One node is named like its role, `db`, and several are `db-1`, `db-2`. */

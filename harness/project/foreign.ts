@@ -25,6 +25,8 @@ export type Foreign =
       readonly kind: Database;
       readonly address: string;
     }
+  | { readonly cause: 'other database'; readonly title: string; readonly address: string }
+  | { readonly cause: 'docker' }
   | {
       readonly cause: 'native';
       readonly port: number;
@@ -67,7 +69,8 @@ export function findVariables(port: number): string[] {
 /** Continues a sentence such as "The tests connect to". */
 export function describeForeign(foreign: Foreign): string {
   if (foreign.cause === 'native') return `a server at port ${foreign.port} with a driver outside JavaScript`;
-  return `${REDIRECTIONS[foreign.kind].title} at ${foreign.address}`;
+  if (foreign.cause === 'docker') return 'Docker or Podman';
+  return `${'title' in foreign ? foreign.title : REDIRECTIONS[foreign.kind].title} at ${foreign.address}`;
 }
 
 export function explainForMigration(foreign: Foreign): string {
@@ -77,6 +80,12 @@ export function explainForMigration(foreign: Foreign): string {
 /** @param given the variables that splitbrain has set */
 export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], command = ''): string {
   if (foreign.cause === 'native') return suggestForNative(foreign, given, command);
+  if (foreign.cause === 'docker')
+    return (
+      "A command such as `docker compose exec db psql` would change your own database, and not splitbrain's. " +
+      'Run the client directly, as in `psql "$DATABASE_URL" -f schema.sql`, and start containers before splitbrain'
+    );
+  if (foreign.cause === 'other database') return 'Name a target that has this server in `uses`';
   const { cause, kind, address } = foreign;
   const line = `${kind.toUpperCase()}_URL=${kind}://${address}`;
   if (cause === 'unrecognized')

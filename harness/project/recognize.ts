@@ -9,6 +9,22 @@ export interface Handshake {
   readonly isSupported: boolean;
 }
 
+/** The databases that splitbrain cannot redirect, by their usual ports. */
+export const OTHER_DATABASES: Readonly<Partial<Record<string, string>>> = {
+  1433: 'SQL Server',
+  1521: 'Oracle',
+  2379: 'etcd',
+  5984: 'CouchDB',
+  6432: 'PgBouncer',
+  7687: 'Neo4j',
+  8123: 'ClickHouse',
+  9042: 'Cassandra',
+  9200: 'Elasticsearch',
+  26257: 'CockroachDB',
+  27017: 'MongoDB',
+  33060: 'MySQL',
+};
+
 /** A greeting of TLS names its protocol within this many bytes. */
 export const HANDSHAKE_BYTES_MAX = 4096;
 

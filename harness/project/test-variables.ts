@@ -3,24 +3,28 @@
  * cannot reach, and for projects that have no address of their own. A user, a password and the name of a database stay
  * as the project has them, because scripts and roles depend on them, and the servers accept any.
  */
-import { type FoundDatabases, type Parsed, findDatabases, findFixedValue } from './databases.ts';
+import { type Parsed, findDatabases, findFixedValue } from './databases.ts';
 import { type Database, REDIRECTIONS, isMain } from './kinds.ts';
 import type { Login } from './login.ts';
 import { type Routes, formatUrl, parseUrl } from './routes.ts';
+import type { Variable } from './variables.ts';
 
 /** Many applications refuse an empty password. */
 const PASSWORD = 'unused';
 /** Examples have placeholders, such as `<user>` or `[YOUR-PASSWORD]`. */
 const isPlain = (value: string): boolean => /^[^\s<>[\]{}]+$/.test(value);
 
-interface Setting extends Parsed {
+export interface Setting extends Parsed {
   readonly kind: Database;
   /** Empty if the project has no value. */
   readonly value: string;
 }
 
 /** The variables about databases. Of several with one name, the first counts, and the shell comes before the files. */
-export function listSettings({ all, main }: FoundDatabases, shell: NodeJS.ProcessEnv): Setting[] {
+export function listSettings(
+  { all, main }: { readonly all: readonly Variable[]; readonly main: Database | undefined },
+  shell: NodeJS.ProcessEnv,
+): Setting[] {
   const given = Object.entries(shell).map(([name, value = '']) => ({ name, value, isOptional: false }));
   const variables = [...given, ...all];
   const lookUp = (_: string, name: string, fallback = `{${name}}`): string =>

@@ -15,7 +15,6 @@ import { launchOf } from '../external/launch.ts';
 import { bundlePreload } from '../external/origins/tracer.ts';
 import { listPorts } from '../external/roles.ts';
 import type { Placement, Role, System } from '../external/system.ts';
-import { prepareBarrier } from './barrier/barrier.ts';
 import { SUPPORT } from './databases.ts';
 import { MANIFEST } from './folders.ts';
 import { DEFAULT_DATABASE, MAIN_KINDS, isDatabase } from './kinds.ts';
@@ -148,13 +147,8 @@ export async function bundleRedirect(main: string): Promise<string> {
 async function redirectMigration(migration: Role): Promise<Role> {
   const script = await bundleRedirect(PRELOAD.main);
   const toOption = (config: string): string => `--require ${JSON.stringify(join(config, PRELOAD.file))}`;
-  const enclose = await prepareBarrier();
   return {
     ...migration,
-    enclose(start, directory) {
-      const routes = JSON.parse(String(start.env[ROUTES_VARIABLE])) as Routes;
-      return enclose(start, { directory, routes, endsAtForeign: true });
-    },
     env(node) {
       const { NODE_OPTIONS: given = '', ...env } = { ...process.env, ...launchOf(migration, node).env };
       return {

@@ -11,6 +11,8 @@ export interface Variable {
   readonly value: string;
   /** The example has it in a comment, so the user's `.env` may set it. */
   readonly isOptional: boolean;
+  /** Where it is set, if a program may load it from there. Only addresses.ts gives this. */
+  readonly file?: string;
 }
 
 const EXAMPLE_FILES = [

@@ -151,7 +151,9 @@ async function driveCluster(
     // The addresses let people query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
-    return await driver.drive({ ...request, ...helpers, clusterPlan }, cluster, recorder);
+    const refused = cluster.system?.refused;
+    const ending = refused === undefined ? signal : AbortSignal.any([signal, refused]);
+    return await driver.drive({ ...request, ...helpers, clusterPlan, signal: ending }, cluster, recorder);
   } finally {
     await takeDown();
   }

@@ -10,6 +10,7 @@ import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { runtimeOfSystem } from '../external/runtimes.ts';
+import { withBarrier } from '../project/barrier/target.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
@@ -59,7 +60,7 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   if (system === undefined) return Promise.resolve(simRuntime);
   const byVariant = getOrInsert(simRuntimes, testbed, () => new Map<string, Promise<Runtime>>());
   return getOrInsert(byVariant, variant, async () =>
-    runtimeOfSystem(system, modules.targetModule, 'sim', variant),
+    runtimeOfSystem(withBarrier(system, modules.targetModule), modules.targetModule, 'sim', variant),
   );
 }
 

@@ -5,6 +5,7 @@ import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
+import { withBarrier } from '../project/barrier/target.ts';
 import { type Target, findSystem } from '../run/target/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
@@ -51,7 +52,7 @@ export async function resolveRuntime(
   const system = findSystem(target, variant);
   if (system === undefined) return findRuntime(runtime ?? usual);
   assertHasProgram(target, variant);
-  return runtimeOfSystem(system, targetModule, runtime, variant);
+  return runtimeOfSystem(withBarrier(system, targetModule), targetModule, runtime, variant);
 }
 
 export function assertHasProgram(target: Target, variant?: string): void {

@@ -92,8 +92,8 @@ function diagnoseStrace(): Finding {
 
 async function diagnoseBarrier(): Promise<Finding> {
   return diagnoseFeature('Barrier', await findBarrierObstacle(), {
-    works: "races keeps a project's commands from your own PostgreSQL, MySQL and Redis",
-    cost: 'under races, a native driver or a script can reach your own databases; races warns, and asks in a terminal',
+    works: 'an application and its tests are kept from your own PostgreSQL, MySQL and Redis',
+    cost: 'an application is tested only while none of your own databases is within reach',
   });
 }
 

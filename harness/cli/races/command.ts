@@ -5,7 +5,7 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { quoted } from '../../base/shell.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
-import { confirmCommands, loadRaceSubject, planRaces } from '../../races/kind/plan.ts';
+import { loadRaceSubject, planRaces } from '../../races/kind/plan.ts';
 import { duration } from '../../plan/values.ts';
 import { DEFAULT_RACES_BUDGET } from '../../suite/config.ts';
 import { parseShard } from '../../suite/shards.ts';
@@ -94,10 +94,8 @@ export function racesCommand(): Command {
       const { target, tests } = parseArguments(command, options);
       const races = parseSettings({ ...options, ...defined({ tests }) });
       const subject = await loadRaceSubject(target, options, races);
-      const askedMs = performance.now();
-      await confirmCommands(subject.testbed, { races });
-      // `performance.now()` counts from the start of the process. The user's time to answer is not in the budget.
-      const planned = planRaces(subject, options, races, performance.now() - askedMs);
+      // `performance.now()` counts from the start of the process.
+      const planned = planRaces(subject, options, races, 0);
       await runAndPrint(adaptToSuite(planned), options);
     });
 }

@@ -61,7 +61,6 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     if ((stored.runtime ?? runtime.name) !== runtime.name) stored = withRulesOfLinux(stored);
   }
   for (const note of stored.notes) printNote(note);
-  await runKind.confirm?.(testbed, stored.scenario);
   if (options.debug === true) return debug(stored, testbed, options);
   const { isExhaustive, search } = findRunTraits(stored.scenario);
   const times =

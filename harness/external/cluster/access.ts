@@ -29,8 +29,8 @@ export class ClusterAccess {
   /** The nodes that clients talk to. */
   readonly entries: readonly NodeId[];
   readonly users: Users;
+  readonly state = {};
   readonly #options: AccessOptions;
-  readonly #state = {};
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
   /** Made on first use, when all addresses are known. An address that several nodes have belongs to none. */
@@ -74,7 +74,7 @@ export class ClusterAccess {
       timeoutMs,
       user: this.users.user,
       session: this.users.session,
-      state: this.#state,
+      state: this.state,
       ...own,
     };
   }
@@ -82,6 +82,10 @@ export class ClusterAccess {
   findNode(address: string): NodeId | undefined {
     const nodes = (this.#nodesByAddress ??= this.#mapAddresses());
     return nodes.get(address) ?? nodes.get(address.replace(LOOPBACK_NAMES, LOOPBACK));
+  }
+
+  listAddresses(): string[] {
+    return [...this.#mapAddresses().keys()];
   }
 
   #mapAddresses(): Map<string, NodeId | undefined> {

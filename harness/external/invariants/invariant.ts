@@ -12,6 +12,7 @@ import { UsageError, isFetchFailure, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
 import { within } from '../../base/settle.ts';
+import type { SystemAccess } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -69,12 +70,14 @@ const ASSERTS = /assert|\bexpect\b|\bthrow\b/i;
 export class InvariantReader {
   readonly #check: Check;
   readonly #databases: readonly DatabaseAddress[];
+  readonly #runHook: NonNullable<SystemAccess['runHook']>;
   /** One for each database. */
   readonly #readers: readonly (Readers | undefined)[];
   /** Whether the function has ever asked for an address. A driver of its own may last for many looks. */
   #hasDriver = false;
 
-  constructor(check: Check, databases: readonly DatabaseAddress[]) {
+  constructor(check: Check, databases: readonly DatabaseAddress[], runHook?: SystemAccess['runHook']) {
+    this.#runHook = runHook ?? ((hook) => hook());
     this.#check = check;
     this.#databases = databases;
     this.#readers = databases.map((database) => findKind(database).createReaders?.());
@@ -167,13 +170,14 @@ export class InvariantReader {
     databases: Readonly<Record<string, Database>>,
     succeeded: readonly Operation[],
   ): Promise<unknown> {
-    if (typeof this.#check !== 'string') return await this.#check(databases, succeeded);
+    const check = this.#check;
+    if (typeof check !== 'string') return await this.#runHook(() => check(databases, succeeded));
     const first = this.#databases.find(({ wire }) => PROTOCOLS[wire].isSql);
     if (first === undefined)
       throw new UsageError(
         'an SQL query needs a postgres() or mysql() in the system; write a function instead',
       );
-    return databases[first.name].query(this.#check);
+    return databases[first.name].query(check);
   }
 }
 

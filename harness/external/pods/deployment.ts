@@ -21,7 +21,7 @@ import type { AssertionSource } from '../assertions/reader.ts';
 import type { AllAddresses, Deployment, Site } from '../deployment.ts';
 import type { Stage } from '../launch.ts';
 import { Power } from '../power.ts';
-import { type PlacedRole, findRole, splitApplication } from '../roles.ts';
+import { type PlacedRole, findRole, isBehindBarrier, splitApplication } from '../roles.ts';
 import type { StatementProxy } from '../../databases/statements/proxy.ts';
 import { type FileCalls, traceContainers } from '../strace/file-calls.ts';
 import type { AgentConfig } from './agent/agent-main.ts';
@@ -63,6 +63,8 @@ export class Pods implements Deployment {
   readonly #outages: Outages;
   readonly #launchMs: number;
   readonly #holders = new Map<NodeId, Holder>();
+  /** The holders that have the barrier's rules. */
+  readonly #closedHolders = new Map<NodeId, Holder>();
   readonly #upgradeImages = new Map<NodeId, string>();
   readonly #pods = new Map<NodeId, Pod>();
   /** Present if the test has mounted disks on this machine. */
@@ -177,6 +179,7 @@ export class Pods implements Deployment {
     else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
     await this.#proxyStatements();
+    await this.#closePorts();
     await launchInOrder([...images.keys()], (id) => this.#pod(id), this.#launchOptions);
     // A power failure first holds back the node's syncs. The tracers start while the nodes get ready.
     if (this.#marks !== undefined)
@@ -186,6 +189,14 @@ export class Pods implements Deployment {
   async settle(): Promise<void> {
     this.#notes.push(...(await settle([...this.#pods.values()], this.#launchOptions)));
     await this.power.flush();
+  }
+
+  async reportRefusals(): Promise<void> {
+    await settleAll(
+      [...this.#closedHolders].map(async ([node, holder]) => {
+        for (const port of await holder.listRefusedPorts()) this.#site.findBarrier()?.refusePort(node, port);
+      }),
+    );
   }
 
   statements(database: NodeId): Remote<StatementProxy> {
@@ -267,6 +278,7 @@ export class Pods implements Deployment {
   }
 
   async stop(): Promise<void> {
+    this.#closedHolders.clear();
     for (const holder of this.#holders.values()) holder.close();
     await this.power.idle();
     await this.#run.remove().finally(() => {
@@ -370,6 +382,20 @@ export class Pods implements Deployment {
       const wire = findRole(this.#roles, node)?.spec.protocol ?? 'bytes';
       await requireNode(this.#holders, node).proxyStatements(wire, peers, port);
     }
+  }
+
+  async #closePorts(): Promise<void> {
+    const ports = this.#site.findBarrier()?.closedPorts;
+    if (ports === undefined) return;
+    const holders = [...this.#holders].filter(([id]) =>
+      isBehindBarrier(findRole(this.#roles, id)?.spec ?? {}),
+    );
+    await settleAll(
+      holders.map(async ([id, holder]) => {
+        await holder.closePorts(ports);
+        this.#closedHolders.set(id, holder);
+      }),
+    );
   }
 
   /** The highest port up to this one that no pod declares. */

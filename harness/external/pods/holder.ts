@@ -27,6 +27,7 @@ import { dataVolumeOf } from './mounts.ts';
 import type { HostPort, PodSpec } from './spec.ts';
 
 const CHAIN = 'SPLITBRAIN';
+const BARRIER_CHAIN = 'SPLITBRAIN-BARRIER';
 
 export interface HolderPlan {
   readonly infra: Infrastructure;
@@ -155,6 +156,24 @@ export class Holder {
     const redirect = `-p tcp --dport ${databasePort} -j REDIRECT --to-ports ${port}`;
     const rules = peers.map((ip) => `iptables -w 5 -t nat -A PREROUTING -s ${ip} ${redirect}`);
     await this.#run([UNTRACK_DETOUR, ...rules].join(' && '));
+  }
+
+  /** Refuses the pod's connections to these ports, unless they stay in the run's network. */
+  async closePorts(ports: readonly number[]): Promise<void> {
+    const rules = [
+      `-A OUTPUT ! -o lo ! -d ${this.#plan.infra.network.cidr} -p tcp --syn -j ${BARRIER_CHAIN}`,
+      // This address is the host's.
+      `-A OUTPUT -d ${this.#plan.infra.network.gateway} -p tcp --syn -j ${BARRIER_CHAIN}`,
+      ...ports.map((port) => `-A ${BARRIER_CHAIN} -p tcp --dport ${port} -j REJECT --reject-with tcp-reset`),
+    ];
+    const lines = ['*filter', `:${BARRIER_CHAIN} - [0:0]`, ...rules, 'COMMIT'];
+    await this.#run([`${RESTORE} <<'END'`, ...lines, 'END'].join('\n'));
+  }
+
+  /** The closed ports that the pod has dialled, by the counters of their rules. */
+  async listRefusedPorts(): Promise<number[]> {
+    const lines = await this.#run(`iptables -w 5 -vxnL ${BARRIER_CHAIN}`);
+    return lines.flatMap((line) => /^\s*[1-9].* dpt:(\d+)/.exec(line)?.[1] ?? []).map(Number);
   }
 
   get agent(): Agent<PodAgent> {

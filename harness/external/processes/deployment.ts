@@ -23,10 +23,12 @@ import { ProcessTracer, tracesRun } from '../origins/tracer.ts';
 import { Power } from '../power.ts';
 import {
   type PlacedRole,
+  isBehindBarrier,
   isBystander,
   listClientNodes,
   listNodes,
   listPeers,
+  listPorts,
   splitApplication,
 } from '../roles.ts';
 import { type Entrance, StatementProxy } from '../../databases/statements/proxy.ts';
@@ -236,6 +238,17 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     const own = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
     this.#placed.set(node.id, { role, placement: { ...peers, ...own } });
     this.#install(node.id, FIRST_STAGE);
+    if (!isBehindBarrier(role.spec)) return;
+    const enclosed = { node: node.id, isMigration: role.spec.runs === 'once', directory: node.config };
+    node.enclose = (start) =>
+      this.#site.findBarrier()?.enclose(start, { ...enclosed, ownPorts: this.#listOwnPorts(peers) });
+  }
+
+  /** A connection to any other port passes a relay of the barrier, where a census could not follow it. */
+  #listOwnPorts(peers: Pick<Placement, 'roles'>): number[] {
+    const direct = this.#all.flatMap((node) => [...node.ports.values()].map(({ port }) => port));
+    const specs = this.#roles.map(({ spec }) => spec);
+    return [...direct, ...listPorts(peers, specs), ...(this.tracer ? [this.tracer.settings.port] : [])];
   }
 
   #install(node: NodeId, stage: Stage): void {

@@ -15,6 +15,7 @@ import { HarnessError, UsageError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';
 import { AssertionFile, SDK_OUTPUT } from '../assertions/file.ts';
+import type { ProcessStart } from '../barrier.ts';
 import type { Site } from '../deployment.ts';
 import { type Launch, inheritVariables } from '../launch.ts';
 import type { Service } from '../system.ts';
@@ -33,12 +34,13 @@ export interface Program {
   readonly user: LocalUser | undefined;
   readonly stopSignal: NodeJS.Signals | undefined;
   readonly prepareData: Service['prepareData'];
-  readonly enclose?: Service['enclose'];
 }
 
 export class ServiceNode extends LocalNode {
   readonly config: string;
   readonly disk: NodeDirectory;
+  /** Changes how the program is started. */
+  enclose: ((start: ProcessStart) => ProcessStart | undefined) | undefined;
   #program: Program;
   readonly #marks: RunMarks;
   readonly #site: Site;
@@ -83,7 +85,7 @@ export class ServiceNode extends LocalNode {
     if (this.#site.stopped.aborted)
       throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const log = this.#site.log(this.id);
-    const { command, cwd, user, enclose } = this.#program;
+    const { command, cwd, user } = this.#program;
     // At each start, because disk faults replace files.
     if (user !== undefined)
       for (const directory of [this.config, this.disk.path]) {
@@ -100,7 +102,7 @@ export class ServiceNode extends LocalNode {
     if (this.process === undefined) this.#program.prepareData?.(env, user);
     const start = { command, args: this.#launch?.args ?? [], env, user };
     const incarnation = new NodeProcess({
-      ...(enclose?.(start, this.config) ?? start),
+      ...(this.enclose?.(start) ?? start),
       node: this.id,
       cwd,
       stdio: ['ignore', 'pipe', 'pipe'],

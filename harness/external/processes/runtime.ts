@@ -108,7 +108,7 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
 
 /** @param field names the role in messages */
 function findProgram(role: Role, base: string, field: string, useDocker: string): Program {
-  const { command, user, stopSignal, prepareData, enclose } = role;
+  const { command, user, stopSignal, prepareData } = role;
   if (command === undefined)
     throw new UsageError(
       `${field}.command: required to run the nodes as local processes; set it to the program to start`,
@@ -120,7 +120,6 @@ function findProgram(role: Role, base: string, field: string, useDocker: string)
     user: findLocalUser(user),
     stopSignal,
     prepareData,
-    enclose,
   };
 }
 

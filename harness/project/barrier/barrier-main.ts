@@ -31,8 +31,8 @@ const WAIT = {
 };
 /** As with `env` and `timeout`, 125 means that the wrapper itself has failed. */
 const EXIT = { barrierFailed: 125, signalBase: 128 };
-/** These go to the whole process group. The command may need connections while it cleans up. */
-const IGNORED_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+/** These ask a program to stop. They must not end this process: the command may need connections to clean up. */
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
 /** A script that stops a daemon waits until its process is gone. Node waits only for the command itself. */
 function reapDaemons(): void {
@@ -50,20 +50,23 @@ process.on('uncaughtException', (error) => {
   writeSync(2, `splitbrain's barrier has failed: ${messageOf(error)}\n`);
   libc.exit(EXIT.barrierFailed);
 });
-for (const signal of IGNORED_SIGNALS) process.on(signal, () => undefined);
+const [settings, enclosed] = JSON.parse(process.argv[2]) as [BarrierSettings, EnclosedCommand];
+for (const signal of STOP_SIGNALS)
+  process.on(signal, () => settings.forwardsSignals === true && child.kill(signal));
 process.on('SIGCHLD', reapDaemons);
 libc.prctl(SET_CHILD_SUBREAPER, 1, 0, 0, 0);
 
-const [settings, enclosed] = JSON.parse(process.argv[2]) as [BarrierSettings, EnclosedCommand];
 const supervisor = new Worker(new URL(moduleBeside(import.meta.url, './supervisor-main')), {
   workerData: settings,
 });
 supervisor.postMessage(installFilter(), []);
+const variables = Object.entries(enclosed.variables).map(
+  ([name, value]) => [name, value ?? undefined] as const,
+);
 const child = spawn(enclosed.command, enclosed.args, {
   ...enclosed.user,
-  env: { ...process.env, NODE_OPTIONS: enclosed.nodeOptions },
-  // The last descriptor is the tag of the process group.
-  stdio: [0, 1, 2, 3],
+  env: { ...process.env, ...Object.fromEntries(variables) },
+  stdio: [...enclosed.descriptors],
 });
 // Node would do this only in an ordinary exit.
 flushCompileCache();

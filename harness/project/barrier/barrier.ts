@@ -1,5 +1,5 @@
 /**
- * Keeps every process of a project's command from a PostgreSQL, MySQL or Redis server that splitbrain has not started.
+ * Keeps every process of a command from a PostgreSQL, MySQL or Redis server that splitbrain has not started.
  * Wrappers and the preloaded script miss native code, so Linux itself holds each `connect` (seccomp.ts).
  *
  * A network namespace would also cut off the tests' other services, and Ubuntu allows none without root. Landlock
@@ -15,7 +15,7 @@ import { messageOf } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { listenOnLoopback } from '../../cluster/ports.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
-import type { ProcessStart } from '../../external/system.ts';
+import type { ProcessStart } from '../../external/barrier.ts';
 import { type BarrierSettings, type EnclosedCommand, type Reports, locateReports } from './protocol.ts';
 
 export const BARRIER_VARIABLE = 'SPLITBRAIN_BARRIER';
@@ -41,7 +41,21 @@ const OBSTACLES = [
 const HINDERED =
   /"no new privileges" flag is set|newuidmap: .*|snap-confine .*|splitbrain has refused a connection of \S+\b/;
 
-export type Enclose = (start: ProcessStart, settings: BarrierSettings) => ProcessStart;
+/** The standard streams, and the tag of the process group. */
+const NODE_DESCRIPTORS = [0, 1, 2, 3];
+const NODE_VARIABLES = [
+  'NODE_OPTIONS',
+  'NODE_CHANNEL_FD',
+  'NODE_COMPILE_CACHE',
+  'NODE_V8_COVERAGE',
+  'LD_PRELOAD',
+];
+
+export type Enclose = (
+  start: ProcessStart,
+  settings: BarrierSettings,
+  descriptors?: EnclosedCommand['descriptors'],
+) => ProcessStart;
 
 let selfTest: Promise<string | undefined> | undefined;
 
@@ -55,19 +69,23 @@ export async function findBarrierObstacle(): Promise<string | undefined> {
   return (selfTest ??= testBarrier().catch(messageOf));
 }
 
-/** Without a barrier, the result leaves a command as it is. consent.ts has told the user about that. */
+/** Without a barrier, the result leaves a command as it is. exposure.ts says whether that is safe. */
 export async function prepareBarrier(): Promise<Enclose> {
   return (await findBarrierObstacle()) === undefined ? enclose : (start) => start;
 }
 
-/** The process needs a descriptor 3, which the command inherits. */
-function enclose({ command, args, env, user }: ProcessStart, settings: BarrierSettings): ProcessStart {
-  const { NODE_OPTIONS: nodeOptions, ...ownEnv } = env;
-  const enclosed: EnclosedCommand = { command, args, user, nodeOptions };
+function enclose(
+  { command, args, env, user }: ProcessStart,
+  settings: BarrierSettings,
+  descriptors: EnclosedCommand['descriptors'] = NODE_DESCRIPTORS,
+): ProcessStart {
+  const variables = Object.fromEntries(NODE_VARIABLES.map((name) => [name, env[name] ?? null]));
+  const enclosed: EnclosedCommand = { command, args, user, descriptors, variables };
+  const others = Object.entries(env).filter(([name]) => !NODE_VARIABLES.includes(name));
   return {
     command: process.execPath,
     args: ['--no-warnings', MAIN, JSON.stringify([settings, enclosed])],
-    env: ownEnv,
+    env: { ...Object.fromEntries(others), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
   };
 }
 

@@ -12,14 +12,22 @@ export interface BarrierSettings {
   readonly ownHosts?: readonly string[];
   /** Whether a connection that cannot be redirected ends the command. Otherwise it is only reported. */
   readonly endsAtForeign?: boolean;
+  /** Whether Docker and Podman are refused. They would run a client of the user's database outside the barrier. */
+  readonly closesDocker?: boolean;
+  /** Whether the usual ports of databases such as MongoDB are refused. */
+  readonly closesOtherDatabases?: boolean;
+  /** Whether signals are passed on to the command. Otherwise they must be sent to the whole process group. */
+  readonly forwardsSignals?: boolean;
 }
 
 export interface EnclosedCommand {
   readonly command: string;
   readonly args: readonly string[];
   readonly user?: LocalUser | undefined;
-  /** The barrier's own process must not load what the command's processes load. */
-  readonly nodeOptions: string | undefined;
+  /** The descriptors that the command inherits. */
+  readonly descriptors: readonly number[];
+  /** The variables that would also configure the barrier's own process. Null for one that the command lacks. */
+  readonly variables: Readonly<Record<string, string | null>>;
 }
 
 export interface Reports {

@@ -12,6 +12,7 @@ import { messageOf } from '../../base/errors.ts';
 import { settledWithin } from '../../base/settle.ts';
 import type { Destination } from '../destination.ts';
 import { recognizeAddress } from '../recognize.ts';
+import { findClosed } from './closed.ts';
 import { Listeners } from './listeners.ts';
 import type { BarrierSettings, Report } from './protocol.ts';
 import { Relay, type RelayPlan, SOCKET_OPTIONS } from './relay.ts';
@@ -36,7 +37,7 @@ const SYSTEM_SOCKETS = [
 ];
 /** Opens a socket's file only to refer to it. */
 const O_PATH = 0o10_000_000;
-const { EACCES, EBADF, EINPROGRESS, ENOTSOCK } = constants.errno;
+const { EACCES, EBADF, ECONNREFUSED, EINPROGRESS, ENOTSOCK } = constants.errno;
 
 /** A connection that passes a relay. */
 interface Diversion {
@@ -103,9 +104,12 @@ export class Supervisor {
     if (to === undefined || this.#isDirect(to, call)) return 'proceed';
     const socket = RawSocket.copyFrom(call.thread, call.descriptor);
     try {
-      return socket.isStream
-        ? await this.#divert(socket, address, to, call.thread).then(() => 0, readErrno)
-        : 'proceed';
+      if (!socket.isStream) return 'proceed';
+      const closed = findClosed(to, this.#settings);
+      if (closed === undefined)
+        return await this.#divert(socket, address, to, call.thread).then(() => 0, readErrno);
+      this.#report('foreign', closed);
+      return -ECONNREFUSED;
     } finally {
       socket.close();
     }

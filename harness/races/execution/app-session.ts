@@ -134,7 +134,7 @@ export class AppSession implements RunningApp {
     this.leakWatch = new LeakWatch(this.traffic, system.tracer, this.isInTests);
     this.background = new Background(this, openedMs, options.showProgress);
     this.#checkTime = options.checkTime;
-    this.#invariants = new Invariants(options.invariants, databases);
+    this.#invariants = new Invariants(options.invariants, databases, system.runHook);
   }
 
   /** Begins to trace the application's statements, and to log the changes to its data. */

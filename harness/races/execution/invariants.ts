@@ -7,6 +7,7 @@
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
 import { poll } from '../../base/polling.ts';
+import type { SystemAccess } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import { type DataInvariant, InvariantReader, type Look } from '../../external/invariants/invariant.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -32,11 +33,12 @@ export class Invariants {
   constructor(
     invariants: readonly (readonly [name: string, invariant: DataInvariant])[],
     databases: readonly DatabaseAddress[],
+    runHook?: SystemAccess['runHook'],
   ) {
     this.#invariants = invariants.map(([name, invariant]) => {
       const isEventual = typeof invariant === 'object';
       const condition = isEventual ? invariant.eventually : invariant;
-      return { name, reader: new InvariantReader(condition, databases), isEventual };
+      return { name, reader: new InvariantReader(condition, databases, runHook), isEventual };
     });
   }
 

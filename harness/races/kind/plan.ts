@@ -5,9 +5,8 @@
  * checks and reports. So this file builds an ordinary plan, but without clients or a schedule of faults. Their place is
  * taken by a *driver* (drive.ts), which performs the search on the started cluster.
  *
- * Planning has three steps. `loadRaceSubject` loads the *subject*: the target, and the runtime that starts it.
- * `confirmCommands` asks for consent if the project's own commands would run unprotected. `planRaces` makes the plan.
- * `assertReplayable` checks the flags of a replay against the stored search.
+ * Planning has two steps. `loadRaceSubject` loads the *subject*: the target, and the runtime that starts it.
+ * `planRaces` makes the plan. `assertReplayable` checks the flags of a replay against the stored search.
  *
  * `RaceSettings` holds the options of the search. With its field `tests`, the application runs inside the user's tests.
  */
@@ -17,6 +16,7 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
+import { withBarrier } from '../../project/barrier/target.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
@@ -52,9 +52,8 @@ export async function loadRaceSubject(
   options: RunOptions & CommonFlags,
   races: RaceSettings,
 ): Promise<Subject> {
-  // A command of the user's project runs behind the *barrier*, which keeps it from the user's own databases. The
-  // barrier's self-test needs another process, so it begins here, and runs while the target loads.
-  if (hasCommand(races)) void findBarrierObstacle();
+  // The barrier's self-test needs another process, so it begins here, and runs while the target loads.
+  void findBarrierObstacle();
   const testbed = await findTestbed(reference, options.param);
   // This check comes first, because an unsuitable system may also lack the runtime, and that error would mislead.
   assertCanRace(testbed.target, options, races);
@@ -75,21 +74,12 @@ export async function resolveRaceRuntime(
   const targetFile = fileURLToPath(targetModule);
   const systemWithServers = await chooseServers(system, targetFile, races);
   const systemForTests = await adaptToTests(systemWithServers, targetFile, races);
-  return runtimeOfSystem(systemForTests, targetModule, 'process', flags.variant ?? '');
-}
-
-/**
- * Warns the user if the run will start a command of their project, and this machine cannot keep that command from the
- * user's own databases. Asks for consent unless `mayAsk` is false, and throws a UsageError if the user declines.
- */
-export async function confirmCommands(
-  { modules }: Testbed,
-  run: RunKindSettings,
-  mayAsk?: boolean,
-): Promise<void> {
-  if (!hasCommand(readRaceSettings(run))) return;
-  const { confirmWithoutBarrier } = await import('../../project/barrier/consent.ts');
-  await confirmWithoutBarrier(dirname(fileURLToPath(modules.targetModule)), mayAsk);
+  return runtimeOfSystem(
+    withBarrier(systemForTests, targetModule),
+    targetModule,
+    'process',
+    flags.variant ?? '',
+  );
 }
 
 /**

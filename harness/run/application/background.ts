@@ -83,6 +83,7 @@ export class BackgroundWork {
         new InvariantWatch(name, invariant, {
           ...options,
           databases: system.databases?.() ?? [],
+          runHook: system.runHook,
           wasStartDisturbed: plan.startTrouble !== undefined,
           limitMs: Math.max(LAST_CHECK_MS, plan.recoveryLimitMs ?? 0),
           record: (value) => {

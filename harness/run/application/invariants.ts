@@ -11,6 +11,7 @@
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { hidePasswords } from '../../base/passwords.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
+import type { SystemAccess } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantOutcome } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
@@ -37,6 +38,7 @@ const TIMEOUT_MS = { during: 3000, atEnds: 30_000 };
 
 export interface InvariantOptions {
   readonly databases: readonly DatabaseAddress[];
+  readonly runHook?: SystemAccess['runHook'];
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
   /** How long the last check may wait for the database, and for an `eventually` to become true. */
@@ -71,7 +73,7 @@ export class InvariantWatch {
     this.#name = name;
     this.isEventual = typeof invariant === 'object';
     this.#isQuery = typeof check === 'string';
-    this.#reader = new InvariantReader(check, options.databases);
+    this.#reader = new InvariantReader(check, options.databases, options.runHook);
     this.#tally = new InvariantTally({ isEventual: this.isEventual });
     this.#options = options;
   }

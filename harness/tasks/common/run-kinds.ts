@@ -8,12 +8,7 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
 import type { KeptFinding } from '../../history/findings/finding.ts';
 import { createRaceDriver } from '../../races/kind/drive.ts';
-import {
-  type ReplayFlags,
-  assertReplayable,
-  confirmCommands,
-  resolveRaceRuntime,
-} from '../../races/kind/plan.ts';
+import { type ReplayFlags, assertReplayable, resolveRaceRuntime } from '../../races/kind/plan.ts';
 import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '../../races/kind/repro.ts';
 import { limitTime, narrowForBase, mustRunOneAtATime, readFailure } from '../../races/kind/suite.ts';
 import type { ReproDraft, Repro } from '../../run/repro/repro.ts';
@@ -35,8 +30,6 @@ interface RunKind {
   /** Present if `shrink` refuses such runs. */
   readonly whyNotShrunk?: string;
   assertReplayable?(testbed: Testbed, scenario: Scenario, flags: ReplayFlags): void;
-  /** Warns the user before a run that could do harm, and asks for consent unless `mayAsk` is false. */
-  confirm?(testbed: Testbed, scenario: Scenario, mayAsk?: boolean): Promise<void>;
   assertKeepable?(scenario: Scenario): void;
   /** The repro that repeats only these findings. */
   readonly narrow?: (
@@ -72,7 +65,6 @@ const RUN_KINDS = {
       'shrink has nothing to remove from a run of races, whose findings have at most two requests; ' +
       'use splitbrain replay or splitbrain keep',
     assertReplayable,
-    confirm: confirmCommands,
     assertKeepable,
     narrow: narrowToFindings,
     requireTested: requireChanges,

@@ -27,7 +27,7 @@ import {
   toJournalRequirements,
   resolveTarget,
 } from '../../suite/plan-entry.ts';
-import { findRunKind, planByKind } from '../common/run-kinds.ts';
+import { planByKind } from '../common/run-kinds.ts';
 import { checkKnownFaults, goPastFailures, matchKnownFailures, withKnown } from './past-failures.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
@@ -87,15 +87,6 @@ export function coverageIdentity({ required, points }: JournalEntry): unknown[] 
 /** The text of a target's own file, with normalised line endings. */
 export function readSource(path: string): string | undefined {
   return isPath(path) && existsSync(path) ? readFileSync(path, 'utf8').replaceAll('\r\n', '\n') : undefined;
-}
-
-/** Each real run has a process without a terminal, so the suite warns and asks for it, before the first run. */
-export async function confirmEntries({ entries }: SuitePlan, mayAsk?: boolean): Promise<void> {
-  for (const { about, testbed, share, createScenario, seedAt } of entries) {
-    if (about.runtime === 'sim' || share.count === 0) continue;
-    const scenario = createScenario?.(seedAt(share.first));
-    if (scenario !== undefined) await findRunKind(scenario).confirm?.(testbed, scenario, mayAsk);
-  }
 }
 
 /** Throws a UsageError that names the file and the field, or the option. */

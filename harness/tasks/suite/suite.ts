@@ -8,7 +8,7 @@ import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
 import { prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
-import { type Selection, type SuitePlan, type SuiteSource, confirmEntries, planSuite } from './plan.ts';
+import { type Selection, type SuitePlan, type SuiteSource, planSuite } from './plan.ts';
 import { type ShardContext, Simulators, runShard } from './run.ts';
 import { type WrittenVerdict, clearVerdict, readLastFailed, writeVerdict } from './verdict.ts';
 
@@ -75,7 +75,6 @@ export async function runSuite(
   { base, jobs, ...plan }: PreparedSuite,
   options: SuiteOptions,
 ): Promise<WrittenVerdict> {
-  await confirmEntries(plan);
   const store = prepareOutDirectory(options.out);
   clearVerdict(store, options.lastFailed);
   const simulators = new Simulators(jobs);

@@ -13,21 +13,11 @@ import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
 import { REDIRECTIONS } from '../../../project/kinds.ts';
+import { OTHER_DATABASES } from '../../../project/recognize.ts';
 
 const PORT_MAX = 65_535;
 const DATABASES_BY_PORT: Partial<Record<string, string>> = {
-  1433: 'SQL Server',
-  1521: 'Oracle',
-  2379: 'etcd',
-  5984: 'CouchDB',
-  6432: 'PgBouncer',
-  7687: 'Neo4j',
-  8123: 'ClickHouse',
-  9042: 'Cassandra',
-  9200: 'Elasticsearch',
-  26257: 'CockroachDB',
-  27017: 'MongoDB',
-  33060: 'MySQL',
+  ...OTHER_DATABASES,
   ...Object.fromEntries(Object.values(REDIRECTIONS).map(({ port, title }) => [port, title])),
 };
 /** Such as `/tmp/.s.PGSQL.5432` or `/run/mysqld/mysqld.sock`. */

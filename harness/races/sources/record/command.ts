@@ -8,10 +8,11 @@ import { lookup } from 'node:dns/promises';
 import { formatList } from '../../../base/words.ts';
 import { type SystemAccess, hostAndPort } from '../../../cluster/access.ts';
 import { describeService } from '../../../external/app/place.ts';
-import type { ProcessStart } from '../../../external/system.ts';
+import type { ProcessStart } from '../../../external/barrier.ts';
 import type { Group } from '../../../platform/process/group.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { prepareBarrier, readReports } from '../../../project/barrier/barrier.ts';
+import { findExposure } from '../../../project/barrier/exposure.ts';
 import { type Foreign, describeForeign } from '../../../project/foreign.ts';
 import { type Exit, runSender } from './senders.ts';
 
@@ -81,6 +82,9 @@ async function runBehindBarrier(
     kinds: {},
     ownPorts: [...allowedPorts, ...databases.map(({ port }) => port)],
   };
+  // The cluster has not asked for this if the application runs in containers.
+  const exposure = await findExposure(process.cwd());
+  if (exposure !== undefined) throw exposure;
   const enclose = await prepareBarrier();
   // The barrier writes its reports into a temporary directory, which `marks` creates and removes.
   const marks = new RunMarks(`record-${randomUUID()}`);

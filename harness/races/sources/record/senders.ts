@@ -10,7 +10,7 @@ import { delimiter, resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../../base/errors.ts';
 import { settledWithin } from '../../../base/settle.ts';
-import type { ProcessStart } from '../../../external/system.ts';
+import type { ProcessStart } from '../../../external/barrier.ts';
 import { markOf } from '../../../platform/owner.ts';
 import {
   type Group,
