@@ -1,12 +1,19 @@
 /**
- * The one rule by which secrets stay out of logs and reports, which get published. A value is secret if its name says
- * so: the name of its field, column, variable or key, or the name beside it in a row of settings. Only that value is
- * hidden, because the others are evidence.
+ * Recognizes a secret by its name: the name of its field, column, variable or key, or the name beside it in a row of
+ * settings. Only that value is hidden, because the others are evidence.
+ *
+ * secrets/hide.ts applies these rules to all that is stored or printed. Other code calls them only where it is about
+ * to drop the name or to cut the value. They keep no state, so they give the same text in every process and replay.
  */
 import type { Json } from './json.ts';
 import { listSqlValues } from './sql.ts';
 
 export const HIDDEN = '***';
+/** What stands for a known value (secrets/registry.ts): its encoding, if any, and its label. */
+export const PLACEHOLDER = /hidden(?:-([a-z\d]+))?\(([\w.-]+)\)/g;
+const HIDDEN_PART = new RegExp(String.raw`hidden(?:-\w+)?\([\w.-]+\)|\*\*\*`);
+/** A pattern may take the punctuation after a value for a part of it. */
+const ONLY_PLACEHOLDERS = new RegExp(`^(?:${PLACEHOLDER.source}\\W*)+$`);
 
 /** Stands in for the flag `i`, because case tells `dbPass` from `bypass`. No letter may be escaped or in a class. */
 function anyCase(pattern: string): string {
@@ -28,6 +35,7 @@ const NAME = `(?:${PASSWORD}|${TOKEN})`;
 const NAMES_PASSWORD = new RegExp(PASSWORD);
 const NAMES_SECRET = new RegExp(NAME);
 const ENDS_IN_SECRET = new RegExp(`${NAME}$`);
+const HOLDS_SECRET = new RegExp(String.raw`${NAME}(?:[sS]|[-_]?${anyCase('(?:key|hash|value)')})?\W*$`);
 /** Most texts lack these, and this is the fastest way to tell. */
 const STEM = /pass|pwd|secret|credential|(?:api|access|private).?key|token/i;
 /** In data, these words name evidence, such as the id of a session or a key in a store. */
@@ -39,12 +47,12 @@ const NO_VALUE = /^(?:|true|false|null|nil|undefined)$/i;
 /** Fencing tokens are numbers, and workloads label attempts with a few words. Neither opens a door. */
 const PLAIN_TOKEN = /^[-\d./:]{1,20}[,)\]}]*$|^\w+ .*\d$/;
 
-const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic`, 'i');
-/** `postgres://user:secret@host`. */
-const IN_URL = /(:\/\/[^\s:/@]*:)[^\s/]+@/g;
+const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic|[?&](?:key|sig|auth|jwt)`, 'i');
+/** `postgres://user:secret@host` and `https://secret@host`. Before a database's host, a single word is a user. */
+const IN_URL = /(:\/\/[^\s:/@"]*:|\bhttps?:\/\/(?=[^\s:/@"]{8,}@))([^\s/"]+)(?=@)/g;
 const IN_HEADER = new RegExp(
   String.raw`(\bBearer |${anyCase('authorization')}\W{1,7}${anyCase('(?:basic|bearer|token)')} )` +
-    String.raw`(?![a-z]+(?![\w=]))[\w.~+/=-]{4,}`,
+    String.raw`(?![a-z]+(?![\w=]))([\w.~+/=-]{4,})`,
   'g',
 );
 /** Without the name of its header, only the decoded `user:password` tells a login from a basic plan. */
@@ -81,15 +89,26 @@ const AFTER_COLON = new RegExp(
   String.raw`(${NAME}\w{0,20}(?:": ?(?=\d)|: ?(?=[\w.+/-]{0,200}(?:[a-zA-Z]\d|\d[a-zA-Z]))))([\w.+/=-]+)`,
   'g',
 );
-/** A word by which a secret is recognized where it has no name. Lower-case words and numbers would match too much. */
-const WORD = /[\w+~@#$%^&!-]{6,}/g;
-const COMMON_WORD = /^(?:.?[a-z_-]+|[^a-zA-Z]+)$/;
 /** Shorter cookies and words of headers are settings, such as a language. */
 const SECRET_MIN = 8;
 
 /** Whether values under this name can be secret. */
 export function namesSecret(name: string): boolean {
   return STEM.test(name) && NAMES_SECRET.test(name);
+}
+
+/** Whether the name says that its value is a secret, and is not only about one, as `tokenHolder` is. */
+export function holdsSecret(name: string): boolean {
+  return STEM.test(name) && HOLDS_SECRET.test(name);
+}
+
+export function namesPassword(name: string): boolean {
+  return NAMES_PASSWORD.test(name);
+}
+
+/** False for most texts, and quick. */
+export function mayNameSecret(text: string): boolean {
+  return MAY_HAVE_SECRET.test(text);
 }
 
 export function namesSecretHeader(name: string): boolean {
@@ -112,9 +131,8 @@ export function namesSecretVariable(name: string): boolean {
 
 /** The rule. `name` may also be several names, or a text that has them. */
 export function isSecret(name: string, value: string): boolean {
-  return (
-    namesSecret(name) && !NO_VALUE.test(value) && (NAMES_PASSWORD.test(name) || !PLAIN_TOKEN.test(value))
-  );
+  if (!namesSecret(name) || NO_VALUE.test(value) || ONLY_PLACEHOLDERS.test(value)) return false;
+  return NAMES_PASSWORD.test(name) || !PLAIN_TOKEN.test(value);
 }
 
 /** The name by which the rule judges a field: its own, or that of the secret setting whose value it is. */
@@ -160,22 +178,37 @@ export function listSecretSettings(sql: string, parameters: readonly string[] = 
   });
 }
 
+/** Returns what stands for a secret. `name` is the text before the secret, or the kind of secret that its place has. */
+export type Replace = (secret: string, name: string) => string;
+
+const mask: Replace = () => HIDDEN;
+
 /** Hides the secrets that a text names. */
-export function hidePasswords(text: string): string {
-  if (!MAY_HAVE_SECRET.test(text)) return text;
+export function hidePasswords(text: string, replace = mask): string {
+  if (!mayNameSecret(text)) return text;
+  const hide = (name: string, value: string): string =>
+    isSecret(name, value) ? replace(value, name) : value;
+  const hideNamed = (_: string, name: string, value: string): string => name + hide(name, value);
+  const hidePassword = (_: string, start: string, value: string): string => start + hide('password', value);
   return text
-    .replaceAll(IN_URL, `$1${HIDDEN}@`)
-    .replaceAll(IN_HEADER, `$1${HIDDEN}`)
-    .replaceAll(BASIC_LOGIN, (all, scheme: string, login: string) => (isLogin(login) ? scheme + HIDDEN : all))
+    .replaceAll(IN_URL, hidePassword)
+    .replaceAll(IN_HEADER, hidePassword)
+    .replaceAll(BASIC_LOGIN, (all, scheme: string, login: string) =>
+      decodeLogin(login) === undefined ? all : hidePassword(all, scheme, login),
+    )
     .replaceAll(IN_FORM, hideNamed)
-    .replaceAll(IN_SETTING, (all, start: string, name: string, _, value: string) =>
-      isSecret(nameSetting(name) ?? '', value) ? start + HIDDEN : all,
+    .replaceAll(
+      IN_SETTING,
+      (_, start: string, name: string, _quote, value: string) => start + hide(nameSetting(name) ?? '', value),
     )
     .replaceAll(IN_PAIR, (all, start: string, _, name: string, value: string) =>
-      ENDS_IN_SECRET.test(name) && isSecret(name, value) ? start + HIDDEN : all,
+      ENDS_IN_SECRET.test(name) ? start + hide(name, value) : all,
     )
-    .replaceAll(IN_KEY, (_, names: string, values: string) => `(${names})=(${hideInKey(names, values)})`)
-    .replaceAll(IN_INSERT, hideInSql)
+    .replaceAll(
+      IN_KEY,
+      (_, names: string, values: string) => `(${names})=(${hideInKey(names, values, hide)})`,
+    )
+    .replaceAll(IN_INSERT, (sql) => hideInSql(sql, replace))
     .replaceAll(QUOTED, (all, name: string, _, value: string) => hideNamed(all, name, value))
     .replaceAll(ASSIGNED, hideNamed)
     .replaceAll(AFTER_COLON, hideNamed);
@@ -191,28 +224,26 @@ export function hideInCode(line: string): string {
   return hidePasswords(statement) + comma + hidePasswords(parameters);
 }
 
-function isLogin(base64: string): boolean {
-  return /^[ -~]+:[ -~]*$/.test(Buffer.from(base64, 'base64').toString());
+/** The `user:password` of a Basic login. Undefined for any other text. */
+export function decodeLogin(base64: string): string | undefined {
+  const login = Buffer.from(base64, 'base64').toString();
+  return /^[ -~]+:[ -~]*$/.test(login) ? login : undefined;
 }
 
-function hideNamed(both: string, name: string, value: string): string {
-  return isSecret(name, value) ? name + HIDDEN : both;
-}
-
-function hideInKey(names: string, values: string): string {
+function hideInKey(names: string, values: string, hide: (name: string, value: string) => string): string {
   const [columns, parts] = [names.split(', '), values.split(', ')];
-  if (columns.length !== parts.length) return isSecret(names, values) ? HIDDEN : values;
-  return parts.map((part, at) => (isSecret(columns[at], part) ? HIDDEN : part)).join(', ');
+  if (columns.length !== parts.length) return hide(names, values);
+  return parts.map((part, at) => hide(columns[at], part)).join(', ');
 }
 
 /** Hides the literals of a statement that belong to secret columns. */
-export function hideInSql(sql: string): string {
+export function hideInSql(sql: string, replace = mask): string {
   if (!namesSecret(sql)) return sql;
   const settings = listSecretSettings(sql);
   let [shown, copied] = ['', 0];
   for (const { text, index, literal, names } of listSqlValues(sql)) {
     if (literal === undefined || !(isSecret(names, literal) || settings.includes(literal))) continue;
-    shown += `${sql.slice(copied, index)}'${HIDDEN}'`;
+    shown += `${sql.slice(copied, index)}'${replace(literal, names)}'`;
     copied = index + text.length;
   }
   return shown + sql.slice(copied);
@@ -227,56 +258,50 @@ export function hideSecrets(value: Json): Json {
 }
 
 /**
- * Hides the secrets in each text of the harness's own data. The names of its fields say nothing: a count may stand
- * under the name of an operation, such as `resetPassword`.
- *
- * @param known from `findSecrets`. These words are also hidden where they have no name, such as in an error.
- */
-export function hideInTexts<T>(data: T, known: ReadonlySet<string> = new Set()): T {
-  const hideKnown = (text: string): string =>
-    known.size === 0 ? text : text.replaceAll(WORD, (word) => (known.has(word) ? HIDDEN : word));
-  return mapScalars(data, '', (scalar) =>
-    typeof scalar === 'string' ? hideKnown(hidePasswords(scalar)) : scalar,
-  ) as T;
-}
-
-/** The distinctive words of the secret fields in a value. */
-export function findSecrets(value: unknown): Set<string> {
-  const words = new Set<string>();
-  mapScalars(value, '', (scalar, name) => {
-    if (name !== '' && typeof scalar === 'string' && isSecret(name, scalar))
-      for (const [word] of scalar.matchAll(WORD)) if (!COMMON_WORD.test(word)) words.add(word);
-    return scalar;
-  });
-  return words;
-}
-
-/**
  * Copies only what changes, because a history can fill half of the memory.
  *
  * @param name that of the nearest secret field around the value, or empty
+ * @param rename changes the name of a field
  */
-function mapScalars(
+export function mapScalars(
   value: unknown,
   name: string,
   change: (scalar: string | number, name: string) => string | number,
+  rename?: (field: string) => string,
 ): unknown {
   if (typeof value === 'string' || typeof value === 'number') return change(value, name);
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
     let items: unknown[] | undefined;
     for (let at = 0; at < value.length; at++) {
-      const changed = mapScalars(value[at], name, change);
+      const changed = mapScalars(value[at], name, change, rename);
       if (!Object.is(changed, value[at])) (items ??= value.slice())[at] = changed;
     }
     return items ?? value;
   }
-  let copy = value;
+  let copy: Record<string, unknown> | undefined;
+  let isRenamed = false;
   for (const field in value) {
     const part: unknown = value[field as keyof object];
     const own = nameField(value, field);
-    const changed = mapScalars(part, namesSecret(own) ? own : name, change);
-    if (!Object.is(changed, part)) copy = { ...copy, [field]: changed };
+    const changed = mapScalars(part, namesSecret(own) ? own : name, change, rename);
+    if (!Object.is(changed, part)) (copy ??= { ...value })[field] = changed;
+    isRenamed ||= rename !== undefined && rename(field) !== field;
   }
-  return copy;
+  if (rename === undefined || !isRenamed) return copy ?? value;
+  return Object.fromEntries(Object.entries(copy ?? value).map(([field, part]) => [rename(field), part]));
+}
+
+/** Whether `shown` can be this text with its secrets hidden, on any machine and by any release. */
+export function matchesHidden(shown: string, text: string): boolean {
+  const [first, ...parts] = shown.split(HIDDEN_PART);
+  const last = parts.pop();
+  if (last === undefined || !text.startsWith(first)) return shown === text;
+  let end = first.length;
+  for (const part of parts) {
+    const at = text.indexOf(part, end);
+    if (at < 0) return false;
+    end = at + part.length;
+  }
+  return text.endsWith(last) && end <= text.length - last.length;
 }

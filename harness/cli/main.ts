@@ -1,11 +1,13 @@
 /** The command line. Mounts all commands, and turns their errors into messages and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
-import { hidePasswords } from '../base/passwords.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { reserveStdout } from '../base/threads/stdout.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
+import { hideInStream } from '../base/secrets/hide.ts';
+import { shareDigestKey } from '../base/secrets/registry.ts';
+import { learnVariables } from '../base/secrets/variables.ts';
 import { COMMANDS } from './commands.ts';
 import { groupOptions, listCommandsFirst, shortenHelp } from './common/help.ts';
 
@@ -30,6 +32,9 @@ Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 split
 
 /** How long a finished command waits for abandoned work. */
 const ABANDONED_MS = 1000;
+
+/** Their standard output is data that must arrive unchanged: a user's file, a job's result, or the files of a store. */
+const DATA_COMMANDS = ['dfs', 'job', 'pod'];
 
 function selectCommands(first: string): typeof COMMANDS {
   if (first === '--version' || first === '-V') return [];
@@ -76,6 +81,7 @@ async function runCommandLine(argv: readonly string[]): Promise<void> {
 
 /** Runs the command line and sets the exit code. A user's mistake never shows a stack trace. */
 export async function main(argv: readonly string[]): Promise<void> {
+  hideSecretsInOutput(argv[2]);
   handleProcessErrors();
   try {
     await guardCommand(() => runCommandLine(argv));
@@ -85,6 +91,13 @@ export async function main(argv: readonly string[]): Promise<void> {
   }
   // An abandoned request to an engine that does not answer would keep the process alive until its timeout.
   setTimeout(() => process.stdout.write('', () => process.exit()), ABANDONED_MS).unref();
+}
+
+function hideSecretsInOutput(command: string): void {
+  shareDigestKey();
+  learnVariables(process.env);
+  hideInStream(process.stderr);
+  if (!DATA_COMMANDS.includes(command)) hideInStream(process.stdout);
 }
 
 /**
@@ -104,7 +117,7 @@ function handleProcessErrors(): void {
 function reportError(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   if (error instanceof UsageError || error instanceof HarnessError) {
-    process.stderr.write(`splitbrain: ${printableLines(hidePasswords(error.message))}\n`);
+    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
     return error instanceof UsageError ? EXIT.usage : EXIT.harness;
   }
   const trace = error instanceof Error ? error.stack : messageOf(error);

@@ -1,11 +1,17 @@
 /**
  * Compares the history of a replay with the history that the original run has stored. A simulated run must repeat byte
  * for byte, so the comparison is of the lines of the history file. A difference means that the code has changed, or
- * that it is not deterministic.
+ * that it is not deterministic. A hidden secret matches any text, because machines differ in the secrets they know.
  */
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import type { StoredRun } from './stored-run.ts';
+import { CREDENTIALS } from '../history/external/background.ts';
+import { matchesHidden } from '../base/passwords.ts';
+
+/** Earlier releases recorded each login in such an entry, which moved the indexes of all later entries. */
+const OLD_ENTRY = `"process":"nemesis","type":"info","f":"${CREDENTIALS}"`;
+const INDEX = /^\{"index":\d+,/;
 
 /** The result of comparing the history of a repetition with the recorded history. */
 export type HistoryComparison =
@@ -29,14 +35,22 @@ export function compareHistories(
   { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
   repeated: History,
 ): HistoryComparison {
-  const recordedLines = history.split('\n');
   // After the last line break there is nothing, or a partial line from a run that was killed.
-  recordedLines.pop();
+  const recordedLines = history
+    .split('\n')
+    .slice(0, -1)
+    .filter((line) => !line.includes(OLD_ENTRY));
   const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());
   const length = complete ? Math.max(recordedLines.length, repeatedLines.length) : recordedLines.length;
   for (let entry = 0; entry < length; entry++) {
-    if (recordedLines[entry] !== repeatedLines[entry])
+    if (!isSameEntry(recordedLines.at(entry), repeatedLines.at(entry)))
       return { same: false, entry, before: recordedLines[entry], now: repeatedLines[entry] };
   }
   return { same: true, entries: length };
+}
+
+function isSameEntry(recorded: string | undefined, repeated: string | undefined): boolean {
+  if (recorded === repeated) return true;
+  if (recorded === undefined || repeated === undefined) return false;
+  return matchesHidden(recorded.replace(INDEX, ''), repeated.replace(INDEX, ''));
 }

@@ -10,6 +10,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
+import { restoreSecrets } from '../base/secrets/operations.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
 import { locateTarget } from '../run/checkout.ts';
 import { asksForFaults } from '../run/checks/requirements.ts';
@@ -56,9 +57,21 @@ export interface StoredRun {
 
 /**
  * Reads a run directory (or the `test.json` in one), or a `repro.json`. Throws a UsageError that names the file and the
- * field when the path is neither, or when something is missing or malformed.
+ * field when the path is neither, or when something is missing or malformed. Also throws one that names the variable
+ * to set if the run's settings had a secret.
  */
 export async function readStoredRun(path: string): Promise<StoredRun> {
+  const stored = await readAsStored(path);
+  // The operations get their secrets when the cluster has started, because only then are those of its `env` known.
+  const { operations, known, ...settings } = stored.scenario;
+  const restored = restoreSecrets({ settings, findings: stored.findings });
+  const scenario = { ...restored.settings, ...defined({ operations, known }) };
+  return restored.settings === settings && restored.findings === stored.findings
+    ? stored
+    : { ...stored, scenario, findings: restored.findings };
+}
+
+async function readAsStored(path: string): Promise<StoredRun> {
   if (!existsSync(path)) {
     throw new UsageError(
       `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,

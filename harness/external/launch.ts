@@ -3,6 +3,7 @@ import { posix, resolve } from 'node:path';
 import { z } from 'zod';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { describeThrown } from '../base/mistake.ts';
+import { learnConfiguration } from '../base/secrets/variables.ts';
 import type { Addresses } from '../cluster/access.ts';
 import type { Placement, Service } from './system.ts';
 
@@ -68,11 +69,13 @@ export function launchOf(service: Service, placement: Placement): Launch {
       });
     }
   };
-  return {
+  const launch = {
     args: valueOf('args', z.array(WORD)),
     env: valueOf('env', z.record(z.string(), WORD)) ?? {},
     files: valueOf('files', FILES) ?? {},
   };
+  learnConfiguration(launch);
+  return launch;
 }
 
 function strictPeers(peers: Placement['nodes']): Placement['nodes'] {

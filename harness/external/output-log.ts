@@ -9,7 +9,6 @@ import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import { hidePasswords, hideSecrets } from '../base/passwords.ts';
 import {
   type BackgroundEvent,
   EXITED,
@@ -20,6 +19,7 @@ import {
 import type { LogEntry } from '../history/checker.ts';
 import { type Exit, STARTUP } from '../history/external/startup.ts';
 import { type JsonObject, defined, isJsonObject } from '../base/json.ts';
+import { hideInData, hideText } from '../base/secrets/hide.ts';
 import type { NodeId } from '../node/program.ts';
 import { AssertionReader } from './assertions/reader.ts';
 import { CrashReader } from './crash.ts';
@@ -76,9 +76,7 @@ export class OutputLog {
   /** Records an event that the harness saw, such as a bad message. The level `error` fails the run. */
   event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
     const isEarly = level === 'error' && !this.#countsErrors();
-    this.#append([
-      { time: Date.now(), level: isEarly ? 'warn' : level, event, ...(hideSecrets(fields) as JsonObject) },
-    ]);
+    this.#append([{ time: Date.now(), level: isEarly ? 'warn' : level, event, ...hideInData(fields) }]);
   }
 
   started(): void {
@@ -121,7 +119,7 @@ export class OutputLog {
     const lines = text
       .split(/\r?\n/)
       .filter((line) => !this.assertions.takeLine(line, since))
-      .map((line) => hidePasswords(this.#takeEvent(line)))
+      .map((line) => hideText(this.#takeEvent(line)))
       .filter((line) => line !== '');
     const all = [...this.#shown, ...lines];
     const { first, last } = LINES_SHOWN;
@@ -150,7 +148,7 @@ export class OutputLog {
     if (this.#shown.length === 0) return 'It printed nothing.';
     const shown = [
       'It printed:',
-      ...this.#shown.map((line) => hidePasswords(stripVTControlCharacters(line)).slice(0, SHOWN_LENGTH_MAX)),
+      ...this.#shown.map((line) => hideText(stripVTControlCharacters(line)).slice(0, SHOWN_LENGTH_MAX)),
     ].join('\n    ');
     const { error } = this.#crash;
     return error === undefined || shown.includes(error) ? shown : `${shown}\n  Its error: ${error}`;

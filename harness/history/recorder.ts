@@ -6,9 +6,14 @@
  * A caller that has several entries at once can `hold` them, and must `flush` before it sends their requests. A kill
  * may then lose completions, which leaves their operations unknown. Without timers, the recorder also works unchanged
  * in the simulator.
+ *
+ * Only the file has its secrets hidden. The entries in memory, which the run's checkers read, keep every value.
  */
 import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
+import { hideInStored, hideInTexts } from '../base/secrets/hide.ts';
+import { type NoteOptions, noteOperation } from '../base/secrets/operations.ts';
+import { isSearchName } from './external/run-traits.ts';
 import { formatLine, ordered } from './formats/jsonl.ts';
 import type { Operation } from './operation.ts';
 import { PackedHistory } from './formats/packed.ts';
@@ -44,6 +49,7 @@ class HistoryRecorder implements Recorder {
   readonly packed = new PackedHistory();
   readonly #name: string;
   readonly #sink: RecorderSink | undefined;
+  readonly #secretOptions: NoteOptions;
   readonly #processes = new Processes('entry');
   /** What a failed write has left, and the lines that follow it. */
   #unwritten: Buffer = Buffer.alloc(0);
@@ -51,7 +57,8 @@ class HistoryRecorder implements Recorder {
   #isHeld = false;
   #closed = false;
 
-  constructor(name: string, sink?: RecorderSink) {
+  constructor(name: string, sink?: RecorderSink, isSimulated = false) {
+    this.#secretOptions = { isSimulated };
     this.#name = name;
     this.#sink = sink;
   }
@@ -66,7 +73,7 @@ class HistoryRecorder implements Recorder {
     const violation = this.#processes.take(operation, operation.index);
     if (violation !== undefined)
       throw new Error(`${this.#name}: entry ${operation.index}: ${violation.message}`);
-    const line = this.#sink && formatLine(operation);
+    const line = this.#sink && formatLine(hideInEntry(operation, this.#secretOptions));
     this.packed.add(operation, line?.length);
     if (line === undefined) return operation;
     this.#lines += line;
@@ -111,7 +118,7 @@ class HistoryRecorder implements Recorder {
  * Opens a recorder on a new or empty file. Throws a HarnessError if the file cannot be opened, or if it already has
  * content, because two runs in one file would be unreadable.
  */
-export function openRecorder(path: string): Recorder {
+export function openRecorder(path: string, isSimulated = false): Recorder {
   let file: number;
   try {
     file = openSync(path, 'a');
@@ -122,7 +129,11 @@ export function openRecorder(path: string): Recorder {
     closeSync(file);
     throw new HarnessError(`cannot record to ${path}: it already contains a history; choose a new file`);
   }
-  return recordTo(path, { write: (bytes) => writeSync(file, bytes), close: () => closeSync(file) });
+  return recordTo(
+    path,
+    { write: (bytes) => writeSync(file, bytes), close: () => closeSync(file) },
+    isSimulated,
+  );
 }
 
 /**
@@ -130,8 +141,18 @@ export function openRecorder(path: string): Recorder {
  *
  * @param name how errors refer to the sink
  */
-export function recordTo(name: string, sink: RecorderSink): Recorder {
-  return new HistoryRecorder(name, sink);
+export function recordTo(name: string, sink: RecorderSink, isSimulated = false): Recorder {
+  return new HistoryRecorder(name, sink, isSimulated);
+}
+
+/** Returns the entry as a file may have it, which is the entry itself if it has no secret. */
+export function hideInEntry(entry: Operation, options: NoteOptions): Operation {
+  // The harness's own entries are sentences for people, but a replay of a search reads the names in its report.
+  if (entry.process === 'nemesis') return isSearchName(entry.f) ? hideInStored(entry) : hideInTexts(entry);
+  const hidden = noteOperation(entry, options) ? hideInStored(entry) : entry;
+  if (hidden.error === undefined) return hidden;
+  const error = hideInTexts(hidden.error);
+  return error === hidden.error ? hidden : { ...hidden, error };
 }
 
 export function memoryRecorder(): Recorder {

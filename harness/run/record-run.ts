@@ -54,7 +54,7 @@ export async function recordHistory(
   exchangeSink: ExchangeSink,
 ): Promise<Recording> {
   const { directory } = request;
-  const recorder = openRecorder(join(directory, RUN_FILES.history));
+  const recorder = openRecorder(join(directory, RUN_FILES.history), request.runtime.simulates);
   const history = recorder.packed;
   const follower = await startFollower(request, history);
   reserveDiskSpace(directory);

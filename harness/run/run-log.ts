@@ -9,12 +9,12 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { printableLines } from '../base/words.ts';
+import { hideText } from '../base/secrets/hide.ts';
 import type { Problem } from '../history/checker.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { noteFacts, type RunFacts } from '../store/running.ts';
 import type { RunObserver } from './drive/request.ts';
 import type { FaultRecord } from '../store/results.ts';
-import { hidePasswords } from '../base/passwords.ts';
 
 /** What is known of a run so far. The fields mean the same as in `RunResults`. */
 interface KnownFacts {
@@ -45,7 +45,7 @@ export class RunLog implements RunObserver {
   /** Writes the line to the file and shows it to the user. A `routine` line stays on screen only with `--verbose`. */
   phase(line: string, kind?: 'routine'): void {
     this.write(line);
-    this.#observer.phase(hidePasswords(line), kind);
+    this.#observer.phase(hideText(line), kind);
   }
 
   /** Writes the line to the file without showing it. */
@@ -53,7 +53,7 @@ export class RunLog implements RunObserver {
     try {
       appendFileSync(
         join(this.#directory, RUN_FILES.log),
-        `${new Date().toISOString()} ${printableLines(hidePasswords(line))}\n`,
+        `${new Date().toISOString()} ${printableLines(hideText(line))}\n`,
       );
     } catch {
       // A full disk must not keep the cluster from being stopped. The recorder of the history reports the full disk.

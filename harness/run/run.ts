@@ -8,7 +8,7 @@
  * 4. The nodes' logs and disks are collected, and the cluster is stopped whatever has happened. Steps 2 to 4 are in
  *    record-run.ts.
  * 5. Checkers read the history. Their verdicts and the target's claims give the verdict of the run (checks/).
- * 6. The results and the reports are written.
+ * 6. Secrets that were learned late are hidden in the files. The results and the reports are written.
  *
  * A failure of the harness never discards a verdict. If a report cannot be written or logs cannot be collected, the
  * results list that as a problem. A run that cannot go on is still checked as far as it got, and has reports.
@@ -37,6 +37,8 @@ import { checkInThisThread } from './checks/check-in-thread.ts';
 import { buildResults } from './checks/build-results.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
 import { defined } from '../base/json.ts';
+import { attempt } from '../base/attempt.ts';
+import { RunSecrets, hideInRunFiles } from '../store/run-secrets.ts';
 import type { TestRequest } from './test-request.ts';
 import { type Recording, recordHistory } from './record-run.ts';
 import type { OperationExchanges } from '../history/external/exchange.ts';
@@ -58,7 +60,15 @@ export class UnfinishedRun extends HarnessError {
  */
 export async function runTest(request: TestRequest): Promise<RunRecord> {
   const exchangeSpool = new ExchangeSpool(request.directory);
-  return performRun(request, exchangeSpool).finally(() => exchangeSpool.close());
+  try {
+    return await performRun(request, exchangeSpool);
+  } catch (error) {
+    // The caller needs this error, and not that of a full disk.
+    if (!(error instanceof UnfinishedRun)) attempt(() => hideInRunFiles(request.directory));
+    throw error;
+  } finally {
+    exchangeSpool.close();
+  }
 }
 
 async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): Promise<RunRecord> {
@@ -66,6 +76,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   const log = new RunLog(directory, request.observer);
   const plan = { ...request.plan, schedule, ...defined({ operations }), final };
   log.saveFacts({ owner: ownMark() });
+  const secrets = new RunSecrets(directory, plan);
   writeRunJson(directory, RUN_FILES.plan, plan);
 
   const recording = await recordHistory(request, log, exchangeSpool);
@@ -92,13 +103,14 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recording.stopped;
   const problems = [...recording.problems, ...log.problems];
-  const results = buildResults(
+  const judged = buildResults(
     { plan, target, history, logs, checks, faults, stopped, problems, passNotes },
     { ...recording, gaps },
   );
 
   // The disks help to debug a failure, but only take up space after a pass.
-  if (results.valid === true) discardDisks(directory, plan.nodes);
+  if (judged.valid === true) discardDisks(directory, plan.nodes);
+  const results = await hideSecrets(secrets, { history, results: judged }, log);
   await log.attempt('The repro could not be written', () =>
     request.driver?.writeRepro?.(directory, plan, history),
   );
@@ -165,6 +177,21 @@ async function addEvidence(
   await log.attempt('The exchanges could not be written', () => writeExchanges(directory, exchanges));
   const withHints = addClientHints(withLocations, history, exchanges, findClientCode(request));
   return { checks: await addStatements(withHints, directory, { history, startedMs }), exchanges };
+}
+
+/** Clears the run's files of all secrets that are known by now. Returns the results with what that has to report. */
+async function hideSecrets(
+  secrets: RunSecrets,
+  { history, results }: Pick<RunRecord, 'history' | 'results'>,
+  log: RunLog,
+): Promise<RunRecord['results']> {
+  const notes = [...(results.notes ?? [])];
+  const isDone = await log.attempt(
+    'Secrets could not be hidden',
+    () => void notes.push(...secrets.finish(history)),
+  );
+  const harnessProblems = [...results.harnessProblems, ...(isDone ? [] : log.problems.slice(-1))];
+  return { ...results, harnessProblems, ...(notes.length > 0 && { notes }) };
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */

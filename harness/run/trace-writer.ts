@@ -7,6 +7,7 @@
  */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
+import { hideInJson } from '../base/secrets/hide.ts';
 import type { SimEntry, SimObserver } from '../simulator/observer.ts';
 
 /** Text is buffered up to this length, so that a run with millions of events makes few system calls. */
@@ -68,7 +69,7 @@ export class TraceWriter implements SimObserver {
     this.#buffer = '';
     if (this.#writeError !== undefined) return;
     try {
-      writeFileSync(this.#descriptor, text);
+      writeFileSync(this.#descriptor, hideInJson(text));
     } catch (error) {
       this.#writeError = messageOf(error);
     }

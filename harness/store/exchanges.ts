@@ -5,29 +5,24 @@
  * run first writes all lines to a spool, in chunks. It then keeps the chunks around the failure, and hides their
  * secrets. The spool has no name on the disk, so a killed run leaves no secret behind.
  */
-import { closeSync, existsSync, openSync, readFileSync, readSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { attempt, tryParseJson } from '../base/attempt.ts';
-import { writeRunFile } from '../base/files/run-file.ts';
-import { HIDDEN, hideInTexts, hideSecrets } from '../base/passwords.ts';
+import { openNameless, writeRunFile } from '../base/files/run-file.ts';
+import { hideInData, hideText } from '../base/secrets/hide.ts';
 import type { ExchangeSink } from '../external/exchanges/watch.ts';
-import { CUT, type Exchange, type OperationExchanges } from '../history/external/exchange.ts';
+import { type Exchange, type OperationExchanges } from '../history/external/exchange.ts';
 import { type History, callsAt } from '../history/operation.ts';
 import { RUN_FILES } from './directory.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import type { CheckResult } from './results.ts';
-import { findSecretsOfRun } from './secrets.ts';
 
 /** The most characters in the file. The report embeds all of them. */
 export const EXCHANGES_LENGTH_MAX = 4e6;
 const CHUNK_LENGTH = 64_000;
 /** The most problems of a check, and the most operations of a problem, whose exchanges a long run must keep. */
 const EXPLAINED_MAX = 10;
-/** A client may get a new token for each request. */
-const SECRETS_MAX = 10_000;
-/** The end of a text that was cut may be the start of a secret, which nothing else would recognise. */
-const CUT_WORD = new RegExp(String.raw`(?<![\w+/=.~-])[\w+/=.~-]{1,200}${CUT}$`);
 
 interface Chunk {
   /** The lowest and the highest index of its operations. */
@@ -40,7 +35,6 @@ interface Chunk {
 export class ExchangeSpool implements ExchangeSink {
   readonly #directory: string;
   readonly #chunks: Chunk[] = [];
-  readonly #secrets = new Set<string>();
   #open = { first: Infinity, last: -Infinity, text: '' };
   #length = 0;
   #file: number | undefined;
@@ -56,10 +50,6 @@ export class ExchangeSpool implements ExchangeSink {
     open.last = Math.max(open.last, operation);
     open.text += `${line}\n`;
     if (open.text.length >= CHUNK_LENGTH) this.#closeChunk();
-  }
-
-  addSecret(word: string): void {
-    if (this.#secrets.size < SECRETS_MAX) this.#secrets.add(word);
   }
 
   /** The exchanges that fit into the file, without secrets. If no check has a problem, the run's end is kept. */
@@ -80,11 +70,7 @@ export class ExchangeSpool implements ExchangeSink {
       .flatMap(({ chunk }) => chunk.read().split('\n').slice(0, -1))
       .map((line) => JSON.parse(line) as OperationExchanges)
       .sort((a, b) => a.operation - b.operation);
-    const known = new Set([...this.#secrets, ...findSecretsOfRun(history)]);
-    return kept.map((line) => ({
-      ...line,
-      exchanges: line.exchanges.map((each) => hideInExchange(each, known)),
-    }));
+    return kept.map((line) => ({ ...line, exchanges: line.exchanges.map(hideInExchange) }));
   }
 
   close(): void {
@@ -136,32 +122,20 @@ function readFromFile(file: number, position: number, length: number): Chunk['re
   };
 }
 
-function openNameless(path: string): number {
-  const file = openSync(path, 'w+', 0o600);
-  rmSync(path);
-  return file;
-}
-
-function hideInExchange(exchange: Exchange, known: ReadonlySet<string>): Exchange {
+function hideInExchange(exchange: Exchange): Exchange {
   const hidden = { ...exchange };
   for (const field of ['path', 'body', 'response', 'error'] as const) {
     const text = exchange[field];
-    if (text !== undefined) hidden[field] = hideInText(text, known);
+    if (text !== undefined) hidden[field] = hideInBody(text);
   }
   return hidden;
 }
 
-/** Words with these characters are tokens, such as JWTs and base64, which `hideInTexts` would take apart. */
-const TOKEN = /[\w+/.~%-]{8,}={0,2}/g;
-
-function hideInText(text: string, known: ReadonlySet<string>): string {
+/** A secret field of JSON may have a number, a list or an object as its value. */
+function hideInBody(text: string): string {
   const json = text.startsWith('{') || text.startsWith('[') ? tryParseJson(text) : undefined;
-  const hiddenJson = json && hideSecrets(json);
-  const whole = hiddenJson === json ? text : JSON.stringify(hiddenJson);
-  const uncut = whole.endsWith(CUT) ? whole.replace(CUT_WORD, CUT) : whole;
-  const withoutTokens =
-    known.size === 0 ? uncut : uncut.replaceAll(TOKEN, (word) => (known.has(word) ? HIDDEN : word));
-  return hideInTexts(withoutTokens, known);
+  const hiddenJson = hideInData(json);
+  return hiddenJson === json ? hideText(text) : JSON.stringify(hiddenJson);
 }
 
 export function writeExchanges(directory: string, lines: readonly OperationExchanges[]): void {

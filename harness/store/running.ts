@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import type { ViolatedInvariant } from '../history/external/background.ts';
 import type { Failure, FaultRecord } from './results.ts';
 import { RUN_FILES } from './directory.ts';
+import { hideInTexts } from '../base/secrets/hide.ts';
 
 /** One line of `running.jsonl`, or all of them together. Later lines override earlier ones. */
 export interface RunFacts {
@@ -36,7 +37,7 @@ export function noteFacts(directory: string, facts: RunFacts): void {
   try {
     // The line begins with its line break, so that a torn line before it does not spoil it.
     const file = facts.violated === undefined ? RUN_FILES.running : RUN_FILES.violated;
-    appendFileSync(join(directory, file), `\n${JSON.stringify(facts.violated ?? facts)}`);
+    appendFileSync(join(directory, file), `\n${JSON.stringify(hideInTexts(facts.violated ?? facts))}`);
   } catch {
     // A full disk must not keep a fault from being healed; the recorder of the history reports it.
   }

@@ -1,63 +1,50 @@
 /**
- * A run as it may be shown and published. The files that checkers and replays read keep every value: the history, the
- * plan, the trace and the repro.
+ * A run as reports show it. The record in memory has every value, and so do the files of older runs. Reports also hide
+ * what the files must keep for checkers and replays, such as the password `test` in an operation.
  */
-import { getOrInsert } from '../base/collections.ts';
 import { tryParseJson } from '../base/attempt.ts';
-import type { Json } from '../base/json.ts';
-import { findSecrets, hideInTexts, hideSecrets } from '../base/passwords.ts';
+import { getOrInsert } from '../base/collections.ts';
+import { hideInReport } from '../base/secrets/hide.ts';
+import { learnFromData } from '../base/secrets/learn.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from './reporter.ts';
+import { keepNamesVisible } from './run-secrets.ts';
 
 /** Every report of a run asks, and the answer takes a pass over the whole history. */
 const hiddenRecords = new WeakMap<RunRecord, RunRecord>();
-const secretsByHistory = new WeakMap<
-  History,
-  { readonly length: number; readonly secrets: ReadonlySet<string> }
->();
+const learnedLengths = new WeakMap<History, number>();
 
-/** The secrets that operations have sent or got. */
-export function findSecretsOfRun(history: History): ReadonlySet<string> {
-  const known = secretsByHistory.get(history);
+/** Learns the secrets that operations have sent or got. */
+export function learnFromHistory(history: History): void {
   // A history may still grow.
-  if (known?.length === history.length) return known.secrets;
-  const secrets = findSecrets(history.map(({ value }) => value));
-  secretsByHistory.set(history, { length: history.length, secrets });
-  return secrets;
-}
-
-export function hideInHistory(history: History): History {
-  return hideInData(history, findSecretsOfRun(history));
+  for (let at = learnedLengths.get(history) ?? 0; at < history.length; at++) learnFromData(history[at].value);
+  learnedLengths.set(history, history.length);
 }
 
 export function withoutSecrets(record: RunRecord): RunRecord {
   return getOrInsert(hiddenRecords, record, () => hideInRecord(record));
 }
 
-/** For data whose fields are the user's, or have fixed names. */
-function hideInData<T>(data: T, known: ReadonlySet<string>): T {
-  const hidden = hideSecrets(data as Json);
-  return (known.size === 0 ? hidden : hideInTexts(hidden, known)) as T;
-}
-
 function hideInRecord(record: RunRecord): RunRecord {
-  const { plan, results, history, logs, trace, repro, shrunk } = record;
-  const known = findSecretsOfRun(history);
-  const hide = <T>(data: T): T => hideInData(data, known);
+  const { plan, results, history, logs, trace, repro, shrunk, exchanges } = record;
+  keepNamesVisible(plan);
+  learnFromHistory(history);
+  const hide = <T>(data: T): T => hideInReport(data, 'user');
   function* hideEach<T>(entries: Iterable<T>): Generator<T> {
     for (const entry of entries) yield hide(entry);
   }
-  const scenario = repro && (tryParseJson(repro.text) as { scenario?: Json } | undefined)?.scenario;
+  const scenario = repro && (tryParseJson(repro.text) as { scenario?: unknown } | undefined)?.scenario;
   const hasSecrets = hide(scenario) !== scenario;
   return {
     ...record,
-    plan: hide(plan),
-    results: hideInTexts(results, known),
-    history: hide(history),
     logs: Object.fromEntries(Object.entries(logs).map(([node, log]) => [node, hide(log)])),
+    plan: hide(plan),
+    results: hideInReport(results, 'harness'),
+    history: hide(history),
+    ...(exchanges && { exchanges: hideInReport(exchanges, 'harness') }),
     ...(trace && { trace: { [Symbol.iterator]: () => hideEach(trace) } }),
     ...(shrunk && { shrunk: withoutSecrets(shrunk) }),
-    // With its secrets hidden, the repro would be another run.
+    // With more hidden than its placeholders, the repro would be another run.
     ...(repro && hasSecrets && { repro: { ...repro, text: '', hasSecrets } }),
   };
 }

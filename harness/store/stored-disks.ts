@@ -8,9 +8,12 @@
 import { listAbilities } from '../cluster/abilities.ts';
 import type { Cluster, ClusterPlan } from '../cluster/cluster.ts';
 
+export function isDataWanted(): boolean {
+  return process.env['SPLITBRAIN_KEEP_DATA'] === '1';
+}
+
 export function collectWithDisks(cluster: Cluster, { abilities }: ClusterPlan): Promise<void> {
-  const isAsked = process.env['SPLITBRAIN_KEEP_DATA'] === '1';
   const hasDiskFaults = listAbilities('disk').some((ability) => abilities?.has(ability));
   const databases = cluster.system?.application?.databases ?? [];
-  return cluster.collect({ disks: true, except: isAsked || hasDiskFaults ? [] : databases });
+  return cluster.collect({ disks: true, except: isDataWanted() || hasDiskFaults ? [] : databases });
 }

@@ -18,6 +18,7 @@ import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
 import { relatedNamesShape, shownShape, runKindMarkShapes } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
+import { hideInJson } from '../base/secrets/hide.ts';
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
 const VERSION = 1;
@@ -258,7 +259,7 @@ export class JournalWriter implements Journal {
 
   #append(line: object): void {
     try {
-      appendFileSync(this.#file, `${JSON.stringify(line)}\n`);
+      appendFileSync(this.#file, `${hideInJson(JSON.stringify(line))}\n`);
     } catch (error) {
       throw noRoom('write', this.#file, error);
     }

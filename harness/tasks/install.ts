@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { hidePasswords } from '../base/passwords.ts';
 import { readStoredRun } from '../explore/stored-run.ts';
 import { PROTOCOLS } from '../databases/wire.ts';
 import { placeRoles } from '../external/roles.ts';
@@ -129,7 +128,7 @@ async function listNeeds({ target, param, variant, runtime }: Use): Promise<Need
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     // A target may need a secret that only the tests get. If it is really broken, the suite says so.
-    return [{ name: target, findObstacle: () => ({ message: hidePasswords(error.message), packages: [] }) }];
+    return [{ name: target, findObstacle: () => ({ message: error.message, packages: [] }) }];
   }
   if (system?.kind !== 'service' && system?.kind !== 'roles') return [];
   const databases = placeRoles(system).flatMap(({ spec: { protocol = 'bytes', locate, findServer } }) => {

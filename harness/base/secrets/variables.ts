@@ -1,30 +1,144 @@
 /**
- * Tells which parts of an environment variable are secret. A shell has many variables whose names only mention a
- * secret, such as `TOKEN_TTL` and `SSH_KEY_FILE`. Their values are evidence, and stay visible.
+ * Finds the secrets that the user has configured: in environment variables, and in a program's arguments and files.
+ * Each gets a label that says where it is from, so that a replay can find it again.
+ *
+ * Many names only mention a secret, such as `TOKEN_TTL` and `SSH_KEY_FILE`. Their values are evidence, and stay visible.
  */
+import { readFileSync, readdirSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { parseEnv } from 'node:util';
+import { attempt } from '../attempt.ts';
 import { hidePasswords, isSecret, namesSecretVariable } from '../passwords.ts';
+import { learnFromText, listQueryKeys } from './learn.ts';
+import { addSecret, keepVisible } from './registry.ts';
 
-/** `BASIC_AUTH` and `SLACK_WEBHOOK_URL`. In data, these words name evidence. */
-const OTHER_SECRET = /(?:^|_)(?:AUTH(?:ORIZATION)?|COOKIE|JWT|PAT|WEBHOOK(?:_URL)?)$/;
+/** `BASIC_AUTH` and `SLACK_WEBHOOK_URL`, and two settings of Redis. In data, these words name evidence. */
+const OTHER_SECRET = /(?:^|_)(?:AUTH(?:ORIZATION)?|COOKIE|JWT|PAT|WEBHOOK(?:_URL)?|REQUIREPASS|MASTERAUTH)$/;
 /** The last word of a variable that describes a secret, or of a key that only identifies something. */
 const ABOUT_SECRET = new RegExp(
-  '_(?:FILE|PATH|DIR|DIRECTORY|NAME|PREFIX|TYPE|ALGORITHM|HEADER|TTL|LENGTH|SIZE|COUNT|EXPIRY|EXPIRES_IN|MS)$|' +
+  '_(?:FILE|PATH|DIR|DIRECTORY|NAME|PREFIX|TYPE|ALGORITHM|HEADER|TTL|LENGTH|SIZE|COUNT|EXPIRY|EXPIRES_IN|MS|' +
+    'ENCRYPTION|METHOD|POLICY|PLUGIN|USER|HOST|ENDPOINT|(?<!WEBHOOK_)UR[LI])$|' +
     '(?:^|_)(?:PUBLIC|PRIMARY|CACHE|SORT|PARTITION|ROUTING)_KEY$|^PWD$',
 );
+/** Test setups often use one word as the user, the database and the password. */
+const NAMES_EVIDENCE = /(?:^|_|^PG)(?:USER(?:NAME)?|DB|DATABASE|HOST)$/;
 /** A key in base64 may begin with a slash too, but has neither a dot nor a first folder in one case. */
 const PATH = /^(?:[.~]{1,2}\/|\/(?:[a-z]+|[A-Z][a-z]+)\/|\/[^\s:]*\.\w+$)/;
-/** `https://key@host`, as in the DSN of Sentry. Before a database's host, a single word is a user. */
-const KEY_IN_URL = /\bhttps?:\/\/[^\s:/@]+@/;
+/** `--admin-password secret`, also within the script of a shell. */
+const OPTION = /(?:^|\s)--?([a-z][\w.-]*)[= ](?!-)(?:"([^"]*)"|'([^']*)'|(\S+))/gi;
+/** `API_KEY=secret npm test`. */
+const ASSIGNMENT = /\b([A-Z][A-Z\d_]*)=(?:"([^"]*)"|'([^']*)'|([^\s'"]+))/g;
+/** A line of a configuration in most formats: `name value`, `name = "value"` or `name: value`. */
+const SETTING = /^[ \t-]*(?:export )?"?([a-z][\w.-]*)"?(?: *[=:] *| +)(?:"([^"\n]*)"|'([^'\n]*)'|(\S+))/gim;
+/** A password in the ACL of Redis. */
+const IN_ACL = /^user .*? >(\S+)/gm;
+const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----([^]*?)-----END/g;
+/** Code is full of names such as `token` whose values are more code. */
+const SCRIPT = /\.[cm]?[jt]s$/;
+const ENV_FILE = /^\.env(?:\.(?!.*(?:example|sample|template|dist)).+)?$/;
+/** A search starts the same programs thousands of times. */
+const ENTRIES_KEPT = 10_000;
+
+const seenEntries = new Set<string>();
 
 /** Whether splitbrain hides the value of this environment variable, or a part of it such as the password of a URL. */
 export function isSecretVariable(name: string, value: string): boolean {
-  return isWhollySecret(name, value) || KEY_IN_URL.test(value) || hidePasswords(value) !== value;
+  return isWhollySecret(name, value) || listQueryKeys(value).length > 0 || hidePasswords(value) !== value;
+}
+
+function toCapitals(name: string): string {
+  return name.replaceAll(/(?<=[a-z])(?=[A-Z])|[-.]/g, '_').toUpperCase();
 }
 
 function isWhollySecret(name: string, value: string): boolean {
-  const words = name.replaceAll(/(?<=[a-z])(?=[A-Z])|[-.]/g, '_').toUpperCase();
+  const words = toCapitals(name);
   if (ABOUT_SECRET.test(words) || PATH.test(value)) return false;
   if (!namesSecretVariable(words) && !OTHER_SECRET.test(words)) return false;
   // Under a name such as `KEY`, a number is evidence, as it is under `TOKEN`.
   return isSecret(words, value) || isSecret('token', value);
+}
+
+function isNew(...entry: readonly string[]): boolean {
+  if (seenEntries.size >= ENTRIES_KEPT) seenEntries.clear();
+  return seenEntries.size < seenEntries.add(entry.join('\0')).size;
+}
+
+function learnSetting(name: string, value: string, label: string): void {
+  if (!isNew(label, value)) return;
+  if (NAMES_EVIDENCE.test(toCapitals(name))) keepVisible(value);
+  // A document has the syntax of JSON, which must stay intact wherever else it occurs.
+  if (isWhollySecret(name, value) && !/^\s*[[{]\s*"/.test(value)) {
+    addSecret(value.trim(), name, label);
+    // The header `Bearer secret` is often configured whole.
+    addSecret(value.replace(/^(?:Bearer|Basic|Token) /i, '').trim(), name, label);
+  }
+  learnFromText(value, label);
+  // Logs have one entry for each line.
+  for (const [, key] of value.matchAll(PRIVATE_KEY))
+    for (const line of key.split(/\s+|\\n/)) addSecret(line, name, label);
+}
+
+/** @param source the first part of the labels. The variables of the shell have none. */
+export function learnVariables(
+  variables: Readonly<Record<string, string | undefined>>,
+  source?: string,
+): void {
+  for (const [name, value = ''] of Object.entries(variables))
+    learnSetting(name, value, source === undefined ? name : `${source}.${name}`);
+}
+
+/** Learns the files such as `.env.test` in this directory, which a project's programs load by themselves. */
+export function learnEnvFiles(directory: string): void {
+  for (const name of attempt(() => readdirSync(directory)) ?? [])
+    if (ENV_FILE.test(name)) learnVariables(parseEnv(readTextFile(join(directory, name))));
+}
+
+/** Empty unless it is a regular file. Some password managers make `.env` a named pipe, which would block. */
+export function readTextFile(path: string): string {
+  return attempt(() => (statSync(path).isFile() ? readFileSync(path, 'utf8') : '')) ?? '';
+}
+
+/** Learns a file that the user has declared as a secret, whatever its name. */
+export function learnSecretFile(name: string, text: string): void {
+  learnSetting('password', text, `secrets.${name}`);
+  learnSettings(text, SETTING, 'secrets');
+}
+
+/** Learns the secrets in a command line of the shell. */
+export function learnCommand(command: string): void {
+  for (const pattern of [ASSIGNMENT, OPTION]) learnSettings(command, pattern, 'command');
+  learnFromText(command, 'command');
+}
+
+interface Configuration {
+  readonly args?: readonly string[] | undefined;
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  /** The content of each file, by its path. */
+  readonly files?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** Learns the secrets with which a program of the system under test starts. */
+export function learnConfiguration({ args = [], env = {}, files = {} }: Configuration): void {
+  learnVariables(env, 'env');
+  for (const [at, word] of args.entries()) {
+    const before = at === 0 ? '' : args[at - 1];
+    const option = /^--?[\w.-]+$/.test(before) && !word.startsWith('-') ? before.replace(/^-+/, '') : 'word';
+    learnSetting(option, word, `args.${option}`);
+    for (const pattern of [ASSIGNMENT, OPTION]) learnSettings(word, pattern, 'args');
+  }
+  for (const [path, content] of Object.entries(files)) {
+    const text = content instanceof Uint8Array ? Buffer.from(content).toString() : String(content);
+    if (SCRIPT.test(path) || !isNew(path, text)) continue;
+    const name = basename(path).replace(/\.txt$/, '');
+    // A file such as `admin-password` has nothing but its secret.
+    learnSetting(/\s/.test(text.trim()) ? 'text' : name, text, `files.${name}`);
+    learnSettings(text, SETTING, 'files');
+    for (const [, password] of text.matchAll(IN_ACL)) addSecret(password, 'password', `files.${name}`);
+  }
+}
+
+/** @param pattern has a group for the name, and then groups of which one has the value */
+function learnSettings(text: string, pattern: RegExp, source: string): void {
+  for (const [, name, ...values] of text.matchAll(pattern))
+    learnSetting(name, values.join(''), `${source}.${name}`);
 }

@@ -1,16 +1,13 @@
-import { hideInTexts, hidePasswords } from '../../base/passwords.ts';
-
 /** Writes a result to standard output: a text as it is, and anything else as one line of JSON. */
 export function print(result: string | object): void {
-  process.stdout.write(`${typeof result === 'string' ? result : JSON.stringify(hideInTexts(result))}\n`);
+  process.stdout.write(`${typeof result === 'string' ? result : JSON.stringify(result)}\n`);
 }
 
 /** Columns of a label, as in the summary of a run. */
 const LABEL_WIDTH = 12;
 
 export function printLabelled(label: string, lines: readonly string[]): void {
-  for (const [index, line] of lines.entries())
-    print((index === 0 ? label : '').padEnd(LABEL_WIDTH) + hidePasswords(line));
+  for (const [index, line] of lines.entries()) print((index === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
 }
 
 export function printNote(text: string): void {

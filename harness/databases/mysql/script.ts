@@ -3,7 +3,6 @@
  * delimiter. The server knows nothing of `DELIMITER`, and its errors know nothing of the script's lines.
  */
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { hidePasswords } from '../../base/passwords.ts';
 import { COMMENT, QUOTED } from './sql.ts';
 import type { MysqlClient } from './client.ts';
 
@@ -46,7 +45,7 @@ export async function runScript(client: MysqlClient, script: string, name: strin
   for (const { sql, index } of statements)
     await client.query(sql).catch((error: unknown) => {
       const line = script.slice(0, index).split('\n').length;
-      const message = hidePasswords(messageOf(error)).replaceAll(/\s+/g, ' ');
+      const message = messageOf(error).replaceAll(/\s+/g, ' ');
       const remedy = suggestRemedy(sql, (error as { errno?: number }).errno);
       throw new UsageError(`${name}:${line}: ${message}${remedy}`, { cause: error });
     });

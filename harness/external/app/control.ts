@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { sum } from '../../base/collections.ts';
 import { eventually } from '../../base/polling.ts';
 import { sleep } from '../../base/time.ts';
+import { hideInJson } from '../../base/secrets/hide.ts';
 import type { Access } from '../../cluster/access.ts';
 import type {
   Application,
@@ -189,7 +190,7 @@ export class ApplicationControl implements Application {
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');
     this.#savedBytes += text.length;
-    appendFileSync(join(this.#options.directory, STATEMENTS_FILE), text);
+    appendFileSync(join(this.#options.directory, STATEMENTS_FILE), hideInJson(text));
   }
 
   /** A server that is down, or wants a password, is asked again before the next fault. More is in doubt until then. */

@@ -10,7 +10,6 @@ import type { Json } from '../../base/json.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
 import { loadWithParameters } from '../../base/loading/parameters.ts';
 import { describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
-import { hidePasswords } from '../../base/passwords.ts';
 import { Bell, sleep } from '../../base/time.ts';
 import { HOLDING, type Holding, RAN, UNCAUGHT } from '../../history/external/background.ts';
 import { STARTUP } from '../../history/external/startup.ts';
@@ -187,8 +186,8 @@ class Instance {
       } catch (error) {
         // `fetch` reports a network error as a TypeError with a cause.
         if (isProgrammingError(error) && (error as Error).cause === undefined)
-          return { type: 'bug', message: hidePasswords(describeThrown(error)) };
-        const message = hidePasswords(messageOf(error) || inspect(error, { depth: 0 }).split('\n', 1)[0]);
+          return { type: 'bug', message: describeThrown(error) };
+        const message = messageOf(error) || inspect(error, { depth: 0 }).split('\n', 1)[0];
         return { type: error instanceof Refusal ? 'refused' : 'error', message };
       }
     };

@@ -2,7 +2,6 @@
 import { within } from '../../base/settle.ts';
 import type { Access, InstanceSettings, NodeAccess } from '../../cluster/access.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
-import type { BackgroundEvent } from '../../history/external/background.ts';
 import type { NodeId } from '../../node/program.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import type { ClientProxies } from '../clients/proxies.ts';
@@ -22,7 +21,6 @@ interface AccessOptions {
   readonly deployment: Deployment;
   readonly proxies: ClientProxies | undefined;
   readonly killed: ReadonlySet<NodeId>;
-  readonly report: (event: BackgroundEvent) => void;
 }
 
 export class ClusterAccess {
@@ -37,14 +35,10 @@ export class ClusterAccess {
   #nodesByAddress: Map<string, NodeId | undefined> | undefined;
 
   constructor(options: AccessOptions) {
-    const { nodes, deployment, report } = options;
+    const { nodes, deployment } = options;
     this.#options = options;
     this.entries = deployment.entries ?? nodes;
-    this.users = new Users({
-      findAccess: () => this.to(this.entries[0], READY_MS),
-      // The credentials of a borrowed cluster outlive the run, so no file may get them.
-      report: (event) => (deployment.isBorrowed === true ? undefined : report(event)),
-    });
+    this.users = new Users({ findAccess: () => this.to(this.entries[0], READY_MS) });
   }
 
   get everyone(): NodeId[] {

@@ -8,6 +8,7 @@ import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync
 import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
+import { learnSecretFile, readTextFile } from '../../base/secrets/variables.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
 import { bytesOf } from './container.ts';
@@ -132,6 +133,8 @@ export class Volumes {
         (variable &&
           (this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`)));
       const [mode, uid, gid] = ['mode', 'uid', 'gid'].map((key) => grant.get(key));
+      if (kind === 'secrets')
+        learnSecretFile(name, text ?? readTextFile(definition.need('file').localPath()));
       if (text !== undefined)
         return [
           target,

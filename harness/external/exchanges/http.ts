@@ -10,6 +10,7 @@ import { constants, gunzipSync } from 'node:zlib';
 import { attempt } from '../../base/attempt.ts';
 import { describeNetworkError } from '../../base/errors.ts';
 import { namesSecretHeader } from '../../base/passwords.ts';
+import { learnFromHeader } from '../../base/secrets/learn.ts';
 import type { HttpRequest } from '../../cluster/access.ts';
 import { type ExchangeOutcome, onceConnected } from '../../cluster/call.ts';
 import { CUT } from '../../history/external/exchange.ts';
@@ -86,7 +87,7 @@ export class RecordedRequest {
     const lowerName = name.toLowerCase();
     if (USUAL_HEADER.test(lowerName)) return;
     this.#exchange.headers = [...(this.#exchange.headers ?? []), lowerName];
-    if (namesSecretHeader(lowerName)) this.#log.context.noteSecretHeader(lowerName, String(value));
+    if (namesSecretHeader(lowerName)) learnFromHeader(lowerName, String(value));
   }
 
   addBody(piece: unknown): void {

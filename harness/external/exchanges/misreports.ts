@@ -10,7 +10,6 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
 import { atFunction } from '../../base/mistake.ts';
-import { hidePasswords } from '../../base/passwords.ts';
 import type { Completion, Invocation } from '../../client/client.ts';
 import type { Signatures } from '../../client/signature.ts';
 import {
@@ -133,7 +132,7 @@ export class MisreportDetector {
       isCertain: type === 'fail' && onlyWrites && first.contradiction.traffic === undefined,
       sentence:
         `The client's function "${f}"${atFunction(known.code)} reported ${reported}: ` +
-        `${hidePasswords(describeExchange(first.contradiction))}.`,
+        `${describeExchange(first.contradiction)}.`,
       remedy: REMEDIES[type],
     };
   }

@@ -11,8 +11,6 @@ export interface LogContext {
   /** The node that has this address, `host:port`. */
   findNode(address: string): NodeId | undefined;
   noteSent(exchange: Exchange): void;
-  /** Called with the value of each secret header, so that bodies can be searched for it. */
-  noteSecretHeader(name: string, value: string): void;
 }
 
 /** The most characters that are kept of a body, a path or an error. */

@@ -2,7 +2,6 @@
  * Follows the exchanges of a run's clients. It gives each operation a log, passes finished logs on to be stored, and
  * at the end says which outcomes were misreported and which nodes got no request.
  */
-import { listCredentials } from '../../base/passwords.ts';
 import { formatList, listFew, plural } from '../../base/words.ts';
 import type { Completion, Invocation } from '../../client/client.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
@@ -16,8 +15,6 @@ import { type LogContext, OperationLog } from './operation-log.ts';
 /** Stores the exchanges of a run that has a directory. */
 export interface ExchangeSink {
   add(operation: number, line: string): void;
-  /** Takes a word that no stored exchange may contain. */
-  addSecret(word: string): void;
 }
 
 export interface ExchangeFindings {
@@ -71,11 +68,6 @@ export class ExchangeWatch implements LogContext {
   noteSent({ node, address = '' }: Exchange): void {
     if (node === undefined) this.#foreign.add(address);
     else this.#reached.add(node);
-  }
-
-  noteSecretHeader(name: string, value: string): void {
-    if (this.#sink !== undefined)
-      for (const word of listCredentials([name, value])) this.#sink.addSecret(word);
   }
 
   /** @param operation the history's index of the invocation, if the history has it */

@@ -10,6 +10,7 @@ import { checkServerIdentity } from 'node:tls';
 import { tryParseJson } from '../../base/attempt.ts';
 import { exchange } from '../../cluster/call.ts';
 import type { Json } from '../../base/json.ts';
+import { learnFromMessage, learnFromText } from '../../base/secrets/learn.ts';
 import {
   type Http,
   HttpError,
@@ -107,6 +108,8 @@ export class HttpClient {
   /** Throws `NeverSent` if the destination has an obstacle. */
   #begin(to: Destination, path: string, request: HttpRequest): BegunRequest {
     const outgoing = this.#prepare(to, path, request);
+    learnFromText(path);
+    learnFromMessage(outgoing.headers, outgoing.body);
     const record = recordRequest(to.address, outgoing);
     if (to.obstacle !== undefined) throw giveUp(to.obstacle, record);
     return { to, outgoing, record };
@@ -120,8 +123,9 @@ export class HttpClient {
         unwatched(() => exchange(this.#open(to, outgoing), outgoing.body, timeoutMs)),
     );
     record?.setOutcome(outcome);
-    if ('response' in outcome) return outcome.response;
-    throw toError(outcome);
+    if (!('response' in outcome)) throw toError(outcome);
+    learnFromMessage(outcome.response.headers, outcome.response.text);
+    return outcome.response;
   }
 
   async *#stream(

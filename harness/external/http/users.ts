@@ -4,7 +4,6 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { describeValue } from '../../base/mistake.ts';
-import { HIDDEN, listCredentials } from '../../base/passwords.ts';
 import {
   type Access,
   HttpError,
@@ -16,7 +15,6 @@ import {
   type UserSession,
   hostAndPort,
 } from '../../cluster/access.ts';
-import { type BackgroundEvent, CREDENTIALS } from '../../history/external/background.ts';
 import { Refusal } from '../../node/program.ts';
 import { type Visit, findVisit } from '../visit.ts';
 import { type Content, encodeBody, encodeQuery } from './bodies.ts';
@@ -46,11 +44,6 @@ export class HttpRefusal extends Refusal {
 interface UsersOptions {
   /** For requests outside any visit, such as those of an invariant. */
   readonly findAccess: () => Access;
-  /**
-   * Gets each credential once. Statements and logs have them without a telling name, as in `GET login:…`. Reports hide
-   * a word everywhere if the history has it under a name such as `secret` (store/secrets.ts).
-   */
-  readonly report: (event: BackgroundEvent) => void;
 }
 
 export class Users implements SystemUsers {
@@ -96,7 +89,6 @@ interface Outgoing extends UserRequest {
 class User implements UserSession {
   headers: UserSession['headers'] = {};
   #ownJar = new CookieJar();
-  readonly #credentials = new Set<string>();
   readonly #options: UsersOptions;
 
   constructor(options: UsersOptions) {
@@ -146,8 +138,7 @@ class User implements UserSession {
       const { status, text } = response;
       if ((status >= 200 && status < 300) || isRedirectAfterWrite(method, status))
         return parseBody(text) as never;
-      const shown = [...this.#credentials].reduce((rest, word) => rest.replaceAll(word, HIDDEN), text);
-      const error = new HttpError({ ...response, text: shown });
+      const error = new HttpError(response);
       throw isRefusing(status) ? new HttpRefusal(error) : error;
     };
   }
@@ -187,25 +178,13 @@ class User implements UserSession {
     const ports = Object.keys(visit.access.reach);
     const { method, url, content, port = ports.includes('http') ? 'http' : ports[0] } = outgoing;
     const request = { method, headers: this.#mergeHeaders(outgoing), body: content?.body ?? '' };
-    this.#learn(Object.entries(request.headers));
     const response = await visit.access.request(port, url.pathname + url.search, request);
     const { status, headers } = response;
-    for (const header of [headers['set-cookie'] ?? []].flat()) {
-      this.#jar.store(header, url.pathname);
-      this.#learn([['cookie', header.split(';', 1)[0]]]);
-    }
+    for (const header of [headers['set-cookie'] ?? []].flat()) this.#jar.store(header, url.pathname);
     if (REDIRECTS.includes(status) && !REPEATS.includes(status))
       visit.redirect = { location: String(headers.location ?? ''), isAfterWrite: !isRead(method) };
     if (isRead(method) || isRefusing(status) || REPEATS.includes(status)) visit.harmless++;
     return response;
-  }
-
-  #learn(headers: readonly (readonly [string, string])[]): void {
-    const secret = [...new Set(headers.flatMap(listCredentials))].filter(
-      (word) => !this.#credentials.has(word),
-    );
-    for (const word of secret) this.#credentials.add(word);
-    if (secret.length > 0) this.#options.report({ f: CREDENTIALS, value: { secret } });
   }
 
   #findVisit(): Visit {

@@ -8,6 +8,7 @@ import { assignments, execIn } from '../../platform/docker/exec.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { NANOS_PER_MS, sleep } from '../../base/time.ts';
+import { learnConfiguration } from '../../base/secrets/variables.ts';
 import { SDK_OUTPUT } from '../assertions/file.ts';
 import { locateAssertions, mountAssertions } from './assertions.ts';
 import { copyData } from './collect.ts';
@@ -173,6 +174,7 @@ type ContainerPlan = Pick<PodPlan, 'spec' | 'inside' | 'image' | 'generation'> &
 /** Everything about the user's container but its network. */
 export function describeContainer(plan: ContainerPlan): Docker.ContainerCreateOptions {
   const { runId, spec, inside, image, additions, generation } = plan;
+  learnConfiguration(inside);
   const memory = (inside.memoryMiB ?? 0) * 2 ** 20;
   const { test = [], intervalMs = 0, timeoutMs = 0 } = inside.healthcheck ?? { test: ['NONE'] };
   return {

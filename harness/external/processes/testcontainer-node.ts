@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type Docker from 'dockerode';
 import { UsageError } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
+import { learnVariables } from '../../base/secrets/variables.ts';
 import { Relay } from '../../cluster/links/relay.ts';
 import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
@@ -61,6 +62,7 @@ export class TestcontainerNode extends ContainerMember {
     const [{ port }] = this.ports.values();
     const address = `${LOOPBACK}:${port}`;
     const credentials = readCredentials(started, this.#spec, field);
+    learnVariables({ password: credentials.password, rootPassword: credentials.rootPassword }, 'login');
     this.addresses.push(address);
     for (const known of this.addresses) CREDENTIALS.set(known, credentials);
     this.watch(container);

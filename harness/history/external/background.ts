@@ -34,7 +34,7 @@ export const DRAINED = 'drained';
 export const INVARIANTS = 'invariants';
 /** Every run of an application ends with this entry. Its value is a `ServiceUse`. */
 export const SERVICES = 'services';
-/** A user has got or sent these cookies or tokens. Reports hide them everywhere. */
+/** Only in older histories: the cookies and tokens of a user. */
 export const CREDENTIALS = 'credentials';
 
 /** An event as a node reports it, before the history gives it a time. */

@@ -9,6 +9,7 @@
  */
 
 import { defined } from '../../base/json.ts';
+import { matchesHidden } from '../../base/passwords.ts';
 
 /** Sets of faults, where each set is enough to cause a failure. A fault is `family:kind`, or a whole family. */
 export type Triggers = readonly (readonly string[])[];
@@ -85,6 +86,8 @@ function coversOrigin(given: FindingKey, key: FindingKey): boolean {
   const wanted = formatOrigin(given);
   const own = formatOrigin(key);
   if (given.origin === undefined || wanted === own || wanted === key.origin) return true;
+  // A user copies the name from a report, which has its secrets hidden.
+  if (matchesHidden(wanted, own)) return true;
   // The star of a pattern of keys is a part of its name, so `user:*` does not mean `user:*:balance`.
   return wanted.endsWith('*') && own !== '' && own.startsWith(wanted.slice(0, -1)) && !own.startsWith(wanted);
 }

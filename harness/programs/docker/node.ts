@@ -10,6 +10,7 @@ import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog, lastLines } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
+import { hideInLines } from '../../base/secrets/hide.ts';
 import { unpackLive } from '../../platform/docker/archive.ts';
 import { Container } from '../../platform/docker/container.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../platform/descriptors.ts';
@@ -203,7 +204,7 @@ export class DockerNode {
         ),
       read: () => this.log(),
     });
-    await writeFile(join(directory, 'node.log'), text + this.#silentExits);
+    await writeFile(join(directory, 'node.log'), hideInLines(text + this.#silentExits));
     if (doubt !== undefined) throw this.#error(`the end of its log may be missing. ${doubt}`);
   }
 

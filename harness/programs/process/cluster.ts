@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { findOnPath } from '../../platform/executable.ts';
 import { HAS_PROC } from '../../platform/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
-import { writeRunFile } from '../../base/files/run-file.ts';
+import { writeWholeFile } from '../../base/files/run-file.ts';
 import { bundleNode } from '../../platform/bundle.ts';
 import { type Cluster, type ClusterPlan, type Parts, requireProgram } from '../../cluster/cluster.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
@@ -108,8 +108,8 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
   async #bundle(): Promise<void> {
     const { directory, versions = {} } = this.plan;
     mkdirSync(directory, { recursive: true });
-    writeRunFile(directory, SCRIPT, await bundleNode(requireProgram(this.plan)));
+    writeWholeFile(directory, SCRIPT, await bundleNode(requireProgram(this.plan)));
     for (const [version, script] of this.#scripts)
-      writeRunFile(directory, basename(script), await bundleNode(versions[version]));
+      writeWholeFile(directory, basename(script), await bundleNode(versions[version]));
   }
 }

@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, basename } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
-import { writeRunFile } from '../../base/files/run-file.ts';
+import { writeWholeFile } from '../../base/files/run-file.ts';
 import { asPromise } from '../../base/settle.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Address } from '../../node/config.ts';
@@ -87,7 +87,7 @@ export class ProcessLinks {
     const file = hostsFile(node);
     mkdirSync(dirname(file), { recursive: true });
     // Replaced atomically, because the node may be reading the file.
-    writeRunFile(dirname(file), basename(file), found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
+    writeWholeFile(dirname(file), basename(file), found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
   }
 
   #onEach(links: readonly Link[], act: (proxy: LinkProxy) => void): Promise<void> {

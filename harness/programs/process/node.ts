@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSyn
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
-import { writeRunFile } from '../../base/files/run-file.ts';
+import { writeWholeFile } from '../../base/files/run-file.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../platform/descriptors.ts';
 import { runCommand } from '../../platform/run-command.ts';
 import { LocalNode } from '../../platform/process/local-node.ts';
@@ -147,7 +147,7 @@ export class ProcessNode extends LocalNode {
 
   /** Writes the node's fault state (harness/node/fault-state.ts). */
   writeFaultFile(text: string): void {
-    writeRunFile(this.#directory, 'trouble.json', text);
+    writeWholeFile(this.#directory, 'trouble.json', text);
   }
 
   log(): string {

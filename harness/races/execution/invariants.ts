@@ -5,7 +5,7 @@
  * background jobs are over.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
+import { hideSecrets } from '../../base/passwords.ts';
 import { poll } from '../../base/polling.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
@@ -77,8 +77,7 @@ async function findViolation(
   { name, reader, isEventual }: NamedInvariant,
   succeeded: readonly Operation[],
 ): Promise<Violation | undefined> {
-  const toMessage = (reason: unknown): string =>
-    `the invariant "${name}": ${hidePasswords(messageOf(reason))}`;
+  const toMessage = (reason: unknown): string => `the invariant "${name}": ${messageOf(reason)}`;
   const evaluate = (): Promise<Look> =>
     reader
       .look({ succeeded, wantsDigest: false, phase: 'during', timeoutMs: TIMEOUT_MS })

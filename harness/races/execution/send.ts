@@ -17,7 +17,6 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue } from '../../base/mistake.ts';
-import { hidePasswords } from '../../base/passwords.ts';
 import { within } from '../../base/settle.ts';
 import type { Access, SystemAccess } from '../../cluster/access.ts';
 import { forwardToInstance } from '../../external/app/instance-client.ts';
@@ -76,7 +75,7 @@ export async function prepareRequests(
   try {
     requests = await within(timeoutMs, currentCall.run({ access, successes }, call));
   } catch (error) {
-    throw new UsageError(`requests failed: ${hidePasswords(describeThrown(error, setUp))}`, { cause: error });
+    throw new UsageError(`requests failed: ${describeThrown(error, setUp)}`, { cause: error });
   }
   assertRequests(requests, setUp);
   return { requests, successes };

@@ -8,7 +8,6 @@
  */
 import { startup } from '../../../checkers/standard/startup.ts';
 import type { Json } from '../../base/json.ts';
-import { hideInTexts } from '../../base/passwords.ts';
 import { fromNow } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { SERVICES } from '../../history/external/background.ts';
@@ -18,7 +17,6 @@ import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
 import { findServiceUse } from '../../run/application/background.ts';
 import { type DriveOutcome, createEmptyOutcome } from '../../run/drive/request.ts';
 import type { Driver, StartedRun } from '../../run/test-request.ts';
-import { findSecretsOfRun } from '../../store/secrets.ts';
 import { races } from './checker.ts';
 import { writeRaceRepro } from './repro.ts';
 import { type SearchContext, SearchRun } from './search-run.ts';
@@ -51,7 +49,7 @@ async function driveRaces(
   // Entries that come from no client belong to the process `nemesis`.
   const addEntry: SearchContext['addEntry'] = (name, value) =>
     recorder.record({ process: 'nemesis', type: 'info', f: name, time: time.now(), value: value as Json });
-  const say = createProgressLogger(run, recorder);
+  const say = createProgressLogger(run);
   await new SearchRun({ run, cluster, addEntry, say, begunMs }).perform(searchRaces);
   addEntry(SERVICES, (await findServiceUse(cluster.system?.application)) ?? {});
   return {
@@ -61,16 +59,12 @@ async function driveRaces(
 }
 
 /** Returns the function with which the search reports progress. A *kept* line appears in every kind of log. */
-function createProgressLogger({ log }: StartedRun, recorder: Recorder): SearchContext['say'] {
+function createProgressLogger({ log }: StartedRun): SearchContext['say'] {
   let lastKeptMs = performance.now();
   return (line, kind) => {
     const isKept = kind === undefined || performance.now() - lastKeptMs > KEPT_PROGRESS_INTERVAL_MS;
-    if (isKept) {
-      lastKeptMs = performance.now();
-      log.phase(hideInTexts(line, findSecretsOfRun(recorder.operations)));
-    } else {
-      log.phase(line, kind);
-    }
+    if (isKept) lastKeptMs = performance.now();
+    log.phase(line, isKept ? undefined : kind);
   };
 }
 

@@ -1,7 +1,6 @@
 /**
- * Runs the search for races (../search.ts) for drive.ts, and adds its results to the *history*, the record of the run
- * that checker.ts judges. The results are the search's report, and the credentials of the users, which reports must
- * know in order to hide them.
+ * Runs the search for races (../search.ts) for drive.ts, and adds its report to the *history*, the record of the run
+ * that checker.ts judges.
  *
  * A finding is valid even if the search does not finish. So after Ctrl-C, or after an error, the history still gets a
  * report of what has been found so far.
@@ -9,12 +8,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { type Json, defined } from '../../base/json.ts';
+import { defined } from '../../base/json.ts';
 import { quoted } from '../../base/shell.ts';
+import { learnCredential } from '../../base/secrets/learn.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { CREDENTIALS } from '../../history/external/background.ts';
 import {
   RACES,
   type RaceFinding,
@@ -58,10 +56,7 @@ export class SearchRun {
 
   /** Call once. Rejects if the search does. */
   async perform(searchRaces: (options: RaceSearchOptions) => Promise<RaceReport>): Promise<void> {
-    const { run, cluster } = this.#context;
-    const stopListening = cluster.system?.listen?.(({ f: eventName, value }) => {
-      if (eventName === CREDENTIALS) this.#addCredentials(value);
-    });
+    const { run } = this.#context;
     try {
       const report = await abandonAfterInterrupt(searchRaces(this.#createOptions()), run.signal);
       const untestedReasons = run.signal.aborted ? [] : listUntestedReasons(this.#settings, report);
@@ -72,7 +67,6 @@ export class SearchRun {
       if (report !== undefined) this.#addReport(report);
       throw error;
     } finally {
-      stopListening?.();
       await this.#freshClusters.awaitStopped();
     }
   }
@@ -91,7 +85,7 @@ export class SearchRun {
       directory: run.clusterPlan.directory,
       signal: run.signal,
       say,
-      onCredentials: (secret) => this.#addCredentials({ secret }),
+      onCredentials: (secrets) => secrets.forEach(learnCredential),
       onBegin: (createReport) => (this.#createInterruptedReport = createReport),
       onFinding: (finding) => this.#addFinding(finding),
     };
@@ -117,11 +111,6 @@ export class SearchRun {
   #addReport(report: RaceReport): void {
     const { only, part, strict } = this.#settings;
     this.#context.addEntry(RACES, { ...report, ...defined({ only, part, strict }) });
-  }
-
-  /** If the history cannot be written, the entry stays in memory, and the error comes again with the report. */
-  #addCredentials(value: Json): void {
-    attempt(() => this.#context.addEntry(CREDENTIALS, value));
   }
 }
 

@@ -9,7 +9,6 @@
 import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { CREDENTIALS } from '../../history/external/background.ts';
 import type { AppSession } from '../execution/app-session.ts';
 import { prepareRequests } from '../execution/send.ts';
 import { assertKnownRequests, selectTrials } from '../planning/selection.ts';
@@ -109,10 +108,6 @@ export class WrittenSearch {
     let hasStarted = false;
     const confirmOn = (cluster: Cluster): Promise<void> => {
       hasStarted = true;
-      // Findings show this cluster's data, so the reports must hide its users' tokens and passwords too.
-      cluster.system?.listen?.(({ f: eventName, value }) => {
-        if (eventName === CREDENTIALS) options.onCredentials((value as { secret: string[] }).secret);
-      });
       return this.#withStartingState(cluster, (session, state) => findings.confirm(session, state));
     };
     await options.withFreshCluster(confirmOn).catch((error: unknown) => {

@@ -4,7 +4,7 @@
  * checker tell an invariant that was really tested from an invariant that passed only because it saw nothing.
  */
 import { type Json, defined } from '../../base/json.ts';
-import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
+import { hideSecrets } from '../../base/passwords.ts';
 import type { Look } from '../../external/invariants/invariant.ts';
 import type { InvariantOutcome, SomeChecks } from '../../history/external/background.ts';
 
@@ -62,8 +62,7 @@ export class InvariantTally {
     this.#heldCount++;
     if (this.#isEventual) return;
     this.#heldNs = begunNs;
-    if (refutedViolation !== undefined)
-      this.#refuted = countCheck(this.#refuted, hidePasswords(refutedViolation));
+    if (refutedViolation !== undefined) this.#refuted = countCheck(this.#refuted, refutedViolation);
   }
 
   /** The lack of a result counts only with `mustHold`, which says that a violation would have been a failure. */

@@ -9,7 +9,6 @@
  * (invariant-tally.ts), which checkers/standard/invariants.ts judges.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import { hidePasswords } from '../../base/passwords.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
@@ -181,7 +180,7 @@ export class InvariantWatch {
       phase,
       timeoutMs,
     });
-    return hasResult(look) ? look : { ...look, why: hidePasswords(look.why) };
+    return hasResult(look) ? look : { ...look, why: look.why };
   }
 
   /** Records the invariant's outcome, unless that has been done. */
@@ -192,7 +191,7 @@ export class InvariantWatch {
   }
 
   #toUsageError(error: unknown): UsageError {
-    return new UsageError(`the invariant "${this.#name}": ${hidePasswords(messageOf(error))}`, {
+    return new UsageError(`the invariant "${this.#name}": ${messageOf(error)}`, {
       cause: error,
     });
   }

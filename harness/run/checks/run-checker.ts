@@ -23,12 +23,12 @@ import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { describeThrown } from '../../base/mistake.ts';
+import { hideInVerdict } from '../../base/secrets/hide.ts';
+import { learnFromHistory } from '../../store/secrets.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult } from '../../store/results.ts';
 import { findCut, withTimeUp } from '../../history/time-up.ts';
 import { isPrefixClosed } from './online-checks.ts';
-import { hideInTexts } from '../../base/passwords.ts';
-import { findSecretsOfRun } from '../../store/secrets.ts';
 
 /** Returns the checkers that have something to check in this run (`Checker.applies`). */
 export function filterApplicable(
@@ -56,8 +56,8 @@ export async function runChecker(
     const cut = needsCompleteRun ? findCut(history) : undefined;
     if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - beganMs);
     // The search for secrets reads the whole history, so it is skipped for a pass, which has no problems to show.
-    const secrets = findSecretsOfRun(rawVerdict.valid === true ? [] : history);
-    const verdict = hideInTexts(requireEvidence(rawVerdict), secrets);
+    if (rawVerdict.valid !== true) learnFromHistory(history);
+    const verdict = hideInVerdict(requireEvidence(rawVerdict));
     const problems = verdict.problems.map(sanitizeProblem);
     const tookMs = Math.round(performance.now() - beganMs);
     const hasUsedAllTime = tookMs >= context.timeoutMs;

@@ -8,6 +8,7 @@
  * - Real nodes have another loop for runs in steps (steps/real/loop.ts).
  */
 import { Bell } from '../../base/time.ts';
+import { restoreSecrets } from '../../base/secrets/operations.ts';
 import { followsRule } from '../../cluster/rules.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clientsAndNemesis } from '../../generator/index.ts';
@@ -64,7 +65,10 @@ function runSchedule(run: LiveRun): Promise<void> {
     nemesis: followsRule(plan, 'quickFaults') ? undefined : run.nemesis,
     pace: run.failovers.pace,
   });
-  const work = operations === undefined ? run.failovers.createWork() : createScriptedGenerator(operations);
+  const work =
+    operations === undefined
+      ? run.failovers.createWork()
+      : createScriptedGenerator(restoreSecrets(operations));
   return run.interpret(untilRecovered(clientsAndNemesis(work, faults), run));
 }
 

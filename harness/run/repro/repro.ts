@@ -20,6 +20,8 @@ import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
 import { relatedNamesShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
+import { hideInJson } from '../../base/secrets/hide.ts';
+import { noteOperation } from '../../base/secrets/operations.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { writeMochaFile } from './mocha-file.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
@@ -221,6 +223,8 @@ export function formatReplayCommand(runtime = 'sim'): string {
  */
 export function formatRepro(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
+  const isSimulated = (runtime ?? 'sim') === 'sim';
+  for (const operation of scenario.operations ?? []) noteOperation(operation, { isSimulated });
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));
@@ -237,7 +241,7 @@ export function formatRepro(repro: Repro, command = formatReplayCommand(repro.ru
     kept,
     versions,
   });
-  return [
+  const lines = [
     '{',
     `  "splitbrainRepro": ${FORMAT_VERSION},`,
     `  "failure": ${JSON.stringify({ checker: failure.kind, summary: failure.summary })},`,
@@ -247,7 +251,8 @@ export function formatRepro(repro: Repro, command = formatReplayCommand(repro.ru
     '  }',
     '}',
     '',
-  ].join('\n');
+  ];
+  return hideInJson(lines.join('\n'));
 }
 
 /** Returns the text of each field of the scenario. The two long lists come last. */

@@ -12,10 +12,17 @@ import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../../base/loading/loader.ts';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
-import { loadWithParameters, readParam, realPath, withParam } from '../../base/loading/parameters.ts';
+import {
+  loadWithParameters,
+  parseParam,
+  readParam,
+  realPath,
+  withParam,
+} from '../../base/loading/parameters.ts';
 import { UsageError, didYouMean, ParamError } from '../../base/errors.ts';
 import { asPromise } from '../../base/settle.ts';
 import { isOfPackage, pathOf } from '../../base/stack.ts';
+import { learnEnvFiles, learnVariables } from '../../base/secrets/variables.ts';
 import { placeRoles } from '../../external/roles.ts';
 import type { System } from '../../external/system.ts';
 import { isSearchName } from '../../history/external/run-traits.ts';
@@ -31,6 +38,17 @@ import { assertAllowedErrorsNameOperations } from './assert-names.ts';
  * parameters (`--param`). Throws a UsageError if the target is not valid, or if those values do not fit.
  */
 export async function loadTarget(url: string): Promise<Target> {
+  try {
+    return await importTarget(url);
+  } finally {
+    // Only now, because the target's modules may set variables, as dotenv does.
+    learnVariables(process.env);
+    for (const directory of new Set([process.cwd(), dirname(pathOf(url))])) learnEnvFiles(directory);
+  }
+}
+
+async function importTarget(url: string): Promise<Target> {
+  learnVariables(Object.fromEntries(parseParam(readParam(url))), 'param');
   // A project's package.json stands for a target with the databases that the project's files name.
   if (basename(pathOf(url)) === 'package.json') {
     const { describeProject } = await import('../../project/project.ts');

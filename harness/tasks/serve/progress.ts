@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { NANOS_PER_SECOND } from '../../base/time.ts';
+import { hideInReport } from '../../base/secrets/hide.ts';
 import { RATE_SECONDS, type Progress } from '../../../reports/suite/run-view.ts';
 import type { Operation } from '../../history/operation.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { parseLine, readFacts } from '../../store/shapes.ts';
-import { hideInHistory } from '../../store/secrets.ts';
 
 const PHASES_MAX = 3;
 const LATEST_MAX = 12;
@@ -52,7 +52,7 @@ export class ProgressReader {
       counts: { ...this.#counts },
       rates: Array.from({ length }, (_, place) => this.#getRate(now - length + place)),
       faults: Object.values(readFacts(this.#directory).faults ?? {}),
-      latest: hideInHistory(this.#latest).toReversed(),
+      latest: hideInReport(this.#latest, 'user').toReversed(),
     };
   }
 

@@ -4,7 +4,6 @@
  * only looks like an error.
  */
 import { stripVTControlCharacters } from 'node:util';
-import { hidePasswords } from '../../../base/passwords.ts';
 
 /** The limits of a quote. It should hold a test's title and a short assertion, and still fit into a summary. */
 const QUOTE_MAX = { lines: 7, characters: 350 };
@@ -38,7 +37,7 @@ const CLUTTER =
 /** npm ends the output of a failed script with such lines, which say nothing about the cause. */
 const NPM_MESSAGE = /^npm (?:error|ERR!|notice)/;
 
-/** Returns the error as one line, without colours and passwords. Returns undefined if the output shows no error. */
+/** Returns the error as one line, without colours. Returns undefined if the output shows no error. */
 export function findFirstError(output: string): string | undefined {
   const lines = splitIntoPlainLines(output);
   const runnerReport = findRunnerReport(lines);
@@ -87,7 +86,7 @@ function takeMessage(lines: readonly string[]): string[] {
 
 /** A long quote is cut between words. Reports hide known secrets, and would not recognise half of a secret. */
 function joinIntoQuote(lines: readonly string[]): string {
-  const text = lines.map(hidePasswords).join(' | ').replaceAll(/\s+/g, ' ');
+  const text = lines.join(' | ').replaceAll(/\s+/g, ' ');
   if (text.length <= QUOTE_MAX.characters) return text;
   const lastSpace = text.lastIndexOf(' ', QUOTE_MAX.characters);
   return `${text.slice(0, lastSpace + 1)}…`;

@@ -8,6 +8,7 @@
  */
 import { listScalars } from '../../../base/json.ts';
 import { isSecret, listCredentials } from '../../../base/passwords.ts';
+import { learnCredential } from '../../../base/secrets/learn.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
@@ -58,8 +59,8 @@ export class KnownValues {
 
   /** @param credentials the secrets in the request's headers */
   learnFromRequest(credentials: readonly string[], fields: readonly Field[]): void {
-    for (const credential of credentials) this.#secrets.add(credential);
-    for (const field of fields) if (holdsSecret(field)) this.#secrets.add(field[1]);
+    for (const credential of credentials) this.#learnSecret(credential);
+    for (const field of fields) if (holdsSecret(field)) this.#learnSecret(field[1]);
   }
 
   /** Returns the secrets that the response has issued. */
@@ -70,7 +71,7 @@ export class KnownValues {
     for (const field of listResponseFields(response)) {
       const [name, value] = field;
       if (holdsSecret(field)) {
-        this.#secrets.add(value);
+        this.#learnSecret(value);
         grants.push(field);
       }
       if (IDENTIFYING_FIELD.test(name)) this.#learnId(value);
@@ -87,7 +88,7 @@ export class KnownValues {
     const ids: string[] = [];
     for (const [column, value] of listScalars(change.after ?? change.before)) {
       const isToken = holdsSecret([column, value]);
-      if (isToken) this.#secrets.add(value);
+      if (isToken) this.#learnSecret(value);
       // Any other id in the row, such as `user_id`, refers to a row that some earlier request has created.
       const identifiesThisRow = isToken || change.key.includes(column);
       if (!identifiesThisRow && !IDENTIFYING_FIELD.test(column)) continue;
@@ -117,10 +118,15 @@ export class KnownValues {
     // `Set-Cookie: session=abc; HttpOnly` is read as the header that the client will send: `Cookie: session=abc`.
     const isCookie = name === 'set-cookie';
     const credentials = listCredentials(isCookie ? ['cookie', value.split(';', 1)[0]] : [name, value]);
-    for (const credential of credentials) this.#secrets.add(credential);
+    for (const credential of credentials) this.#learnSecret(credential);
     if (credentials.length === 0) return [];
     const grantName = isCookie ? value.split('=', 1)[0] : name;
     return [[grantName, credentials[0]]];
+  }
+
+  #learnSecret(value: string): void {
+    this.#secrets.add(value);
+    learnCredential(value);
   }
 
   #learnId(id: string, creatorIndex?: number): void {

@@ -5,12 +5,13 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, fstatSync, openSync } from 'node:fs';
+import { closeSync, fstatSync } from 'node:fs';
 import { delimiter, resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../../base/errors.ts';
 import { settledWithin } from '../../../base/settle.ts';
 import type { ProcessStart } from '../../../external/barrier.ts';
+import { HiddenOutput } from '../../../store/hidden-output.ts';
 import { markOf } from '../../../platform/owner.ts';
 import {
   type Group,
@@ -74,7 +75,7 @@ interface SenderHooks {
  * Runs a shell command until it exits or the signal aborts. No process that the command has started outlives the call.
  *
  * @param variables the environment variables that the command gets in addition to those of this process
- * @param outputFile gets the command's standard output and standard error
+ * @param outputFile gets the command's standard output and standard error, with the secrets hidden
  */
 export async function runSender(
   command: string,
@@ -83,7 +84,7 @@ export async function runSender(
   signal: AbortSignal,
   { onStart, enclose }: SenderHooks = {},
 ): Promise<Exit> {
-  const outputDescriptor = openSync(outputFile, 'w');
+  const output = new HiddenOutput(outputFile);
   // All descendants inherit the tag, as a variable and as a file descriptor. That finds even the processes that leave
   // the process group, as Playwright's browser does.
   const { tag, descriptor: tagDescriptor } = newTag();
@@ -93,9 +94,8 @@ export async function runSender(
   const child = spawn(start.command, start.args, {
     detached: true,
     env: start.env,
-    stdio: ['ignore', outputDescriptor, outputDescriptor, tagDescriptor],
+    stdio: ['ignore', output.descriptor, output.descriptor, tagDescriptor],
   });
-  closeSync(outputDescriptor);
   closeSync(tagDescriptor);
   const exited = once(child, 'exit') as Promise<[code: number | null, signalName: string]>;
   const { pid } = child;
@@ -111,7 +111,7 @@ export async function runSender(
     });
     killGroup(group);
   }
-  const [code, signalName] = await exited;
+  const [code, signalName] = await exited.finally(() => output.close());
   return code ?? signalName;
 }
 

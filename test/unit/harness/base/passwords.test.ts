@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import {
-  findSecrets,
   hideInCode,
   hideInSql,
-  hideInTexts,
   hidePasswords,
   hideSecrets,
   listSecretSettings,
@@ -167,17 +165,5 @@ describe('hideSecrets', () => {
   it('should keep fencing tokens, labels and absent secrets, without a copy', () => {
     const rows = [{ token: 17 }, { token: '17' }, { token: 'work 3' }, { password: null, hasSecret: true }];
     assert.equal(hideSecrets(rows), rows);
-  });
-});
-
-describe('hideInTexts', () => {
-  it('should keep what stands under the name of an operation', () => {
-    const counts = { resetPassword: { ok: 3, error: 'password=hunter2' } };
-    assert.deepEqual(hideInTexts(counts), { resetPassword: { ok: 3, error: 'password=***' } });
-  });
-
-  it('should hide a known secret where it has no name, unless it is a common word', () => {
-    const known = findSecrets([{ password: 'hunter2' }, { password: 'unknown' }, { user: 'ann-1234' }]);
-    assert.equal(hideInTexts('unknown login ann-1234/hunter2.', known), 'unknown login ann-1234/***.');
   });
 });

@@ -1,0 +1,121 @@
+/**
+ * Hides the secrets in all that splitbrain stores or prints. Each function first learns the secrets that its input
+ * names, and then replaces every known value by its placeholder.
+ *
+ * A value that is not distinctive, such as the password `test`, can be hidden only beside its name. Texts for people
+ * get that too. Data for checkers and replays does not, because the same value would then have two spellings.
+ */
+import { isUtf8 } from 'node:buffer';
+import { tryParseJson } from '../attempt.ts';
+import { HIDDEN, PLACEHOLDER, hidePasswords, isSecret, mapScalars, mayNameSecret } from '../passwords.ts';
+import { learnFromData, learnFromText } from './learn.ts';
+import { type Secret, readRevision, replaceKnown } from './registry.ts';
+
+const JSON_STRING = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/g;
+
+const hiddenStreams = new WeakSet<NodeJS.WritableStream>();
+
+/** A replay must send the workload's own values again (operations.ts), so only reports hide those. */
+const inFiles = ({ origin }: Secret): boolean => origin !== 'workload';
+const inReports = (): boolean => true;
+
+/** Hides only the known values. For a finished page or program, whose own words must stay as they are. */
+export function hideValues(text: string): string {
+  return replaceKnown(text, inFiles);
+}
+
+/** For a text that people read. */
+export function hideText(text: string, hides = inFiles): string {
+  // Known values come first, because a pattern may take only a part of one.
+  const shown = replaceKnown(text, hides);
+  if (!mayNameSecret(shown)) return shown;
+  const revision = readRevision();
+  learnFromText(shown);
+  return hidePasswords(revision === readRevision() ? shown : replaceKnown(shown, hides));
+}
+
+function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = false): T {
+  learnFromData(data);
+  const change = (scalar: string | number, name: string): string | number => {
+    const shown = typeof scalar === 'string' ? hide(scalar) : scalar;
+    return hidesFields && name !== '' && isSecret(name, String(shown)) ? HIDDEN : shown;
+  };
+  return mapScalars(data, '', change, hideFieldName) as T;
+}
+
+/** A map may have tokens as its keys. A name of mere letters may be a field of one of splitbrain's formats. */
+function hideFieldName(field: string): string {
+  return /^[a-zA-Z]*$/.test(field) ? field : hideValues(field);
+}
+
+/** For data that checkers or replays read. Returns the data itself if it has no secret. */
+export function hideInStored<T>(data: T): T {
+  return hideStrings(data, hideValues);
+}
+
+/** For the harness's own data. Its fields say nothing: a count may stand under a name such as `resetPassword`. */
+export function hideInTexts<T>(data: T): T {
+  return hideStrings(data, hideText);
+}
+
+/** For the user's data, in which a field such as `password` has a secret, even if that is a number. */
+export function hideInData<T>(data: T): T {
+  return hideStrings(data, hideText, true);
+}
+
+/**
+ * For what a report shows.
+ *
+ * @param fields whose data it is. A user's field such as `password` has a secret, even if that is a number.
+ */
+export function hideInReport<T>(data: T, fields: 'user' | 'harness'): T {
+  return hideStrings(data, (text) => hideText(text, inReports), fields === 'user');
+}
+
+/** For a verdict, from which failures get their names. A name must be the same in every run, and a digest is not. */
+export function hideInVerdict<T>(verdict: T): T {
+  return hideStrings(verdict, (text) => hideText(text, inReports).replaceAll(PLACEHOLDER, HIDDEN));
+}
+
+/** Like `hideInStored`, for JSON or lines of JSON. It keeps the layout and the digits of large numbers. */
+export function hideInJson(json: string, hide: (text: string) => string = hideValues): string {
+  if (!mayHaveSecret(json)) return json;
+  learnFromText(json);
+  return json.replaceAll(JSON_STRING, (literal, at: number) => {
+    const text = literal.includes('\\') ? tryParseJson(literal) : literal.slice(1, -1);
+    if (typeof text !== 'string') return literal;
+    const shown = json[at + literal.length] === ':' ? hideFieldName(text) : hide(text);
+    return shown === text ? literal : JSON.stringify(shown);
+  });
+}
+
+/** For whole lines of a log or a terminal. A line of JSON stays valid. */
+export function hideInLines(text: string): string {
+  if (!mayHaveSecret(text)) return text;
+  return text.replaceAll(/[^\n]+/g, (line) => {
+    if (!mayHaveSecret(line)) return line;
+    const isJson = /^\s*[[{]/.test(line) && tryParseJson(line) !== undefined;
+    return isJson ? hideInJson(line, hideText) : hideText(line);
+  });
+}
+
+/** For the text of a file, or for whole lines of it. */
+export function hideInFile(name: string, text: string): string {
+  if (name.endsWith('.log')) return hideInLines(text);
+  return /\.jsonl?$/.test(name) ? hideInJson(text) : hideValues(text);
+}
+
+function mayHaveSecret(text: string): boolean {
+  return mayNameSecret(text) || hideValues(text) !== text;
+}
+
+/** Hides the secrets in all text that this stream gets from now on, also from the user's own modules. */
+export function hideInStream(stream: NodeJS.WritableStream): void {
+  if (hiddenStreams.has(stream)) return;
+  hiddenStreams.add(stream);
+  const write = stream.write.bind(stream) as (...parameters: unknown[]) => boolean;
+  stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    if (typeof chunk === 'string') return write(hideInLines(chunk), ...rest);
+    return write(isUtf8(chunk) ? Buffer.from(hideInLines(Buffer.from(chunk).toString())) : chunk, ...rest);
+  };
+}

@@ -1,0 +1,106 @@
+/** Finds the secrets in what passes by, such as a request or a line of a log, and gives them to the registry. */
+import { attempt, tryParseJson } from '../attempt.ts';
+import {
+  decodeLogin,
+  hidePasswords,
+  holdsSecret,
+  isSecret,
+  listCredentials,
+  mapScalars,
+  mayNameSecret,
+  namesPassword,
+  namesSecretHeader,
+} from '../passwords.ts';
+import { addSecret, isWords } from './registry.ts';
+
+/** In a query, `key` may also name the key of a store. Few of those have a long word of letters and digits. */
+const IN_QUERY = /[?&](?:key|sig|signature|auth|jwt)=([\w.~%+/-]{12,}=*)/gi;
+const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
+/** `must have 8 characters` is a message about a password, and `readToken(request)` is code. */
+const PROSE_OR_CODE = /\b(?:must|should|is|not|too|least) |^[\w.]+\(|^\$\{/i;
+/** Clients send the same few headers again and again. */
+const HEADERS_KEPT = 1000;
+/** A login is short, and searching every page would slow the clients down. */
+const BODY_LENGTH_MAX = 4096;
+
+const knownHeaders = new Set<string>();
+
+export function resemblesApiKey(value: string): boolean {
+  return RANDOM_WORD.test(value);
+}
+
+/**
+ * Learns a value that stands under this name.
+ *
+ * @param label where the user has configured the value
+ */
+export function learnNamed(value: string, name: string, label?: string): void {
+  if (!holdsSecret(name) || !isSecret(name, value) || PROSE_OR_CODE.test(value)) return;
+  // Such as `token: 'invalid_signature'`.
+  if (isWords(value) && !namesPassword(name)) return;
+  addSecret(value, name, label);
+}
+
+/** Learns the secrets that a text names. */
+export function learnFromText(text: string, label?: string): void {
+  if (!mayNameSecret(text)) return;
+  const learn = (found: string, name: string): string => {
+    // A pattern may have taken the punctuation after the value, or the dots at which the value was cut.
+    const value = found.replace(/[,.)\]}]+$/, '');
+    if (value.endsWith('…')) return found;
+    for (const decoded of new Set([...decode(value), value])) learnNamed(decoded, name, label);
+    return found;
+  };
+  hidePasswords(text, learn);
+  for (const key of listQueryKeys(text)) learn(key, 'token');
+}
+
+export function listQueryKeys(text: string): string[] {
+  return [...text.matchAll(IN_QUERY)].map(([, value]) => value).filter(resemblesApiKey);
+}
+
+/** What the value is if it was escaped for a URL or for JSON, or the password if it is a Basic login. */
+function decode(value: string): string[] {
+  const inUrl = value.includes('%') ? attempt(() => decodeURIComponent(value)) : undefined;
+  const inJson = value.includes('\\') ? (tryParseJson(`"${value}"`) as string | undefined) : undefined;
+  const password = /^[A-Za-z\d+/]{8,}={0,2}$/.test(value)
+    ? decodeLogin(value)?.replace(/^.*?:/, '')
+    : undefined;
+  return [inUrl, inJson, password].filter((decoded) => decoded !== undefined);
+}
+
+/** Learns the secrets in the fields and texts of a value, at any depth. */
+export function learnFromData(data: unknown): void {
+  mapScalars(data, '', (scalar, name) => {
+    if (typeof scalar !== 'string') return scalar;
+    if (name !== '') learnNamed(scalar, name);
+    learnFromText(scalar);
+    return scalar;
+  });
+}
+
+/** Learns the secrets of an HTTP request or response. */
+export function learnFromMessage(headers: Readonly<Record<string, unknown>>, body: unknown): void {
+  for (const name in headers)
+    if (namesSecretHeader(name))
+      for (const value of [headers[name]].flat()) learnFromHeader(name, String(value));
+  if (typeof body === 'string' && body.length <= BODY_LENGTH_MAX) learnFromText(body);
+}
+
+/** Learns the tokens and cookies in a header. */
+export function learnFromHeader(name: string, value: string): void {
+  if (knownHeaders.has(value)) return;
+  const lowerName = name.toLowerCase();
+  const credentials = listCredentials(
+    lowerName === 'set-cookie' ? ['cookie', value.split(';', 1)[0]] : [lowerName, value],
+  );
+  if (credentials.length === 0) return;
+  if (knownHeaders.size >= HEADERS_KEPT) knownHeaders.clear();
+  knownHeaders.add(value);
+  for (const credential of credentials) learnCredential(credential);
+}
+
+/** Learns a value that is known to be a token or a cookie, whatever it looks like. */
+export function learnCredential(value: string): void {
+  for (const decoded of [...decode(value), value]) addSecret(decoded, 'token');
+}

@@ -1,0 +1,160 @@
+/**
+ * The secrets in operations, which a replay must send again.
+ *
+ * - A value from the environment or from the target's code gets a label, by which `restoreSecrets` finds it again.
+ * - A value that the workload has made up, such as the password of a new account, follows from the run's seed. It is
+ *   no secret to anybody who has the run, and stays in the run's files. So does all that a simulation sends.
+ * - A value that a real system has issued is hidden, and only the user can supply it.
+ */
+import { readFileSync } from 'node:fs';
+import { attempt } from '../attempt.ts';
+import { getOrInsert } from '../collections.ts';
+import { UsageError } from '../errors.ts';
+import { listUserFiles } from '../loading/loaded-files.ts';
+import { PLACEHOLDER, hidePasswords, mapScalars, namesPassword } from '../passwords.ts';
+import { listFew } from '../words.ts';
+import { learnFromData, resemblesApiKey } from './learn.ts';
+import {
+  LENGTH_MIN,
+  type Secret,
+  addSecret,
+  encode,
+  findByLabel,
+  isDistinctive,
+  keepVisible,
+  replaceKnown,
+  setOrigin,
+} from './registry.ts';
+import { learnEnvFiles, learnVariables } from './variables.ts';
+
+/** The label of a variable of the shell. Other labels have a dot, or are a digest. */
+const VARIABLE = /^(?![\da-f]{10}$)\w+$/;
+
+/** An entry of a history, or an operation of a repro, which has no type. */
+interface Entry {
+  readonly type?: string;
+  readonly value?: unknown;
+  readonly key?: unknown;
+}
+
+export interface NoteOptions {
+  readonly isSimulated: boolean;
+  /** True in a pass over a whole history. A value may have been in an invocation before it was known as a secret. */
+  readonly isFinal?: boolean;
+}
+
+/** Learns the secrets of an entry, and where they come from. Returns whether it has any. */
+export function noteOperation({ type = 'invoke', value, key }: Entry, options: NoteOptions): boolean {
+  // A client may put the key into a query, where it would look like the key of an API.
+  if (typeof key === 'string' && resemblesApiKey(key)) keepVisible(key);
+  if (!hasText(value) && !hasText(key)) return false;
+  learnFromData(value);
+  let hasSecret = false;
+  const note = (secret: Secret): false => {
+    hasSecret = true;
+    if (secret.label === undefined) noteOrigin(secret, type === 'invoke', options);
+    return false;
+  };
+  const search = (text: string): string => replaceKnown(text, note);
+  mapScalars([value, key], '', (scalar) => (typeof scalar === 'string' ? search(scalar) : scalar), search);
+  return hasSecret;
+}
+
+/** Most operations have only numbers and short words, and this is the fastest way to tell. */
+function hasText(value: unknown): boolean {
+  if (typeof value === 'string') return value.length >= LENGTH_MIN;
+  return Array.isArray(value) ? value.some(hasText) : typeof value === 'object' && value !== null;
+}
+
+function noteOrigin(
+  secret: Secret,
+  isInvocation: boolean,
+  { isSimulated, isFinal = false }: NoteOptions,
+): void {
+  const isFirst = secret.origin === undefined || (isFinal && secret.isSettled !== true);
+  if (isFinal) secret.isSettled = true;
+  if (!isInvocation) {
+    if (isFirst) setOrigin(secret, 'system');
+  } else if (isFirst || (isSimulated && secret.origin === 'system')) {
+    const label = findLabel(secret.value);
+    const isInCode = (): boolean => readCode().texts.some((text) => text.includes(secret.value));
+    if (label !== undefined) addSecret(secret.value, secret.name, label);
+    else setOrigin(secret, namesPassword(secret.name) && isInCode() ? 'system' : 'workload');
+  }
+}
+
+function findLabel(value: string): string | undefined {
+  const { variables, literals } = readCode();
+  return variables.get(value) ?? literals.get(value);
+}
+
+interface Code {
+  readonly texts: readonly string[];
+  /** The labels of the values that the code has beside a secret's name. */
+  readonly literals: ReadonlyMap<string, string>;
+  /** The names of all variables of the shell, by their values. */
+  readonly variables: ReadonlyMap<string | undefined, string>;
+}
+
+let code: Code | undefined;
+
+/** Reads the user's modules that this process has loaded. */
+function readCode(): Code {
+  const files = listUserFiles();
+  if (code?.texts.length === files.size) return code;
+  const texts = [...files].map((file) => attempt(() => readFileSync(file, 'utf8')) ?? '');
+  const valuesByName = new Map<string, Set<string>>();
+  for (const text of texts)
+    hidePasswords(text, (value, name) => {
+      if (isDistinctive(value))
+        getOrInsert(valuesByName, name.replaceAll(/\W/g, ''), () => new Set()).add(value);
+      return value;
+    });
+  // With the count in the label, a replay does not take the wrong value after the code has gained or lost one.
+  const literals = [...valuesByName].flatMap(([name, values]) =>
+    [...values].map(
+      (value, at) => [value, `code.${name}${values.size > 1 ? `.${at + 1}-of-${values.size}` : ''}`] as const,
+    ),
+  );
+  const variables = Object.entries(process.env).map(([name, value]) => [value, name] as const);
+  return (code = { texts, literals: new Map(literals), variables: new Map(variables) });
+}
+
+/** Returns stored data with its secrets in place. Throws a UsageError that names the variables to set. */
+export function restoreSecrets<T>(data: T): T {
+  const missing = new Map<string, string>();
+  const restore = (text: string): string =>
+    text.replaceAll(PLACEHOLDER, (placeholder, encoding: string | undefined, label: string) => {
+      const value = findValue(label);
+      if (value === undefined) missing.set(nameVariable(label), placeholder);
+      return value === undefined ? placeholder : (encode(value, encoding ?? '') ?? value);
+    });
+  const restored = mapScalars(
+    data,
+    '',
+    (scalar) => (typeof scalar === 'string' ? restore(scalar) : scalar),
+    restore,
+  );
+  if (missing.size === 0) return restored as T;
+  const steps = [...missing].map(
+    ([variable, placeholder]) => `set ${variable} to the value of ${placeholder}`,
+  );
+  throw new UsageError(`the run had secrets, which were not stored. To repeat it, ${listFew(steps)}`);
+}
+
+function findValue(label: string): string | undefined {
+  const given = process.env[nameVariable(label)];
+  if (given === undefined || given === '') {
+    learnEnvFiles(process.cwd());
+    const literal = [...readCode().literals].find(([, own]) => own === label)?.[0];
+    return literal ?? findByLabel(label);
+  }
+  // The secret may be only a part of the variable, as the password of a URL is.
+  if (VARIABLE.test(label)) learnVariables({ [label]: given });
+  else addSecret(given, 'password', label);
+  return VARIABLE.test(label) ? (findByLabel(label) ?? given) : given;
+}
+
+function nameVariable(label: string): string {
+  return VARIABLE.test(label) ? label : `SPLITBRAIN_SECRET_${label.replaceAll(/\W/g, '_').toUpperCase()}`;
+}

@@ -1,0 +1,219 @@
+/**
+ * The secret values that this process knows, and the *placeholder* that stands for each, such as `hidden(API_KEY)`.
+ * README.md explains how values get here.
+ *
+ * A value that is replaced everywhere must not occur by chance, so the registry takes only *distinctive* values. It
+ * may hold a token for each request of a long run. So it finds values through a hash of their first characters, and a
+ * search costs the same for any number of them.
+ */
+import { createHmac, randomBytes } from 'node:crypto';
+import { getOrInsert } from '../collections.ts';
+import { PLACEHOLDER } from '../passwords.ts';
+
+export interface Secret {
+  readonly value: string;
+  /** The name beside which the value was found. */
+  readonly name: string;
+  /** Where the user has configured it, such as `API_KEY` or `env.API_KEY`. Undefined if it was only seen in passing. */
+  label: string | undefined;
+  /** Who first had the value in a history, if it has no label (operations.ts). */
+  origin?: 'workload' | 'system' | undefined;
+  /** Whether a whole history has confirmed the origin. */
+  isSettled?: boolean;
+}
+
+/** A secret in one of its encodings. */
+interface Form {
+  readonly secret: Secret;
+  readonly encoding: string;
+}
+
+export const LENGTH_MIN = 6;
+/** Shorter words may be `postgres` or `development`. A shorter secret is also not looked for within a longer word. */
+const WORD_LENGTH_MIN = 12;
+const WORDS = /^(?:.?[a-z_ .-]+|[A-Z_ .-]+)$/;
+/** Numbers, times and addresses. */
+const NO_WORD = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
+/** Limits the memory of a long search. Beyond it, the older half of the values without a label is forgotten. */
+const SECRETS_MAX = 200_000;
+/** Characters in the hash, and its bits for each of them. */
+const HASHED = { length: LENGTH_MIN, bits: 3 };
+const HASH_MASK = 2 ** (HASHED.length * HASHED.bits) - 1;
+const DIGEST_LENGTH = 10;
+const CUT = '…';
+
+const escapeJson = (text: string): string => JSON.stringify(text).slice(1, -1);
+
+/** The characters that are the same whatever surrounds the text, if it begins so far into a group of three bytes. */
+function encodeBase64(text: string, offset: number): string {
+  const bytes = Buffer.from(' '.repeat(offset) + text);
+  return bytes.toString('base64').slice(Math.ceil((offset * 4) / 3), Math.floor((bytes.length * 4) / 3));
+}
+
+const ENCODINGS: Readonly<Record<string, ((text: string) => string) | undefined>> = {
+  '': (text) => text,
+  json: escapeJson,
+  json2: (text) => escapeJson(escapeJson(text)),
+  url: (text) => encodeURIComponent(text.toWellFormed()),
+  form: (text) => new URLSearchParams({ '': text }).toString().slice(1),
+  base64: (text) => encodeBase64(text, 0),
+  base64b: (text) => encodeBase64(text, 1),
+  base64c: (text) => encodeBase64(text, 2),
+};
+
+const secrets = new Map<string, Secret>();
+const byLabel = new Map<string, Secret>();
+const forms = new Map<string, Form>();
+/** By their first characters: the texts in `forms`, and their distinct lengths, the longest first. */
+const starts = new Map<string, { readonly texts: string[]; readonly lengths: number[] }>();
+const startHashes = new Uint8Array(HASH_MASK + 1);
+const evidence = new Set<string>();
+let revision = 0;
+
+/** Grows whenever a text that was hidden earlier might now be hidden differently. */
+export function readRevision(): number {
+  return revision;
+}
+
+/**
+ * Returns the key of the placeholders' digests. No file gets it, so nobody can test a guess against a placeholder. The
+ * processes that start from now on inherit it, and so agree on the placeholders.
+ */
+export function shareDigestKey(): string {
+  return (process.env['SPLITBRAIN_PLACEHOLDER_KEY'] ??= randomBytes(16).toString('hex'));
+}
+
+export function isDistinctive(value: string): boolean {
+  if (value.length < LENGTH_MIN || NO_WORD.test(value) || value.search(PLACEHOLDER) >= 0) return false;
+  return value.length >= WORD_LENGTH_MIN || !WORDS.test(value);
+}
+
+export function isWords(value: string): boolean {
+  return WORDS.test(value);
+}
+
+/** Says that a name or a key is evidence, even where it serves as a password too. */
+export function keepVisible(text: string): void {
+  if (evidence.size > SECRETS_MAX) evidence.clear();
+  evidence.add(text);
+}
+
+/** Adds the value if it is distinctive. Further values with the same label get `.2`, `.3` and so on after it. */
+export function addSecret(value: string, name: string, label?: string): void {
+  let secret = secrets.get(value);
+  if (secret === undefined) {
+    if (!isDistinctive(value)) return;
+    if (secrets.size >= SECRETS_MAX) forgetOlderHalf();
+    secret = { value, name, label: undefined };
+    index(secret);
+    revision++;
+  }
+  if (label === undefined || secret.label !== undefined) return;
+  const plain = label.replaceAll(/[^\w.-]/g, '_');
+  secret.label = plain;
+  for (let count = 2; byLabel.has(secret.label); count++) secret.label = `${plain}.${count}`;
+  byLabel.set(secret.label, secret);
+  setOrigin(secret, undefined);
+}
+
+export function setOrigin(secret: Secret, origin: Secret['origin']): void {
+  if (secret.origin !== origin) revision++;
+  secret.origin = origin;
+}
+
+export function findByLabel(label: string): string | undefined {
+  return byLabel.get(label)?.value;
+}
+
+/** Undefined for an encoding that cannot be repeated. */
+export function encode(value: string, encoding: string): string | undefined {
+  return ENCODINGS[encoding]?.(value);
+}
+
+/** The texts that give away a secret which the user has configured. */
+export function listConfiguredTexts(): string[] {
+  return [...byLabel.values()].flatMap(({ value }) =>
+    evidence.has(value) ? [] : [...new Set([value, escapeJson(value)])],
+  );
+}
+
+function index(secret: Secret): void {
+  secrets.set(secret.value, secret);
+  for (const encoding in ENCODINGS) {
+    const text = encode(secret.value, encoding) ?? '';
+    // A value that is a secret itself keeps its own placeholder.
+    if (text.length < LENGTH_MIN || (encoding !== '' && forms.has(text))) continue;
+    forms.set(text, { secret, encoding });
+    const { texts, lengths } = getOrInsert(starts, text.slice(0, LENGTH_MIN), () => ({
+      texts: [],
+      lengths: [],
+    }));
+    texts.push(text);
+    if (!lengths.includes(text.length))
+      lengths.splice(0, Infinity, ...[...lengths, text.length].sort((a, b) => b - a));
+    let hash = 0;
+    for (let at = 0; at < LENGTH_MIN; at++) hash = addToHash(hash, text.charCodeAt(at));
+    startHashes[hash] = 1;
+  }
+}
+
+function addToHash(hash: number, code: number): number {
+  return ((hash << HASHED.bits) ^ code) & HASH_MASK;
+}
+
+function forgetOlderHalf(): void {
+  const kept = [...secrets.values()].filter(({ label }, at) => label !== undefined || at >= SECRETS_MAX / 2);
+  for (const map of [secrets, forms, starts]) map.clear();
+  startHashes.fill(0);
+  for (const secret of kept) index(secret);
+}
+
+/**
+ * Replaces each known secret by its placeholder, and also the beginning of one that ends in `…`.
+ *
+ * @param hides is asked for each secret in the text
+ */
+export function replaceKnown(text: string, hides: (secret: Secret) => boolean): string {
+  let shown = '';
+  let copied = 0;
+  let hash = 0;
+  for (let at = 0; at < text.length; at++) {
+    hash = addToHash(hash, text.charCodeAt(at));
+    if (startHashes[hash] === 0) continue;
+    const start = at + 1 - LENGTH_MIN;
+    const found = start < copied ? undefined : findAt(text, start);
+    if (found === undefined || evidence.has(found.secret.value) || !hides(found.secret)) continue;
+    shown += text.slice(copied, start) + formatPlaceholder(found);
+    copied = start + found.length;
+  }
+  return copied === 0 ? text : shown + text.slice(copied);
+}
+
+function findAt(text: string, start: number): (Form & { readonly length: number }) | undefined {
+  const candidates = starts.get(text.slice(start, start + LENGTH_MIN));
+  if (candidates === undefined) return undefined;
+  for (const length of candidates.lengths) {
+    const form = start + length > text.length ? undefined : forms.get(text.slice(start, start + length));
+    if (form === undefined) continue;
+    const mayBeWithinWord = length >= WORD_LENGTH_MIN || form.encoding.startsWith('base64');
+    if (mayBeWithinWord || isWholeWord(text, start, start + length)) return { ...form, length };
+  }
+  const rest = text.slice(start, start + candidates.lengths[0]);
+  const beginning = rest.slice(0, Math.max(0, rest.indexOf(CUT)));
+  if (!isDistinctive(beginning)) return undefined;
+  const form = forms.get(candidates.texts.find((whole) => whole.startsWith(beginning)) ?? '');
+  return form && { secret: form.secret, encoding: 'cut', length: beginning.length };
+}
+
+/** An escape, such as `\n`, `%20` or that of a colour, ends a word too. */
+function isWholeWord(text: string, start: number, end: number): boolean {
+  const before = text.slice(Math.max(0, start - 8), start);
+  return /(?:^|[^a-z\d]|\\[a-z]|%[\da-f]{2}|\[[\d;]*m)$/i.test(before) && !/[a-z\d]/i.test(text.charAt(end));
+}
+
+function formatPlaceholder({ secret, encoding }: Form): string {
+  const label =
+    secret.label ??
+    createHmac('sha256', shareDigestKey()).update(secret.value).digest('hex').slice(0, DIGEST_LENGTH);
+  return `hidden${encoding && `-${encoding}`}(${label})`;
+}

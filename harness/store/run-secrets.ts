@@ -1,0 +1,147 @@
+/**
+ * Clears a run's directory of secrets when the run ends. Most files were written with their secrets hidden, so that a
+ * killed run leaves none behind. But a token may be recognized only after a line has had it, and a node program writes
+ * its log by itself.
+ *
+ * A node's data cannot be rewritten, so a data file that has one of the user's own secrets is removed.
+ */
+import { isUtf8 } from 'node:buffer';
+import { closeSync, openSync, readSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { hideInFile, hideInLines } from '../base/secrets/hide.ts';
+import { noteOperation } from '../base/secrets/operations.ts';
+import { keepVisible, listConfiguredTexts, readRevision } from '../base/secrets/registry.ts';
+import { learnCommand, learnVariables } from '../base/secrets/variables.ts';
+import { listFew } from '../base/words.ts';
+import { formatLine } from '../history/formats/jsonl.ts';
+import type { History } from '../history/operation.ts';
+import { hideInEntry } from '../history/recorder.ts';
+import { withFile } from '../platform/process/with-file.ts';
+import { RUN_FILES } from './directory.ts';
+import type { TestPlan } from './results.ts';
+import { isDataWanted } from './stored-disks.ts';
+
+const CHUNK_BYTES = 2 ** 20;
+const ENTRIES_PER_WRITE = 10_000;
+const NEWLINE = 0x0a;
+const DATA_FILE = /^nodes\/[^/]+\/data\//;
+const TEXT_FILE = /\.(?:log|jsonl?|[cm]?js)$/;
+
+export class RunSecrets {
+  readonly #directory: string;
+  readonly #isSimulated: boolean;
+  readonly #firstRevision: number;
+
+  /** Call before the first file is written. */
+  constructor(directory: string, plan: TestPlan & { readonly operations?: readonly object[] | undefined }) {
+    this.#directory = directory;
+    const isSimulated = (this.#isSimulated = plan.runtime === 'sim');
+    keepNamesVisible(plan);
+    learnVariables(process.env);
+    const { record, tests, migrate } = { ...plan.races };
+    for (const command of [record, tests, migrate]) if (typeof command === 'string') learnCommand(command);
+    for (const operation of plan.operations ?? []) noteOperation(operation, { isSimulated });
+    this.#firstRevision = readRevision();
+  }
+
+  /** Call when nothing writes to the run's files any more. Returns notes for the user. */
+  finish(history: History): string[] {
+    // A log may name a secret that the history has without a name, and the history tells whose value that is.
+    for (const name of listFiles(this.#directory).texts.filter((text) => text.endsWith('.log')))
+      for (const chunk of readChunks(join(this.#directory, name))) hideInLines(chunk.toString());
+    if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
+    return hideInRunFiles(this.#directory, [RUN_FILES.history]);
+  }
+
+  #rewriteHistory(history: History): void {
+    const options = { isSimulated: this.#isSimulated, isFinal: true };
+    let hasSecrets = false;
+    // The first pass settles the origins, which may change what earlier entries show.
+    for (const entry of history) if (hideInEntry(entry, options) !== entry) hasSecrets = true;
+    if (!hasSecrets && !history.some((entry) => noteOperation(entry, options))) return;
+    replaceFile(join(this.#directory, RUN_FILES.history), (write) => {
+      for (let at = 0; at < history.length; at += ENTRIES_PER_WRITE) {
+        const entries = history.slice(at, at + ENTRIES_PER_WRITE);
+        write(entries.map((entry) => formatLine(hideInEntry(entry, options))).join(''));
+      }
+    });
+  }
+}
+
+/** Paths and stored runs have these names, and must keep them even if a test's password is the same word. */
+export function keepNamesVisible({ nodes, targetName, workload, target, cwd = '' }: TestPlan): void {
+  const inPaths = [target, cwd].flatMap((path) => [...path.split('/'), ...path.split(/[/.]/)]);
+  for (const name of [...nodes, targetName, workload, ...inPaths]) keepVisible(name);
+}
+
+/** Hides the known secrets in the run's text files. Returns a note if it has removed data files. */
+export function hideInRunFiles(directory: string, except: readonly string[] = []): string[] {
+  const { texts, data } = listFiles(directory);
+  for (const name of texts) if (!except.includes(name)) rewriteFile(join(directory, name));
+  const secrets = listConfiguredTexts().map((text) => Buffer.from(text));
+  const removed = isDataWanted() ? [] : data.filter((name) => hasAny(join(directory, name), secrets));
+  for (const name of removed) rmSync(join(directory, name));
+  if (removed.length === 0) return [];
+  const verb = removed.length === 1 ? 'has a secret, and was' : 'have secrets, and were';
+  return [`${listFew(removed)} ${verb} not stored. SPLITBRAIN_KEEP_DATA=1 keeps such files.`];
+}
+
+/** Paths from the run's directory. */
+function listFiles(directory: string): { texts: string[]; data: string[] } {
+  const names = readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => relative(directory, join(parentPath, name)));
+  return {
+    texts: names.filter((name) => TEXT_FILE.test(name) && !DATA_FILE.test(name)),
+    data: names.filter((name) => DATA_FILE.test(name)),
+  };
+}
+
+/** Yields the file in whole lines, because a log may be larger than a string can be. A huge line is split. */
+function* readChunks(path: string): Generator<Buffer> {
+  const descriptor = openSync(path, 'r');
+  try {
+    for (let position = 0; ;) {
+      const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+      const bytes = buffer.subarray(0, readSync(descriptor, buffer, 0, CHUNK_BYTES, position));
+      if (bytes.length === 0) return;
+      const end = bytes.length < CHUNK_BYTES ? bytes.length : bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
+      position += end;
+      yield bytes.subarray(0, end);
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function rewriteFile(path: string): void {
+  const hide = (chunk: Buffer): Buffer => {
+    // Latin-1 keeps every byte of a binary log.
+    const encoding = isUtf8(chunk) ? 'utf8' : 'latin1';
+    const text = chunk.toString(encoding);
+    const shown = hideInFile(path, text);
+    return shown === text ? chunk : Buffer.from(shown, encoding);
+  };
+  if (readChunks(path).every((chunk) => hide(chunk) === chunk)) return;
+  replaceFile(path, (write) => readChunks(path).forEach((chunk) => write(hide(chunk))));
+}
+
+function replaceFile(path: string, fill: (write: (content: string | Buffer) => void) => void): void {
+  const aside = `${path}.new`;
+  try {
+    withFile(aside, 'w', (descriptor) => fill((content) => writeFileSync(descriptor, content)));
+    renameSync(aside, path);
+  } finally {
+    rmSync(aside, { force: true });
+  }
+}
+
+function hasAny(path: string, secrets: readonly Buffer[]): boolean {
+  const overlap = Math.max(0, ...secrets.map(({ length }) => length));
+  let before: Buffer = Buffer.alloc(0);
+  return readChunks(path).some((chunk) => {
+    const joint = Buffer.concat([before, chunk.subarray(0, overlap)]);
+    before = Buffer.concat([before, chunk.subarray(-overlap)]).subarray(-overlap);
+    return secrets.some((secret) => chunk.includes(secret) || joint.includes(secret));
+  });
+}
