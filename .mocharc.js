@@ -71,7 +71,8 @@ export const TIERS = {
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         'integration/sim/{audit,steps}/*',
-        // The user's own data.
+        // The user's own data and secrets.
+        'e2e/commands/secrets',
         'e2e/alone/in-tests/own-data',
         'integration/process/application/barrier',
         // Runtimes.

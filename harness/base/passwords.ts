@@ -227,7 +227,7 @@ export function hideInCode(line: string): string {
 /** The `user:password` of a Basic login. Undefined for any other text. */
 export function decodeLogin(base64: string): string | undefined {
   const login = Buffer.from(base64, 'base64').toString();
-  return /^[ -~]+:[ -~]*$/.test(login) ? login : undefined;
+  return /^[^\p{Cc}\uFFFD]+:[^\p{Cc}\uFFFD]*$/u.test(login) ? login : undefined;
 }
 
 function hideInKey(names: string, values: string, hide: (name: string, value: string) => string): string {

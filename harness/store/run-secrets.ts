@@ -6,8 +6,8 @@
  * A node's data cannot be rewritten, so a data file that has one of the user's own secrets is removed.
  */
 import { isUtf8 } from 'node:buffer';
-import { closeSync, openSync, readSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { closeSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { hideInFile, hideInLines } from '../base/secrets/hide.ts';
 import { noteOperation } from '../base/secrets/operations.ts';
 import { keepVisible, listConfiguredTexts, readRevision } from '../base/secrets/registry.ts';
@@ -18,6 +18,7 @@ import type { History } from '../history/operation.ts';
 import { hideInEntry } from '../history/recorder.ts';
 import { withFile } from '../platform/process/with-file.ts';
 import { RUN_FILES } from './directory.ts';
+import { listFiles } from './list.ts';
 import type { TestPlan } from './results.ts';
 import { isDataWanted } from './stored-disks.ts';
 
@@ -38,16 +39,15 @@ export class RunSecrets {
     const isSimulated = (this.#isSimulated = plan.runtime === 'sim');
     keepNamesVisible(plan);
     learnVariables(process.env);
-    const { record, tests, migrate } = { ...plan.races };
-    for (const command of [record, tests, migrate]) if (typeof command === 'string') learnCommand(command);
-    for (const operation of plan.operations ?? []) noteOperation(operation, { isSimulated });
+    learnCommand(plan.command);
+    for (const operation of plan.operations ?? []) noteOperation(operation, { isSimulated, isListed: true });
     this.#firstRevision = readRevision();
   }
 
   /** Call when nothing writes to the run's files any more. Returns notes for the user. */
   finish(history: History): string[] {
     // A log may name a secret that the history has without a name, and the history tells whose value that is.
-    for (const name of listFiles(this.#directory).texts.filter((text) => text.endsWith('.log')))
+    for (const name of listTextFiles(this.#directory).filter((text) => text.endsWith('.log')))
       for (const chunk of readChunks(join(this.#directory, name))) hideInLines(chunk.toString());
     if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
     return hideInRunFiles(this.#directory, [RUN_FILES.history]);
@@ -76,25 +76,18 @@ export function keepNamesVisible({ nodes, targetName, workload, target, cwd = ''
 
 /** Hides the known secrets in the run's text files. Returns a note if it has removed data files. */
 export function hideInRunFiles(directory: string, except: readonly string[] = []): string[] {
-  const { texts, data } = listFiles(directory);
-  for (const name of texts) if (!except.includes(name)) rewriteFile(join(directory, name));
+  for (const name of listTextFiles(directory)) if (!except.includes(name)) rewriteFile(join(directory, name));
   const secrets = listConfiguredTexts().map((text) => Buffer.from(text));
-  const removed = isDataWanted() ? [] : data.filter((name) => hasAny(join(directory, name), secrets));
+  const data = isDataWanted() ? [] : listFiles(directory).filter((name) => DATA_FILE.test(name));
+  const removed = data.filter((name) => hasAny(join(directory, name), secrets));
   for (const name of removed) rmSync(join(directory, name));
   if (removed.length === 0) return [];
   const verb = removed.length === 1 ? 'has a secret, and was' : 'have secrets, and were';
   return [`${listFew(removed)} ${verb} not stored. SPLITBRAIN_KEEP_DATA=1 keeps such files.`];
 }
 
-/** Paths from the run's directory. */
-function listFiles(directory: string): { texts: string[]; data: string[] } {
-  const names = readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => relative(directory, join(parentPath, name)));
-  return {
-    texts: names.filter((name) => TEXT_FILE.test(name) && !DATA_FILE.test(name)),
-    data: names.filter((name) => DATA_FILE.test(name)),
-  };
+function listTextFiles(directory: string): string[] {
+  return listFiles(directory).filter((name) => TEXT_FILE.test(name) && !DATA_FILE.test(name));
 }
 
 /** Yields the file in whole lines, because a log may be larger than a string can be. A huge line is split. */

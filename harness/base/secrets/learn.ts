@@ -34,7 +34,7 @@ export function resemblesApiKey(value: string): boolean {
  *
  * @param label where the user has configured the value
  */
-export function learnNamed(value: string, name: string, label?: string): void {
+function learnNamed(value: string, name: string, label?: string): void {
   if (!holdsSecret(name) || !isSecret(name, value) || PROSE_OR_CODE.test(value)) return;
   // Such as `token: 'invalid_signature'`.
   if (isWords(value) && !namesPassword(name)) return;
@@ -43,16 +43,22 @@ export function learnNamed(value: string, name: string, label?: string): void {
 
 /** Learns the secrets that a text names. */
 export function learnFromText(text: string, label?: string): void {
-  if (!mayNameSecret(text)) return;
-  const learn = (found: string, name: string): string => {
+  for (const [name, value] of listNamedSecrets(text)) learnNamed(value, name, label);
+}
+
+/** The names and values of the secrets that a text names. A value that may be escaped comes after its plain form. */
+export function listNamedSecrets(text: string): (readonly [name: string, value: string])[] {
+  const secrets: (readonly [string, string])[] = [];
+  if (!mayNameSecret(text)) return secrets;
+  const add = (found: string, name: string): string => {
     // A pattern may have taken the punctuation after the value, or the dots at which the value was cut.
     const value = found.replace(/[,.)\]}]+$/, '');
-    if (value.endsWith('…')) return found;
-    for (const decoded of new Set([...decode(value), value])) learnNamed(decoded, name, label);
+    if (!value.endsWith('…')) for (const form of [...decode(value), value]) secrets.push([name, form]);
     return found;
   };
-  hidePasswords(text, learn);
-  for (const key of listQueryKeys(text)) learn(key, 'token');
+  hidePasswords(text, add);
+  for (const key of listQueryKeys(text)) add(key, 'token');
+  return secrets;
 }
 
 export function listQueryKeys(text: string): string[] {
@@ -102,5 +108,5 @@ export function learnFromHeader(name: string, value: string): void {
 
 /** Learns a value that is known to be a token or a cookie, whatever it looks like. */
 export function learnCredential(value: string): void {
-  for (const decoded of [...decode(value), value]) addSecret(decoded, 'token');
+  for (const decoded of [...decode(value), value]) addSecret(decoded, '');
 }

@@ -2,18 +2,19 @@
  * The secrets in operations, which a replay must send again.
  *
  * - A value from the environment or from the target's code gets a label, by which `restoreSecrets` finds it again.
- * - A value that the workload has made up, such as the password of a new account, follows from the run's seed. It is
- *   no secret to anybody who has the run, and stays in the run's files. So does all that a simulation sends.
- * - A value that a real system has issued is hidden, and only the user can supply it.
+ * - Values that the workload makes up, such as the passwords of new accounts, follow from the run's seed. They are no
+ *   secret to anybody who has the run, and stay in its files. So do the tokens that a simulated system has issued.
+ * - Any other value is hidden, and only the user can supply it: a token that a real system has issued, or a *constant*
+ *   that the target has read from some file.
  */
 import { readFileSync } from 'node:fs';
 import { attempt } from '../attempt.ts';
 import { getOrInsert } from '../collections.ts';
 import { UsageError } from '../errors.ts';
 import { listUserFiles } from '../loading/loaded-files.ts';
-import { PLACEHOLDER, hidePasswords, mapScalars, namesPassword } from '../passwords.ts';
+import { PLACEHOLDER, hidePasswords, mapScalars } from '../passwords.ts';
 import { listFew } from '../words.ts';
-import { learnFromData, resemblesApiKey } from './learn.ts';
+import { learnFromData, listNamedSecrets, resemblesApiKey } from './learn.ts';
 import {
   LENGTH_MIN,
   type Secret,
@@ -30,6 +31,11 @@ import { learnEnvFiles, learnVariables } from './variables.ts';
 /** The label of a variable of the shell. Other labels have a dot, or are a digest. */
 const VARIABLE = /^(?![\da-f]{10}$)\w+$/;
 
+/** A user may have to supply so many values for a replay. */
+const CONSTANTS_MAX = 5;
+
+const firstSent = new Set<Secret>();
+
 /** An entry of a history, or an operation of a repro, which has no type. */
 interface Entry {
   readonly type?: string;
@@ -38,7 +44,9 @@ interface Entry {
 }
 
 export interface NoteOptions {
-  readonly isSimulated: boolean;
+  readonly isSimulated?: boolean;
+  /** True for the operations of a repro. A value that an earlier run has left visible there stays visible. */
+  readonly isListed?: boolean;
   /** True in a pass over a whole history. A value may have been in an invocation before it was known as a secret. */
   readonly isFinal?: boolean;
 }
@@ -66,21 +74,26 @@ function hasText(value: unknown): boolean {
   return Array.isArray(value) ? value.some(hasText) : typeof value === 'object' && value !== null;
 }
 
-function noteOrigin(
-  secret: Secret,
-  isInvocation: boolean,
-  { isSimulated, isFinal = false }: NoteOptions,
-): void {
+function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions): void {
+  const { isSimulated = false, isFinal = false, isListed = false } = options;
   const isFirst = secret.origin === undefined || (isFinal && secret.isSettled !== true);
-  if (isFinal) secret.isSettled = true;
+  if (isFinal || isListed) secret.isSettled = true;
   if (!isInvocation) {
     if (isFirst) setOrigin(secret, 'system');
-  } else if (isFirst || (isSimulated && secret.origin === 'system')) {
+  } else if (isFirst) {
     const label = findLabel(secret.value);
-    const isInCode = (): boolean => readCode().texts.some((text) => text.includes(secret.value));
     if (label !== undefined) addSecret(secret.value, secret.name, label);
-    else setOrigin(secret, namesPassword(secret.name) && isInCode() ? 'system' : 'workload');
-  }
+    else setOrigin(secret, isListed || secret.name === '' ? 'workload' : guessOrigin(secret));
+  } else if (isSimulated && secret.origin === 'system') setOrigin(secret, 'workload');
+}
+
+/** Nothing shows whether a workload has made a value up. But it has few constants, and makes up many values. */
+function guessOrigin(secret: Secret): Secret['origin'] {
+  if (readCode().texts.some((text) => text.includes(secret.value))) return 'constant';
+  if (firstSent.size > CONSTANTS_MAX) return 'workload';
+  if (firstSent.add(secret).size <= CONSTANTS_MAX) return 'constant';
+  for (const earlier of firstSent) setOrigin(earlier, 'workload');
+  return 'workload';
 }
 
 function findLabel(value: string): string | undefined {
@@ -123,21 +136,22 @@ function readCode(): Code {
 /** Returns stored data with its secrets in place. Throws a UsageError that names the variables to set. */
 export function restoreSecrets<T>(data: T): T {
   const missing = new Map<string, string>();
-  const restore = (text: string): string =>
+  const restore = (text: string, field = ''): string =>
     text.replaceAll(PLACEHOLDER, (placeholder, encoding: string | undefined, label: string) => {
       const value = findValue(label);
-      if (value === undefined) missing.set(nameVariable(label), placeholder);
+      if (value === undefined)
+        missing.set(nameVariable(label), field === '' ? placeholder : `${field}: ${placeholder}`);
       return value === undefined ? placeholder : (encode(value, encoding ?? '') ?? value);
     });
   const restored = mapScalars(
     data,
     '',
-    (scalar) => (typeof scalar === 'string' ? restore(scalar) : scalar),
+    (scalar, field) => (typeof scalar === 'string' ? restore(scalar, field) : scalar),
     restore,
   );
   if (missing.size === 0) return restored as T;
   const steps = [...missing].map(
-    ([variable, placeholder]) => `set ${variable} to the value of ${placeholder}`,
+    ([variable, placeholder]) => `set ${variable} to the value of "${placeholder}"`,
   );
   throw new UsageError(`the run had secrets, which were not stored. To repeat it, ${listFew(steps)}`);
 }
@@ -150,9 +164,13 @@ function findValue(label: string): string | undefined {
     return literal ?? findByLabel(label);
   }
   // The secret may be only a part of the variable, as the password of a URL is.
-  if (VARIABLE.test(label)) learnVariables({ [label]: given });
-  else addSecret(given, 'password', label);
-  return VARIABLE.test(label) ? (findByLabel(label) ?? given) : given;
+  if (VARIABLE.test(label)) {
+    learnVariables({ [label]: given });
+    return findByLabel(label) ?? given;
+  }
+  const value = listNamedSecrets(given).at(0)?.[1] ?? given;
+  addSecret(value, 'password', label);
+  return value;
 }
 
 function nameVariable(label: string): string {

@@ -12,12 +12,12 @@ import { PLACEHOLDER } from '../passwords.ts';
 
 export interface Secret {
   readonly value: string;
-  /** The name beside which the value was found. */
-  readonly name: string;
+  /** The name beside which the value was found. Empty for the token of a header. */
+  name: string;
   /** Where the user has configured it, such as `API_KEY` or `env.API_KEY`. Undefined if it was only seen in passing. */
   label: string | undefined;
   /** Who first had the value in a history, if it has no label (operations.ts). */
-  origin?: 'workload' | 'system' | undefined;
+  origin?: 'workload' | 'constant' | 'system' | undefined;
   /** Whether a whole history has confirmed the origin. */
   isSettled?: boolean;
 }
@@ -39,6 +39,8 @@ const SECRETS_MAX = 200_000;
 /** Characters in the hash, and its bits for each of them. */
 const HASHED = { length: LENGTH_MIN, bits: 3 };
 const HASH_MASK = 2 ** (HASHED.length * HASHED.bits) - 1;
+/** A target may make up a password for each start. */
+const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
 const CUT = '…';
 
@@ -100,7 +102,7 @@ export function keepVisible(text: string): void {
 
 /** Adds the value if it is distinctive. Further values with the same label get `.2`, `.3` and so on after it. */
 export function addSecret(value: string, name: string, label?: string): void {
-  let secret = secrets.get(value);
+  let secret = forms.get(value)?.secret;
   if (secret === undefined) {
     if (!isDistinctive(value)) return;
     if (secrets.size >= SECRETS_MAX) forgetOlderHalf();
@@ -108,11 +110,13 @@ export function addSecret(value: string, name: string, label?: string): void {
     index(secret);
     revision++;
   }
+  secret.name ||= name;
   if (label === undefined || secret.label !== undefined) return;
   const plain = label.replaceAll(/[^\w.-]/g, '_');
-  secret.label = plain;
-  for (let count = 2; byLabel.has(secret.label); count++) secret.label = `${plain}.${count}`;
-  byLabel.set(secret.label, secret);
+  for (let count = 1; secret.label === undefined && count <= LABEL_USES_MAX; count++) {
+    const numbered = count === 1 ? plain : `${plain}.${count}`;
+    if (!byLabel.has(numbered)) byLabel.set((secret.label = numbered), secret);
+  }
   setOrigin(secret, undefined);
 }
 
@@ -141,8 +145,7 @@ function index(secret: Secret): void {
   secrets.set(secret.value, secret);
   for (const encoding in ENCODINGS) {
     const text = encode(secret.value, encoding) ?? '';
-    // A value that is a secret itself keeps its own placeholder.
-    if (text.length < LENGTH_MIN || (encoding !== '' && forms.has(text))) continue;
+    if (text.length < LENGTH_MIN || forms.has(text)) continue;
     forms.set(text, { secret, encoding });
     const { texts, lengths } = getOrInsert(starts, text.slice(0, LENGTH_MIN), () => ({
       texts: [],

@@ -25,7 +25,7 @@ const NAMES_EVIDENCE = /(?:^|_|^PG)(?:USER(?:NAME)?|DB|DATABASE|HOST)$/;
 /** A key in base64 may begin with a slash too, but has neither a dot nor a first folder in one case. */
 const PATH = /^(?:[.~]{1,2}\/|\/(?:[a-z]+|[A-Z][a-z]+)\/|\/[^\s:]*\.\w+$)/;
 /** `--admin-password secret`, also within the script of a shell. */
-const OPTION = /(?:^|\s)--?([a-z][\w.-]*)[= ](?!-)(?:"([^"]*)"|'([^']*)'|(\S+))/gi;
+const OPTION = /(?<![^\s'"])--?([a-z][\w.-]*)[= ](?!-)(?=(?:"([^"]*)"|'([^']*)'|([^\s'"]+)))/gi;
 /** `API_KEY=secret npm test`. */
 const ASSIGNMENT = /\b([A-Z][A-Z\d_]*)=(?:"([^"]*)"|'([^']*)'|([^\s'"]+))/g;
 /** A line of a configuration in most formats: `name value`, `name = "value"` or `name: value`. */
@@ -55,7 +55,7 @@ function isWhollySecret(name: string, value: string): boolean {
   if (ABOUT_SECRET.test(words) || PATH.test(value)) return false;
   if (!namesSecretVariable(words) && !OTHER_SECRET.test(words)) return false;
   // Under a name such as `KEY`, a number is evidence, as it is under `TOKEN`.
-  return isSecret(words, value) || isSecret('token', value);
+  return isSecret(words, value) || (isSecret('password', value) && !/^[-\d./:]*$/.test(value));
 }
 
 function isNew(...entry: readonly string[]): boolean {
@@ -104,7 +104,7 @@ export function learnSecretFile(name: string, text: string): void {
   learnSettings(text, SETTING, 'secrets');
 }
 
-/** Learns the secrets in a command line of the shell. */
+/** Learns the secrets in a command line of the shell, and in the commands that it has as arguments. */
 export function learnCommand(command: string): void {
   for (const pattern of [ASSIGNMENT, OPTION]) learnSettings(command, pattern, 'command');
   learnFromText(command, 'command');

@@ -224,7 +224,8 @@ export function formatReplayCommand(runtime = 'sim'): string {
 export function formatRepro(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   const isSimulated = (runtime ?? 'sim') === 'sim';
-  for (const operation of scenario.operations ?? []) noteOperation(operation, { isSimulated });
+  for (const operation of scenario.operations ?? [])
+    noteOperation(operation, { isSimulated, isListed: true });
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { testCases } from '../../support/e2e/cases.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../support/programs.ts';
+import { listFiles } from '../../../harness/store/list.ts';
 
 const simulate = (name, options) => `test ${name}.ts --runtime sim --seed 1 ${options}`;
 const suite = (name, entry = {}) => ({
@@ -239,13 +240,13 @@ describe('the verdict of a simulated application', () => {
       exit: 0,
       says: /PASS/,
     },
-    'should keep secrets out of the reports': {
+    'should keep secrets out of the store': {
       command: simulate('secrets', '--rate 50 --nemesis none --time-limit 1s'),
       check(output, store) {
-        const reports = readdirSync(join(store, 'latest/')).filter((name) => /\.(html|md|xml)$/.test(name));
-        assert.equal(reports.length, 3);
-        for (const name of reports)
-          assert.doesNotMatch(readFileSync(join(store, 'latest', name), 'utf8'), NAMED_SECRETS);
+        const files = listFiles(store);
+        assert.ok(files.some((name) => name.endsWith('report.html')));
+        for (const name of files)
+          assert.doesNotMatch(readFileSync(join(store, name), 'utf8'), NAMED_SECRETS, name);
         assert.doesNotMatch(output, NAMED_SECRETS);
       },
       exit: 1,

@@ -8,6 +8,7 @@
  */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { copyFileSync, globSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -18,6 +19,7 @@ import { unpackRelease } from './simulator/version.ts';
 
 const RELEASE = '9303fb94';
 const UNRECORDED = 'e74e058f';
+const UNHIDDEN = '50f0bb9b';
 const PAIRS = 5;
 const FIXTURES = join(ROOT, 'test/fixtures/external/busy-store');
 const LOAD = ['--concurrency', '48', '--fail-fast', '--nemesis', 'none', '--seed', '1'];
@@ -95,5 +97,38 @@ export const recording: Benchmark = {
         yield { ...pairs[0][1], name: client, outcome, values: { ratio } };
       }
       delete process.env.BUSY_CLIENT;
+    }),
+};
+
+/**
+ * What it costs to hide secrets, beside the last commit that stored them. The two take turns. Each request has a token,
+ * and the shell has more secrets. A simulation has the cheapest operations, and so shows the cost best.
+ */
+export const secrets: Benchmark = {
+  name: 'secrets',
+  run: () =>
+    withBusyStore(function* (mock, scratch) {
+      const base = findBase(UNHIDDEN, scratch);
+      const variables = ['BUSY_TOKEN', ...Array.from({ length: 20 }, (_, at) => `BUSY_${at}_KEY`)];
+      for (const name of variables) process.env[name] = randomUUID();
+      const simulation = ['raft', '--runtime', 'sim', '--workload', 'kv', '--rate', '2000'];
+      for (const name of ['helpers', 'fetch', 'simulator']) {
+        process.env.BUSY_CLIENT = name;
+        const [target, timeLimit] = name === 'simulator' ? [simulation, '30s'] : [mock, '10s'];
+        const pairs = Array.from({ length: PAIRS }, () =>
+          [base, ROOT].map((root) => measureCheckout(root, target, scratch, timeLimit)),
+        );
+        const perCpuTime = pairs.map(
+          ([before, after]) => after.operations / after.ms / (before.operations / before.ms),
+        );
+        const ratio = medianOf(perCpuTime);
+        const all = perCpuTime.map((each) => each.toFixed(2)).join(', ');
+        const byClock = medianOf(pairs.map(([before, after]) => after.operations / before.operations));
+        const outcome =
+          `${ratio.toFixed(2)} of the base's operations in a second of CPU time (the median of ${all})` +
+          (name === 'simulator' ? '' : `, and ${byClock.toFixed(2)} by the clock`);
+        yield { ...pairs[0][1], name, outcome, values: { ratio } };
+      }
+      for (const name of [...variables, 'BUSY_CLIENT']) Reflect.deleteProperty(process.env, name);
     }),
 };

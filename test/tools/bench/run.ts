@@ -12,7 +12,7 @@ import { files } from './checkers/linearizable-files.ts';
 import { porcupine, timeouts } from './checkers/linearizable-porcupine.ts';
 import { faults } from './faults.ts';
 import { growth } from './growth.ts';
-import { harnessCpu, recording } from './harness-cpu.ts';
+import { harnessCpu, recording, secrets } from './harness-cpu.ts';
 import { reportPage } from './report-page.ts';
 import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
@@ -38,6 +38,7 @@ const benchmarks = [
   faults,
   harnessCpu,
   recording,
+  secrets,
   reportPage,
   ...growth,
 ];

@@ -3,11 +3,13 @@ import { runChecker } from '../../../harness/run/checks/run-checker.ts';
 import { reporters, terminalSummary } from '../../../reports/index.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
-/** A failed run in which every operation has `hunter2` in this field, and other places repeat it without a name. */
-function createRecord(field) {
+const WORDS = { password: 'hunter2', city: 'paris14' };
+
+/** A failed run in which every operation has this word in this field, and other places repeat it without a name. */
+function createRecord(field, word = WORDS[field]) {
   const record = sampleRecord({ valid: false, operations: 200 });
-  const value = { user: 'ann-7', [field]: 'hunter2' };
-  const said = 'ann-7 was refused with hunter2';
+  const value = { user: 'ann-7', [field]: word };
+  const said = `ann-7 was refused with ${word}`;
   const tell = (problem) => ({ ...problem, sentence: said, explanation: said });
   const checks = record.results.checks.map((check) => ({ ...check, problems: check.problems.map(tell) }));
   return {
@@ -30,7 +32,7 @@ describe('the reports of a run', () => {
       const hidden = await render(createRecord('password'));
       assert.doesNotMatch(hidden, /hunter2/);
       assert.match(hidden, /ann-7/);
-      assert.match(await render(createRecord('city')), /hunter2/);
+      assert.match(await render(createRecord('city')), /paris14/);
     });
 
   it('should embed the repro only if it has no secret', async () => {

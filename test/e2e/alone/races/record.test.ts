@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoted } from '../../../../harness/base/shell.ts';
+import { listFiles } from '../../../../harness/store/list.ts';
 import { whyNoBrowser } from '../../../support/browser.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms, skipUnlessRequired } from '../../../support/programs.ts';
@@ -58,10 +59,9 @@ describe('races --record', () => {
     const reason = whyNoBrowser();
     if (reason !== undefined) skipUnlessRequired(this, reason);
     assert.deepEqual(await record('page-test.js'), ['subscriber', 'wallet']);
-    const { secret } = readEntry('credentials');
-    assert.equal(secret.length, 2, 'the password and the cookie');
     assert.match(read('report.html'), /FROM login WHERE token/);
-    for (const file of ['report.html', 'summary.md', 'junit.xml', 'results.json'])
-      for (const word of secret) assert.ok(!read(file).includes(word), `${file} has ${word}`);
+    assert.match(read('statements.jsonl'), /GET login:hidden\(/);
+    for (const file of listFiles(join(store.path, 'latest/')))
+      assert.doesNotMatch(read(file), /secret-password|login:(?!hidden|\*)\w{8}/, file);
   });
 });

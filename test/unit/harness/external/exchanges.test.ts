@@ -48,7 +48,7 @@ describe('the detector of misreports', () => {
     const entries = calls.flatMap(([f, type, result, ...exchanges], place) => {
       const log = new OperationLog(CONTEXT, 2 * place);
       for (const fields of exchanges)
-        Object.assign(log.begin('n1', f === 'read' ? 'GET' : 'PUT', '/a?password=hunter2'), fields);
+        Object.assign(log.begin('n1', f === 'read' ? 'GET' : 'PUT', '/a'), fields);
       const value = f === 'read' ? null : 1;
       detector.add({ f, value }, { type, value: result }, log, undefined);
       return [
@@ -69,10 +69,10 @@ describe('the detector of misreports', () => {
     'a refusal after a timeout': [WRITTEN, ['write', 'fail', 1, LOST]],
   };
   for (const [what, calls] of Object.entries(cases))
-    it(`should report ${what}, without the password in its path`, () => {
+    it(`should report ${what}`, () => {
       const [{ operations, sentence }, ...others] = detect(...calls);
       assert.deepEqual([operations, others], [[2 * calls.length - 2], []]);
-      assert.match(sentence, /\/a\?password=\*\*\* to n1 → no response: timed out\.$/);
+      assert.match(sentence, /\/a to n1 → no response: timed out\.$/);
     });
 
   const correct = {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { learnFromHeader } from '../../../../harness/base/secrets/learn.ts';
 import {
   EXCHANGES_LENGTH_MAX,
   ExchangeSpool,
@@ -43,7 +44,7 @@ describe('the stored exchanges of a run', () => {
   });
 
   it('should hide secrets in paths, bodies and errors, and keep other text', () => {
-    spool.addSecret('eyJhbGciOi.eyJzdWIiOi.c2lnbmF0dXJl');
+    learnFromHeader('authorization', 'Bearer eyJhbGciOi.eyJzdWIiOi.c2lnbmF0dXJl');
     add(0, {
       path: '/keys/colour?token=abc123xyz',
       body: '{"user":"anna","password":"hunter2"}',

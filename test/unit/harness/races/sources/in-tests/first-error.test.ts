@@ -45,9 +45,9 @@ describe('the first error of tests', () => {
       assert.equal(findFirstError(crash + report), "Error: Cannot find module 'pg'");
   });
 
-  it('should hide a password, and cut a long message between words', () => {
-    const error = findFirstError(`Error: postgres://ann:Zx81kQ9p@db ${'Zy72jP8o '.repeat(100)}`);
-    assert.match(error, /^Error: postgres:\/\/ann:\*\*\*@db (?:Zy72jP8o ){30,40}…$/);
+  it('should cut a long message between words', () => {
+    const error = findFirstError(`Error: ${'Zy72jP8o '.repeat(100)}`);
+    assert.match(error, /^Error: (?:Zy72jP8o ){30,40}…$/);
   });
 
   it('should be absent from output without an error, which has its last lines', () => {
