@@ -5,6 +5,7 @@ import { targets } from '../../targets/index.ts';
 import { UsageError } from '../base/errors.ts';
 import { withParam } from '../base/loading/parameters.ts';
 import { moduleBeside } from '../base/module-url.ts';
+import { restoreSecrets } from '../base/secrets/operations.ts';
 import type { StoredRun } from '../explore/stored-run.ts';
 import { assertTargetMatches } from '../explore/replay.ts';
 import type { Testbed } from '../run/testbed.ts';
@@ -38,5 +39,7 @@ export async function loadStoredTestbed(stored: StoredRun): Promise<Testbed> {
     throw new UsageError(`${stored.file}: target: ${error.message}`, { cause: error });
   });
   assertTargetMatches(stored, testbed);
+  // The run restores them itself. But an error now starts no cluster, and leaves `store/latest` as it is.
+  restoreSecrets(stored.scenario.operations, false);
   return testbed;
 }

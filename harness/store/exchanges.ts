@@ -12,7 +12,7 @@ import { attempt, tryParseJson } from '../base/attempt.ts';
 import { openNameless, writeRunFile } from '../base/files/run-file.ts';
 import { hideInData, hideText } from '../base/secrets/hide.ts';
 import type { ExchangeSink } from '../external/exchanges/watch.ts';
-import { type Exchange, type OperationExchanges } from '../history/external/exchange.ts';
+import type { Exchange, OperationExchanges } from '../history/external/exchange.ts';
 import { type History, callsAt } from '../history/operation.ts';
 import { RUN_FILES } from './directory.ts';
 import type { FieldShapes } from './field-shapes.ts';

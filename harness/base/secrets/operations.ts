@@ -31,6 +31,7 @@ import { learnEnvFiles, learnVariables } from './variables.ts';
 /** The label of a variable of the shell. Other labels have a dot, or are a digest. */
 const VARIABLE = /^(?![\da-f]{10}$)\w+$/;
 
+const KNOWN_AT_START = /^(?:env|args|files|secrets|login)\./;
 /** A user may have to supply so many values for a replay. */
 const CONSTANTS_MAX = 5;
 
@@ -133,11 +134,16 @@ function readCode(): Code {
   return (code = { texts, literals: new Map(literals), variables: new Map(variables) });
 }
 
-/** Returns stored data with its secrets in place. Throws a UsageError that names the variables to set. */
-export function restoreSecrets<T>(data: T): T {
+/**
+ * Returns stored data with its secrets in place. Throws a UsageError that names the variables to set.
+ *
+ * @param hasStarted whether the cluster has started. Until then, the secrets of its programs stay placeholders.
+ */
+export function restoreSecrets<T>(data: T, hasStarted = true): T {
   const missing = new Map<string, string>();
   const restore = (text: string, field = ''): string =>
     text.replaceAll(PLACEHOLDER, (placeholder, encoding: string | undefined, label: string) => {
+      if (!hasStarted && KNOWN_AT_START.test(label)) return placeholder;
       const value = findValue(label);
       if (value === undefined)
         missing.set(nameVariable(label), field === '' ? placeholder : `${field}: ${placeholder}`);

@@ -2,7 +2,7 @@
  * Finds the secrets that the user has configured: in environment variables, and in a program's arguments and files.
  * Each gets a label that says where it is from, so that a replay can find it again.
  *
- * Many names only mention a secret, such as `TOKEN_TTL` and `SSH_KEY_FILE`. Their values are evidence, and stay visible.
+ * Many names only mention a secret, such as `TOKEN_TTL` and `SSH_KEY_FILE`. Their values stay visible.
  */
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';

@@ -1,6 +1,6 @@
 /** Small simulated applications with ordinary bugs and slips. ../alone/verdicts.test.ts has those on processes. */
 import assert from 'node:assert/strict';
-import { readFileSync, readdirSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { testCases } from '../../support/e2e/cases.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
