@@ -20,7 +20,7 @@ const LAYERS = {
   harness:
     'base history node cluster platform programs simulator client generator databases external project ' +
     'store run explore stock plan suite races tasks api',
-  'harness/base': 'threads',
+  'harness/base': 'threads loading secrets',
   'harness/cli': 'common',
   'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate strategies shrink',

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { readStoredRun } from '../explore/stored-run.ts';
+import { readRepro } from '../run/repro/repro.ts';
 import { PROTOCOLS } from '../databases/wire.ts';
 import { placeRoles } from '../external/roles.ts';
 import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/servers/library.ts';
@@ -67,7 +67,7 @@ export async function installForSuite(
   progress: (line: string) => void,
 ): Promise<Finding[]> {
   const needs: Need[] = [];
-  const uses = await listUses(await loadSource(config));
+  const uses = listUses(await loadSource(config));
   for (const use of uses) needs.push(...(await listNeeds(use)));
   const packages = needs.flatMap((need) => need.findObstacle()?.packages ?? []);
   const refusals = await installPackages(removeDuplicates(packages), progress);
@@ -108,13 +108,13 @@ function removeDuplicates<T>(values: readonly T[]): T[] {
 }
 
 /** The entries of all profiles, since one image serves them all, and the regressions. */
-async function listUses(source: SuiteSource): Promise<Use[]> {
+function listUses(source: SuiteSource): Use[] {
   const uses: Use[] = source.config.tests
     .flatMap((test) => entriesOf(test))
     .map((entry) => ({ ...entry, target: resolveTarget(source.home, entry.target) }));
   const directory = regressionsDirectory(source);
   for (const path of findRegressions(directory)) {
-    const { scenario, runtime = 'sim' } = await readStoredRun(join(directory, path));
+    const { scenario, runtime = 'sim' } = readRepro(join(directory, path));
     uses.push({ ...scenario, runtime });
   }
   return uses;
