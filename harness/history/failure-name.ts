@@ -1,6 +1,8 @@
 /** Names the failures of a run (findings/key.ts), and takes out of their messages what changes from run to run. */
 import { formatName } from './findings/key.ts';
 import { problemKind, type Titled } from './problem-kind.ts';
+import { PLACEHOLDER } from '../base/passwords.ts';
+import { hideValues } from '../base/secrets/hide.ts';
 
 const ORIGIN_MAX = 120;
 /** Quoted values, lists, and words with a digit, such as numbers, ids and addresses. */
@@ -34,7 +36,9 @@ export function fatalStack(summary: string): string {
 /** The first line of a message, without the parts that change from run to run. */
 export function messageTemplate(message: string): string {
   const line = message.slice(0, 4 * ORIGIN_MAX).split('\n', 1)[0];
-  return line
+  // Without its digits, a secret would no longer be recognized.
+  return hideValues(line)
+    .replaceAll(PLACEHOLDER, '…')
     .replaceAll(VARYING, '…')
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/…(?:,? ?…)+/g, '…')

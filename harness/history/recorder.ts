@@ -7,17 +7,20 @@
  * may then lose completions, which leaves their operations unknown. Without timers, the recorder also works unchanged
  * in the simulator.
  *
- * Only the file has its secrets hidden. The entries in memory, which the run's checkers read, keep every value.
+ * The file has its secrets hidden. The operations in memory, which the run's checkers read, keep their values.
  */
 import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { hideInStored, hideInTexts } from '../base/secrets/hide.ts';
 import { type NoteOptions, noteOperation } from '../base/secrets/operations.ts';
-import { isSearchName } from './external/run-traits.ts';
+import { STARTUP } from './external/startup.ts';
+import { INVARIANTS, UNCAUGHT } from './external/background.ts';
 import { formatLine, ordered } from './formats/jsonl.ts';
 import type { Operation } from './operation.ts';
 import { PackedHistory } from './formats/packed.ts';
 import { Processes } from './processes.ts';
+
+const WITH_MESSAGES = [UNCAUGHT, STARTUP, INVARIANTS];
 
 export interface RecorderSink {
   /** Writes the bytes. Returns how many were written, at least one, or throws. */
@@ -69,7 +72,7 @@ class HistoryRecorder implements Recorder {
 
   record(entry: Omit<Operation, 'index'>): Operation {
     if (this.#closed) throw new Error(`${this.#name}: recorded ${entry.f} after the recorder was closed`);
-    const operation = ordered(entry, this.packed.length);
+    const operation = hideInMessages(ordered(entry, this.packed.length));
     const violation = this.#processes.take(operation, operation.index);
     if (violation !== undefined)
       throw new Error(`${this.#name}: entry ${operation.index}: ${violation.message}`);
@@ -147,12 +150,17 @@ export function recordTo(name: string, sink: RecorderSink, isSimulated = false):
 
 /** Returns the entry as a file may have it, which is the entry itself if it has no secret. */
 export function hideInEntry(entry: Operation, options: NoteOptions): Operation {
-  // The harness's own entries are sentences for people, but a replay of a search reads the names in its report.
-  if (entry.process === 'nemesis') return isSearchName(entry.f) ? hideInStored(entry) : hideInTexts(entry);
-  const hidden = noteOperation(entry, options) ? hideInStored(entry) : entry;
-  if (hidden.error === undefined) return hidden;
-  const error = hideInTexts(hidden.error);
-  return error === hidden.error ? hidden : { ...hidden, error };
+  const mayHaveSecret = entry.process === 'nemesis' || noteOperation(entry, options);
+  return mayHaveSecret ? hideInStored(entry) : hideInMessages(entry);
+}
+
+/** Checkers shorten messages and drop their digits, and nobody would recognize a secret after that. */
+function hideInMessages(entry: Operation): Operation {
+  if (entry.process === 'nemesis' && WITH_MESSAGES.includes(entry.f)) return hideInTexts(entry);
+  if (entry.error === undefined) return entry;
+  // Only by value, because a target's `allowedErrors` may look for a text such as `token=expired`.
+  const error = hideInStored(entry.error);
+  return error === entry.error ? entry : { ...entry, error };
 }
 
 export function memoryRecorder(): Recorder {

@@ -74,9 +74,14 @@ export function keepNamesVisible({ nodes, targetName, workload, target, cwd = ''
   for (const name of [...nodes, targetName, workload, ...inPaths]) keepVisible(name);
 }
 
-/** Hides the known secrets in the run's text files. Returns a note if it has removed data files. */
+/** Hides the known secrets in the run's text files. Returns the note of `removeSecretData`. */
 export function hideInRunFiles(directory: string, except: readonly string[] = []): string[] {
   for (const name of listTextFiles(directory)) if (!except.includes(name)) rewriteFile(join(directory, name));
+  return removeSecretData(directory);
+}
+
+/** Removes the data files that have one of the user's secrets. Returns a note if there were any. */
+export function removeSecretData(directory: string): string[] {
   const secrets = listConfiguredTexts().map((text) => Buffer.from(text));
   const data = isDataWanted() ? [] : listFiles(directory).filter((name) => DATA_FILE.test(name));
   const removed = data.filter((name) => hasAny(join(directory, name), secrets));

@@ -34,8 +34,9 @@ export function resemblesApiKey(value: string): boolean {
  *
  * @param label where the user has configured the value
  */
-function learnNamed(value: string, name: string, label?: string): void {
-  if (!holdsSecret(name) || !isSecret(name, value) || PROSE_OR_CODE.test(value)) return;
+export function learnNamed(value: string, name: string, label?: string): void {
+  if (!holdsSecret(name) || !isSecret(name, value) || PROSE_OR_CODE.test(value) || value.endsWith('…'))
+    return;
   // Such as `token: 'invalid_signature'`.
   if (isWords(value) && !namesPassword(name)) return;
   addSecret(value, name, label);
@@ -51,9 +52,9 @@ export function listNamedSecrets(text: string): (readonly [name: string, value: 
   const secrets: (readonly [string, string])[] = [];
   if (!mayNameSecret(text)) return secrets;
   const add = (found: string, name: string): string => {
-    // A pattern may have taken the punctuation after the value, or the dots at which the value was cut.
+    // A pattern may have taken the punctuation after the value.
     const value = found.replace(/[,.)\]}]+$/, '');
-    if (!value.endsWith('…')) for (const form of [...decode(value), value]) secrets.push([name, form]);
+    for (const form of [...decode(value), value]) secrets.push([name, form]);
     return found;
   };
   hidePasswords(text, add);

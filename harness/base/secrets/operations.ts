@@ -29,7 +29,7 @@ import {
 import { learnEnvFiles, learnVariables } from './variables.ts';
 
 /** The label of a variable of the shell. Other labels have a dot, or are a digest. */
-const VARIABLE = /^(?![\da-f]{10}$)\w+$/;
+const VARIABLE = /^(?![a-z]{10}$)\w+$/;
 
 const KNOWN_AT_START = /^(?:env|args|files|secrets|login)\./;
 /** A user may have to supply so many values for a replay. */

@@ -16,6 +16,8 @@ export interface Secret {
   name: string;
   /** Where the user has configured it, such as `API_KEY` or `env.API_KEY`. Undefined if it was only seen in passing. */
   label: string | undefined;
+  /** Stands in for the label, once a text has had the value. */
+  digest?: string;
   /** Who first had the value in a history, if it has no label (operations.ts). */
   origin?: 'workload' | 'constant' | 'system' | undefined;
   /** Whether a whole history has confirmed the origin. */
@@ -42,6 +44,7 @@ const HASH_MASK = 2 ** (HASHED.length * HASHED.bits) - 1;
 /** A target may make up a password for each start. */
 const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
+const LETTERS = 26;
 const CUT = '…';
 
 const escapeJson = (text: string): string => JSON.stringify(text).slice(1, -1);
@@ -65,6 +68,8 @@ const ENCODINGS: Readonly<Record<string, ((text: string) => string) | undefined>
 
 const secrets = new Map<string, Secret>();
 const byLabel = new Map<string, Secret>();
+/** A command reads its own runs back, as when it shrinks one. */
+const byDigest = new Map<string, Secret>();
 const forms = new Map<string, Form>();
 /** By their first characters: the texts in `forms`, and their distinct lengths, the longest first. */
 const starts = new Map<string, { readonly texts: string[]; readonly lengths: number[] }>();
@@ -126,7 +131,7 @@ export function setOrigin(secret: Secret, origin: Secret['origin']): void {
 }
 
 export function findByLabel(label: string): string | undefined {
-  return byLabel.get(label)?.value;
+  return (byLabel.get(label) ?? byDigest.get(label))?.value;
 }
 
 /** Undefined for an encoding that cannot be repeated. */
@@ -166,7 +171,7 @@ function addToHash(hash: number, code: number): number {
 
 function forgetOlderHalf(): void {
   const kept = [...secrets.values()].filter(({ label }, at) => label !== undefined || at >= SECRETS_MAX / 2);
-  for (const map of [secrets, forms, starts]) map.clear();
+  for (const map of [secrets, byDigest, forms, starts]) map.clear();
   startHashes.fill(0);
   for (const secret of kept) index(secret);
 }
@@ -215,8 +220,16 @@ function isWholeWord(text: string, start: number, end: number): boolean {
 }
 
 function formatPlaceholder({ secret, encoding }: Form): string {
-  const label =
-    secret.label ??
-    createHmac('sha256', shareDigestKey()).update(secret.value).digest('hex').slice(0, DIGEST_LENGTH);
-  return `hidden${encoding && `-${encoding}`}(${label})`;
+  return `hidden${encoding && `-${encoding}`}(${secret.label ?? (secret.digest ??= computeDigest(secret))})`;
+}
+
+/** It has only letters, so that it stays whole where a checker drops the numbers of a message. */
+function computeDigest(secret: Secret): string {
+  const bytes = createHmac('sha256', shareDigestKey())
+    .update(secret.value)
+    .digest()
+    .subarray(0, DIGEST_LENGTH);
+  const digest = String.fromCharCode(...bytes.map((byte) => 'a'.charCodeAt(0) + (byte % LETTERS)));
+  byDigest.set(digest, secret);
+  return digest;
 }

@@ -1,6 +1,7 @@
 /** A statement in SQL on its way from a text to a record: its reading, its parameters, and the secrets among them. */
 import { getOrInsert } from '../../base/collections.ts';
 import { HIDDEN, hidePasswords, isSecret, listSecretSettings } from '../../base/passwords.ts';
+import { learnNamed } from '../../base/secrets/learn.ts';
 import type { Columns, Reading } from '../../history/external/statement.ts';
 import { type Framed, type Outcome, TEXT_MAX } from '../framing.ts';
 import type { ReadSql } from './reader.ts';
@@ -70,6 +71,9 @@ export function addValues<Sql extends SqlStatement>(
   const isHidden = (value: string, at: number): boolean =>
     settings.includes(value) || (findNames !== undefined && isSecret(findNames(at) ?? 'token', value));
   const values = given.map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)));
+  // Only the statement knows their columns. A log or a reply may have these values without a name.
+  if (findNames !== undefined)
+    for (const [at, value] of given.entries()) learnNamed(value, findNames(at) ?? '');
   const shown = values.join(', ').slice(0, TEXT_MAX / 2);
   return {
     ...sql,

@@ -18,6 +18,8 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { fromHere } from '../../base/shell.ts';
+import { saveRun, withNote } from '../../store/save.ts';
+import { removeSecretData } from '../../store/run-secrets.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { isClaimed } from '../../run/checks/claims.ts';
 import type { RunObserver } from '../../run/drive/request.ts';
@@ -121,18 +123,20 @@ export class ClusterReuse {
 
   async #keepOrRelease(scenario: Scenario, { directory, record }: WrittenRun): Promise<void> {
     const hasPassed = record.results.valid === true;
-    if (!hasPassed) await this.#saveDisks(directory);
+    if (!hasPassed) await this.#saveDisks({ directory, record });
     const mayKeep = hasPassed && this.#leavesNoTraces(scenario, record);
     if (mayKeep && this.#kept.runs < RUNS_PER_CLUSTER_MAX)
       this.#previousRun = { scenario, keys: listFirstKeys(record.history) };
     else await this.#release();
   }
 
-  async #saveDisks(runDirectory: string): Promise<void> {
+  async #saveDisks({ directory, record }: WrittenRun): Promise<void> {
     const { observer } = this.#request;
     await this.#kept
-      .saveDisks(runDirectory)
+      .saveDisks(directory)
       .catch((error: unknown) => observer.phase(`the nodes' data could not be saved: ${messageOf(error)}`));
+    // The reports of a failure are written again from its results.
+    for (const note of removeSecretData(directory)) await saveRun(directory, withNote(record, note), []);
   }
 
   /** Whether nothing that this run has done can make the next run fail falsely. */

@@ -8,6 +8,7 @@ import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { listDifferences, planShortTest, transcribe } from '../../../tools/determinism/transcript.ts';
+import { listFiles } from '../../../../harness/store/list.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/external/members/target.ts');
 const CALM = { nemesis: 'none', timeLimit: '500ms', rate: '30' };
@@ -45,7 +46,7 @@ describe('an application with sessions and state', () => {
       );
     });
 
-    it('should replay them on processes, with a report that hides the cookie in a statement', async () => {
+    it('should replay them on processes, and hide the cookie in a statement', async () => {
       // The shrunk time limit would end the run before a busy machine has begun the last operation.
       const scenario = { ...shrunk.scenario, timeLimitMs: 60_000 };
       const repro = writeRepro(folder.path, { scenario, failure: shrunk.outcome.failure });
@@ -53,10 +54,9 @@ describe('an application with sessions and state', () => {
       const { results, directory } = JSON.parse((await splitbrain(args, { cwd: folder.path })).stdout);
       assert.match(results.summary, PAID_TWICE);
       const read = (file) => readFileSync(resolve(folder.path, directory, file), 'utf8');
-      const [cookie] = /(?<=login:)[\w-]{36}/.exec(read('statements.jsonl'));
-      assert.ok(read('report.html').includes('GET login:***'));
-      for (const file of ['report.html', 'results.json', 'summary.md', 'junit.xml', 'chrome-trace.json'])
-        assert.ok(!read(file).includes(cookie), file);
+      assert.ok(read('report.html').includes('GET login:hidden('));
+      for (const file of listFiles(resolve(folder.path, directory)))
+        assert.doesNotMatch(read(file), /login:[\w-]{36}/, file);
     });
   });
 
