@@ -74,6 +74,7 @@ export const TIERS = {
         // The user's own data and secrets.
         'e2e/commands/secrets',
         'e2e/alone/in-tests/own-data',
+        'e2e/alone/races/own-database',
         'integration/process/application/barrier',
         // Runtimes.
         'e2e/commands/running',

@@ -1,13 +1,13 @@
 /** `races` beside a PostgreSQL of the developer, which the project's commands try to change in many ways. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, writeFileSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoted } from '../../../../harness/base/shell.ts';
 import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
 import { findOnPath } from '../../../../harness/platform/executable.ts';
 import { runCommand } from '../../../../harness/platform/run-command.ts';
-import { AS_NOBODY, WITHOUT_BARRIER, requireBarrier } from '../../../fixtures/barrier/machines.ts';
+import { AS_NOBODY, requireBarrier } from '../../../fixtures/barrier/machines.ts';
 import { writeProject } from '../../../support/e2e/cases.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { copyProject } from '../../../support/e2e/in-tests.ts';
@@ -32,7 +32,7 @@ const SEARCH = [
 describe("races beside the developer's own database", () => {
   let directory, server, project;
   before(async function () {
-    requirePrograms(this, 'pg_createcluster', 'psql', 'python3', 'strace', 'script', 'setpriv');
+    requirePrograms(this, 'pg_createcluster', 'psql', 'python3', 'setpriv');
     requireLibraries(this);
     await requireBarrier(this);
     directory = temporaryDirectory();
@@ -67,12 +67,6 @@ describe("races beside the developer's own database", () => {
     return runCommand('env', ['-C', project.path, ...words], { timeoutMs: DEADLINE_MS, environment });
   }
 
-  /** `script` gives the command a terminal. */
-  function runInTerminal(words, answer, variables) {
-    const line = `echo ${answer} | script -qec ${quoted(words.map(quoted).join(' '))} /dev/null`;
-    return run(['sh', '-c', line], { CI: '', ...variables });
-  }
-
   async function assertSafe(prefix, variables = {}) {
     const { code, output } = await run([...prefix, ...SEARCH], variables);
     assert.deepEqual([code, await listTables()], [0, TABLES], output);
@@ -105,33 +99,9 @@ describe("races beside the developer's own database", () => {
     assert.ok(!(await listTables()).includes('go'));
   });
 
-  it('should warn first and go on in CI if the machine has no barrier, and then each client reaches it', async () => {
-    writeFileSync(join(project.path, '.env'), 'DATABASE_URL=postgres://ann:hunter2@db.invalid:5433/shop');
-    const { output } = await runInTerminal([...WITHOUT_BARRIER, ...SEARCH], 'n', { CI: 'true' });
-    assert.match(output, /^[n\s]*warning: .*SYS_PTRACE[^]*PostgreSQL at db.invalid:5433 \(DATABASE_URL\)/);
-    assert.doesNotMatch(output, /hunter2|\[y\/N]/);
+  it('should let each client reach it if the barrier is switched off', async () => {
+    const { output } = await run(SEARCH, { SPLITBRAIN_BARRIER: 'off' });
     assert.deepEqual(await listTables(), ['go'], output);
-  });
-
-  describe('in a terminal, on a machine without a barrier', () => {
-    const touch = [...WITHOUT_BARRIER, ...SPLITBRAIN];
-    const hasRun = () => existsSync(join(project.path, 'ran'));
-
-    it('should run nothing if the user declines, also in a suite', async () => {
-      const config = { tests: [{ target: './package.json', races: { tests: 'touch ran' } }] };
-      writeFileSync(join(project.path, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
-      for (const words of [['races', '--', 'touch ran'], ['suite']]) {
-        const { code, output } = await runInTerminal([...touch, ...words], 'n');
-        assert.deepEqual([code, hasRun()], [254, false], output);
-        assert.match(output, /anyway\? \[y\/N][^]*nothing was run/);
-      }
-    });
-
-    it('should go on if the user agrees, and say so in the summary', async () => {
-      const { output } = await runInTerminal([...touch, 'races', '--', 'touch ran'], 'y');
-      assert.ok(hasRun(), output);
-      assert.match(output, /UNKNOWN[^]*ran without the barrier/);
-    });
   });
 
   it('should refuse the connection of a recorded command, with a remedy', async () => {
