@@ -4,6 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { withVariables } from '../base/environment.ts';
 import { assertNodeProgram } from '../run/target/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
@@ -42,9 +43,9 @@ export async function assertMended(file: string | URL): Promise<void> {
           failure: outcome.failure,
           runtime: runtimeFieldForSimulation(testbed.target),
         });
-  const more = `To replay the failure: npx splitbrain replay ${quoted(fromHere(replayed))}`;
+  const command = withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(replayed))}`);
   throw new AssertionError({
-    message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\n${more}`,
+    message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\nTo replay the failure: ${command}`,
     stackStartFn: assertMended,
   });
 }

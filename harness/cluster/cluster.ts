@@ -421,6 +421,8 @@ export interface Runtime {
   readonly nodes?: readonly NodeId[];
   /** For an application: the roles whose protocol the proxies know. Its instances must use each. */
   readonly services?: readonly string[];
+  /** The environment variables that the system's description reads, such as those in a Compose file. */
+  readonly variables?: readonly string[];
   /** For local processes: some services run in containers, because this machine lacks their programs. */
   readonly needsDocker?: boolean;
   /** The number in the name of the first node. Default: 1. */

@@ -4,6 +4,8 @@
  * them at random, and cap.ts measures one fault at a time.
  */
 import { resolve } from 'node:path';
+import { listTargetVariables } from './variables.ts';
+import { readEnvironment } from '../base/environment.ts';
 import { didYouMean, UsageError } from '../base/errors.ts';
 import { type JsonObject, defined } from '../base/json.ts';
 import type { Runtime } from '../cluster/cluster.ts';
@@ -85,12 +87,16 @@ export async function loadSubject(
   return { reference, testbed, runtime };
 }
 
-/** Throws a UsageError that names the flag. */
+/**
+ * Throws a UsageError that names the flag.
+ *
+ * @param options.variables the environment variables that the runs depend on, besides those of the target
+ */
 export function createPlan<In extends Mode>(
   subject: Subject,
   given: RunOptions,
   mode: In,
-  { hasClients } = { hasClients: true },
+  { hasClients = true, variables = [] }: { hasClients?: boolean; variables?: readonly string[] } = {},
 ): Plan & { readonly values: RunValues<In> } {
   const { reference, runtime } = subject;
   const { target, families } = subject.testbed;
@@ -130,10 +136,13 @@ export function createPlan<In extends Mode>(
     hasFixedFaults: values.schedule !== undefined,
     isUnrestrictedRealSearch: mode === 'real' && values.nemesis === undefined,
   });
+  const ofTarget = isPath(reference) ? listTargetVariables(subject.testbed) : [];
+  const environment = readEnvironment([...ofTarget, ...(runtime.variables ?? []), ...variables]);
   const fixed: FixedFields = {
     // An absolute path, so that a run can be repeated from any directory.
     target: isPath(reference) ? resolve(reference) : reference,
     ...defined({ variant, param, claims, finalTimeoutMs: values.finalTimeout }),
+    ...(Object.keys(environment).length > 0 && { environment }),
     timeLimitMs: values.timeLimit,
     operationTimeoutMs: values.operationTimeout,
     progressLimitMs: planProgress(plan),

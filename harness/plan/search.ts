@@ -2,6 +2,7 @@
  * Plans a search, for `explore`, a suite and `clusterProperty`, simulated or on real clusters. What the options leave
  * open is the search space, from which a strategy picks each run (explore/strategies/strategy.ts).
  */
+import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
@@ -85,7 +86,10 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
     strategy,
     createScenario: strategy.draw,
     command: (more) =>
-      formatCommand('explore', [formatTargetForCommand(plan.fixed.target)], plan.options, more),
+      withVariables(
+        plan.fixed,
+        formatCommand('explore', [formatTargetForCommand(plan.fixed.target)], plan.options, more),
+      ),
     requirements: [
       ...listRequirements(
         space,

@@ -1,4 +1,5 @@
 /** Plans a test: all its runs have the same cluster, clients and families of faults. The seed picks the rest. */
+import { withVariables } from '../base/environment.ts';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
@@ -100,7 +101,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     }),
   };
   const command = (seed?: string): string =>
-    formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed });
+    withVariables(fixed, formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed }));
   // A single run says how often the leader changed. Only the runs of a suite's entry together must have attacked it.
   const requirements = [...listRunRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
   return { ...plan, ...planned, fixed, createScenario, command, requirements };

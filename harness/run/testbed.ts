@@ -6,6 +6,7 @@
  *
  * The functions here load a testbed, and get its simulator and its checkers.
  */
+import type { Environment } from '../base/environment.ts';
 import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
@@ -36,6 +37,8 @@ export interface Testbed {
   readonly target: Target;
   readonly families: readonly FaultFamily[];
   readonly standardCheckers: readonly Checker[];
+  /** For the target of a stored run: the variables that now have other values, with the stored ones. */
+  readonly changedVariables?: Environment | undefined;
 }
 
 /** Imports the modules. Throws a UsageError if the target is not valid. */

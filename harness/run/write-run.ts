@@ -6,6 +6,7 @@
  * In the simulator, the result is the same run that explore/evaluate/simulate.ts makes in memory.
  */
 import { join } from 'node:path';
+import { readEnvironment, withVariables } from '../base/environment.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
 import { assertSimulated } from '../simulator/cluster.ts';
@@ -129,13 +130,15 @@ function buildStoredPlan(
 ): TestPlan {
   // A broken variant describes its deliberate bug in `mistake`.
   const mistake = testbed.target.variants?.[scenario.variant ?? '']?.mistake;
+  const { changedVariables: originalEnvironment } = testbed;
+  const environment = originalEnvironment && readEnvironment(Object.keys({ ...scenario.environment }));
   const { settings, ...plan } = toTestPlan(scenario, {
     runId,
     targetName: testbed.target.name,
     ...defined({ mistake }),
     runtime: runtimeName,
     started,
-    command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
+    command: command ?? withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(directory))}`),
     invocation: command === undefined ? REPLAY_INVOCATION : invocation,
     versions: { splitbrain: version, node: process.versions.node },
   });
@@ -144,7 +147,7 @@ function buildStoredPlan(
     ...plan,
     ...simulatorSettings,
     ...requested,
-    ...defined({ checkLimitMs }),
+    ...defined({ checkLimitMs, environment, originalEnvironment }),
     ...readOrigin(scenario.target),
   };
 }

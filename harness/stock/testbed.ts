@@ -1,4 +1,5 @@
 /** Testbeds with the stock parts: the registered targets, all fault families and the standard checkers. */
+import { findChangedVariables } from '../base/environment.ts';
 import { standardCheckers } from '../../checkers/standard/index.ts';
 import { faults } from '../../nemesis/index.ts';
 import { targets } from '../../targets/index.ts';
@@ -41,5 +42,6 @@ export async function loadStoredTestbed(stored: StoredRun): Promise<Testbed> {
   assertTargetMatches(stored, testbed);
   // The run restores them itself. But an error now starts no cluster, and leaves `store/latest` as it is.
   restoreSecrets(stored.scenario.operations, false);
-  return testbed;
+  // Only now, because the target may have loaded a `.env` file.
+  return { ...testbed, changedVariables: findChangedVariables(stored.scenario.environment) };
 }

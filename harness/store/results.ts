@@ -2,6 +2,7 @@
  * The data that a run leaves behind: `test.json` has the plan, enough to run it again, and `results.json` the outcome.
  * Reports are made from these two files and the history alone.
  */
+import type { Environment } from '../base/environment.ts';
 import type { Way } from '../cluster/abilities.ts';
 import type { LostBytes } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
@@ -34,6 +35,8 @@ export interface RunFields extends RunKindSettings {
   readonly variant?: string;
   /** Values for the target's parameters, as written on the command line: `a=1,b=2`. */
   readonly param?: string;
+  /** The environment variables that the target reads: null if one is not set, and true if its value is secret. */
+  readonly environment?: Environment;
   /** Name of the workload. */
   readonly workload: string;
   /** The seed of all random choices in the run. */
@@ -123,6 +126,8 @@ export interface TestPlan extends RunFields {
   readonly runId: string;
   readonly targetName: string;
   readonly mistake?: string;
+  /** In a replay: the variables that had other values in the original run, with those values. */
+  readonly originalEnvironment?: Environment;
   readonly runtime: string;
   /**
    * As written on the command line: `partition,kill:majority`, or `none`. With a schedule file: the families of its

@@ -112,11 +112,18 @@ const racesShape = z.strictObject({
 /** The `RunKindMark` of an entry in a journal. */
 export const runKindMarkShapes = { isRaces: z.boolean().optional() };
 
+/** The names reach a shell in printed commands. */
+export const environmentShape = z.record(
+  z.string().regex(/^[A-Za-z_]\w*$/),
+  z.union([z.string(), z.literal(true), z.null()]),
+);
+
 /** A scenario is stricter about the sizes, because it will be run. A stored plan must load whatever the limits are. */
 export const runFieldShapes = {
   target: z.string(),
   variant: z.string().exactOptional(),
   param: z.string().exactOptional(),
+  environment: environmentShape.exactOptional(),
   workload: z.string(),
   seed: z.string(),
   nodes: z.array(z.string()),
@@ -164,6 +171,7 @@ const planShape = z.object({
   ...runFieldShapes,
   targetName: z.string(),
   mistake: z.string().optional(),
+  originalEnvironment: environmentShape.optional(),
   runtime: z.string(),
   nemesis: z.string(),
   intervalMs: z.number(),

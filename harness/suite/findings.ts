@@ -3,6 +3,7 @@
  * failure are excused. Otherwise a new bug could hide behind a known or an old one.
  */
 import { join } from 'node:path';
+import { withVariables } from '../base/environment.ts';
 import { sum } from '../base/collections.ts';
 import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
@@ -278,7 +279,7 @@ function exampleOf(
     shrunk: kept?.shrunk,
     command:
       hasRepro || finding !== '' || command === undefined
-        ? `npx splitbrain replay ${replay}${finding}`
+        ? withVariables(entry, `npx splitbrain replay ${replay}${finding}`)
         : command,
   };
 }

@@ -16,7 +16,7 @@ import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
-import { relatedNamesShape, shownShape, runKindMarkShapes } from '../store/shapes.ts';
+import { relatedNamesShape, shownShape, environmentShape, runKindMarkShapes } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
 import { hideInJson } from '../base/secrets/hide.ts';
 
@@ -59,6 +59,8 @@ const entryShape = z.object({
   minRuns: count.optional(),
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
   command: z.string().optional(),
+  /** The environment variables that the target reads. */
+  environment: environmentShape.optional(),
   /** The calls of `sometimes` and `always` in the node program. */
   assertions: assertions.optional(),
   /** The names of the `sometimes` that a pass needs. */

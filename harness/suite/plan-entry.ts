@@ -113,6 +113,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
       ...toJournalRequirements(dropUnplannedAttack(requirements, drawRun, entry.runs)),
       minRuns: entry.minRuns,
       command,
+      environment: runs.fixed.environment,
       ...reach,
     },
     testbed,

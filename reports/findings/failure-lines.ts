@@ -21,7 +21,7 @@ export function listFailures(found: readonly FoundFailure[], linesMax: number, r
       foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
     ),
     ...labelled('', others === 0 ? [] : [`… and ${plural(others, 'failure')} of other kinds`]),
-    ...shown.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
+    ...shown.slice(0, 1).flatMap(({ repro, command }) => (repro === undefined ? [] : debugLines(command))),
   ];
   // The code, the faults and the settings get the spare lines, in equal shares. The first failures get the odd ones.
   return linesWith(linesMax - linesWith(0).length);

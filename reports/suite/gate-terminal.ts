@@ -78,7 +78,7 @@ export function gateSummary(
     ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
       findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
     ),
-    ...findings.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
+    ...findings.slice(0, 1).flatMap(({ repro, command }) => (repro && command ? debugLines(command) : [])),
   ]).join('\n');
 }
 

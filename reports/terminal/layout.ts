@@ -1,5 +1,4 @@
 /** The layout of every summary in the terminal: labels on the left, and wrapped text beside them. */
-import { quoted } from '../../harness/base/shell.ts';
 import { plural, printable, printableLines } from '../../harness/base/words.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { cut, verdictWords } from '../words.ts';
@@ -57,9 +56,9 @@ export function noteLines(notes: readonly string[], room: number, linesMax: numb
   return notes.flatMap((note) => wrap(note, room, eachMax));
 }
 
-/** The command that stops a debugger in the run at this path. */
-export function debugLines(path: string): string[] {
-  return labelled('Debug', [`npx splitbrain replay ${printable(quoted(path))} --debug  # or --trace`]);
+/** The command that stops a debugger in the run that this command replays. */
+export function debugLines(replayCommand: string): string[] {
+  return labelled('Debug', [`${printable(replayCommand)} --debug  # or --trace`]);
 }
 
 /** The words of a command up to its next option. Quoted text may look like an option, and stays whole. */

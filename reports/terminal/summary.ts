@@ -2,6 +2,7 @@
  * The summary of a test in the terminal: the broken claim, the story that the page tells, and where to look next. It is
  * the first and often the only thing that people read, so it fits on one screen (24 lines) whatever happened.
  */
+import { withVariables } from '../../harness/base/environment.ts';
 import { fromHere, quoted } from '../../harness/base/shell.ts';
 import { printable } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
@@ -68,7 +69,9 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   );
   const foot = [
     ...reportLines(directory),
-    ...(directory !== undefined && isDebuggable(record) ? debugLines(fromHere(directory)) : []),
+    ...(directory !== undefined && isDebuggable(record)
+      ? debugLines(withVariables(record.plan, `npx splitbrain replay ${quoted(fromHere(directory))}`))
+      : []),
     ...(brief && valid === true ? [] : labelled('Repeat', wrapCommand(record.plan.command, room))),
   ];
   const briefLines = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
@@ -95,7 +98,7 @@ function summarizeSearch(
     ...(run === undefined
       ? labelled('Repeat', results.valid === true ? [] : wrapCommand(plan.command, room))
       : [
-          ...labelled('Replay', [`npx splitbrain replay ${run}`]),
+          ...labelled('Replay', [`${printable(withVariables(plan, 'npx splitbrain'))} replay ${run}`]),
           ...labelled('Keep', [`npx splitbrain keep ${run}`]),
         ]),
   ];

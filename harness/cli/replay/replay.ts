@@ -1,4 +1,5 @@
 /** The action of `splitbrain replay`. command.ts says why it is loaded late. */
+import { explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { terminalSummary } from '../../../reports/index.ts';
 import { describeRecipe } from '../../../reports/recipe.ts';
 import { verdictWords } from '../../../reports/words.ts';
@@ -61,6 +62,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     if ((stored.runtime ?? runtime.name) !== runtime.name) stored = withRulesOfLinux(stored);
   }
   for (const note of stored.notes) printNote(note);
+  if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
   if (options.debug === true) return debug(stored, testbed, options);
   const { isExhaustive, search } = findRunTraits(stored.scenario);
   const times =

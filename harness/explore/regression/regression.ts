@@ -7,6 +7,7 @@
  * the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed. Each of
  * these is a *requirement*, a string such as `fault kill:leader` or `check durability` (run/checks/requirements.ts).
  */
+import { describeVariables, findChangedVariables } from '../../base/environment.ts';
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
@@ -50,7 +51,13 @@ export function listRegressionRequirements(regression: Regression): Requirement[
   // Some files record which requirements the failing run itself met. What that run did not meet, the bug cannot need.
   const metByFailingRun = kept?.met;
   const actions = [...planned].filter((requirement) => metByFailingRun?.includes(requirement) ?? true);
-  return [...listCheckRequirements(failure), ...actions];
+  // No run meets these, so a regression cannot pass with other values.
+  const changed = describeVariables(findChangedVariables(scenario.environment) ?? {});
+  return [
+    ...changed.map((variable) => `variable ${variable}`),
+    ...listCheckRequirements(failure),
+    ...actions,
+  ];
 }
 
 /** One requirement for each planned fault, except for the fault types that are known not to have occurred. */

@@ -104,11 +104,11 @@ export function countListed({ operations = [], faults }: Scenario): number {
 
 /**
  * The optional fields of a scenario that hold an object, such as `options` and `habits`. They are found by their shape,
- * so that a new field needs no code here. `settings` is the only required object.
+ * so that a new field needs no code here. `settings` is required, and `environment` only records facts.
  */
 export function listOptionalObjects(scenario: Scenario): { field: string; value: JsonObject }[] {
   return Object.entries<unknown>({ ...scenario }).flatMap(([field, value]) =>
-    field !== 'settings' && isJsonObject(value) ? [{ field, value }] : [],
+    field !== 'settings' && field !== 'environment' && isJsonObject(value) ? [{ field, value }] : [],
   );
 }
 

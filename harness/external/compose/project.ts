@@ -75,6 +75,8 @@ export interface Service {
 export class Project {
   readonly name: string;
   readonly variables: Variables;
+  /** The names that the files have looked up so far, unless the target sets them. */
+  readonly readVariables = new Set<string>();
   /** In the order of the file. */
   readonly services: readonly Service[];
   readonly #context: Context;
@@ -89,7 +91,10 @@ export class Project {
     const values = new Map(Object.entries({ ...process.env, ...options.env }));
     const warnings = new Set<string>();
     this.variables = {
-      get: (name) => values.get(name),
+      get: (name) => {
+        if (!Object.hasOwn(options.env ?? {}, name)) this.readVariables.add(name);
+        return values.get(name);
+      },
       missed: (name) => warnings.add(`${file}: the variable ${name} is not set, and counts as empty`),
     };
     this.#context = { variables: this.variables, warnings, ignored: new Set() };

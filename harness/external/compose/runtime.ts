@@ -10,11 +10,12 @@ import type { Compose } from '../system.ts';
 import { translate } from './translate.ts';
 
 export function composeRuntime(system: Compose & { readonly file: string }, base: string): Runtime {
-  const { warnings, subnet, ...spec } = translate(resolve(base, system.file), system);
+  const { warnings, subnet, variables, ...spec } = translate(resolve(base, system.file), system);
   const runtime = podsRuntime(spec, system, { subnet });
   return {
     ...runtime,
     nodes: spec.nodes,
+    variables,
     create(plan) {
       for (const warning of warnings) plan.progress(warning);
       return runtime.create(plan);

@@ -17,6 +17,8 @@ interface Translation extends PodsSpec {
   readonly nodes: readonly NodeId[];
   readonly subnet: Subnet | undefined;
   readonly warnings: readonly string[];
+  /** The environment variables that the files read. */
+  readonly variables: readonly string[];
 }
 
 const HOOK: Keys = {
@@ -52,7 +54,16 @@ export function translate(file: string, options: Compose): Translation {
   });
   const hooks = project.services.flatMap((service) => hooksOf(service, own, project));
   const pods = withHostPorts(project.services, [...own, ...hooks]);
-  return { pods, nodes, entries, roles, subnet: subnetOf(project, pods), warnings: project.warnings };
+  const subnet = subnetOf(project, pods);
+  return {
+    pods,
+    nodes,
+    entries,
+    roles,
+    subnet,
+    warnings: project.warnings,
+    variables: [...project.readVariables],
+  };
 }
 
 const hookId = ({ name }: Service, index: number): NodeId => `${name}.pre-start-${index + 1}`;

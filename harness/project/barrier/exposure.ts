@@ -110,12 +110,11 @@ export function describeExposure(obstacle: string, exposed: readonly string[]): 
   const shown = exposed.slice(0, ADDRESSES_SHOWN_MAX);
   const more = exposed.length - shown.length;
   return [
-    "none of the project's programs was run, because they could reach and change your own databases:",
+    "nothing was run, because the project's programs could change your own databases:",
     ...shown.map((line) => `  ${line}`),
     ...(more > 0 ? [`  ${more} more addresses`] : []),
-    `splitbrain's barrier would prevent that, but it is not available: ${obstacle}.`,
-    'Stop the local servers, and remove the remote addresses from your shell and your env files. ' +
-      `Or set ${BARRIER_VARIABLE}=off, if their data may be lost.`,
+    `Stop the local servers, and unset remote addresses. Or set ${BARRIER_VARIABLE}=off, if their data may be lost.`,
+    `The barrier that would protect them is not available: ${obstacle}.`,
   ]
     .map(printable)
     .join('\n');

@@ -47,7 +47,11 @@ export async function planRaceEntry({
   const options: RunOptions = Object.fromEntries(RUN_OPTION_NAMES.map((name) => [name, entry[name]]));
   const settings = toSettings(entry.races === true ? {} : { ...entry.races }, configDirectory);
   const subject = await loadRaceSubject(target, options, settings);
-  const { testbed, runtime, requirements, command, createScenario } = planRaces(subject, options, settings);
+  const { testbed, runtime, requirements, command, createScenario, fixed } = planRaces(
+    subject,
+    options,
+    settings,
+  );
 
   // An entry with `expect: 'caught'` has a deliberate bug, and passes if the search finds it. It is not split, because
   // most parts would find nothing. Nor is a recording: two recordings may differ, and a pair could then be in no part.
@@ -65,6 +69,7 @@ export async function planRaceEntry({
       claims: [],
       // The command that repeats a run. It lacks only the last word, which is the run's seed.
       command: `${command()} --shard`,
+      environment: fixed.environment,
     },
     testbed,
     runs: partCount,

@@ -12,6 +12,8 @@
  */
 import { dirname, normalize, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { listInheritedVariables } from '../../plan/variables.ts';
+import { withVariables } from '../../base/environment.ts';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -97,7 +99,14 @@ export function planRaces(
   // Every stored plan needs a seed and a workload. A search has neither, so it uses the word `races` for both.
   const { variant, param, operationTimeout, seed = RACES } = options;
   assertCanRace(testbed.target, { runtime: runtime.name, variant }, races);
-  const plan = createPlan(subject, { variant, param, operationTimeout, seed }, RACES, { hasClients: false });
+  const commands = [races.tests, races.migrate, races.record].filter(
+    (command) => typeof command === 'string',
+  );
+  const variables = commands.length === 0 ? [] : listInheritedVariables(process.cwd(), commands);
+  const plan = createPlan(subject, { variant, param, operationTimeout, seed }, RACES, {
+    hasClients: false,
+    variables,
+  });
   assertClientHasOperations(testbed.target, { name: RACES, operations: {} }, variant);
 
   // The plan stores where the user's command has run, so that a replay from another directory runs it there too.
@@ -130,7 +139,15 @@ export function planRaces(
   // A search has no nemesis, the part of a test that injects faults at intervals.
   const requested = { nemesis: 'none', intervalMs: 0, requires: isShard ? [] : requirements };
   const driver = createRaceDriver(begunMs);
-  return { ...plan, driver, nemesis: [], requested, requirements, createScenario, command: () => command };
+  return {
+    ...plan,
+    driver,
+    nemesis: [],
+    requested,
+    requirements,
+    createScenario,
+    command: () => withVariables(plan.fixed, command),
+  };
 }
 
 /**

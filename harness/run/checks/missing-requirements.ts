@@ -25,6 +25,7 @@ const DESCRIBE_UNMET: Readonly<Partial<Record<string, (name: string, obstacle?: 
   invariant: (name) => `the invariant "${name}" was not tested`,
   service: (name) => `no instance connected to the service "${name}" at the address that it was given`,
   check: (name) => `the check "${name}" returned unknown`,
+  variable: (name) => `the failure was found with ${name}, but these runs lack that`,
   workload: (name) => `no passing run used the workload ${name}`,
   [FAILOVER]: () => 'no run attacked the leader until another node took over',
   [COMPLETE_RUN]: () => 'no run was checked completely',
@@ -32,6 +33,8 @@ const DESCRIBE_UNMET: Readonly<Partial<Record<string, (name: string, obstacle?: 
 /** The remedies for the subjects that more or longer runs would not meet. */
 const REMEDY_BY_SUBJECT: Readonly<Partial<Record<string, string>>> = {
   invariant: 'the target needs this invariant, and operations that change the data that it reads',
+  variable:
+    'restore the variable, or remove it from `environment` in the file if the bug does not depend on it',
   service: 'make the application use that address, or remove the service',
 };
 const LEADER_HINT = "A leader needs role: 'leader' in its status, or `leads` in an external system. ";

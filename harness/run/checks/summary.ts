@@ -3,6 +3,7 @@
  * tested, which claims (the target's guarantees) held or were violated, and under how many faults. For example: "raft
  * satisfied its claims (linearizable) under 7 confirmed faults." verdicts.ts decides the verdict, and calls this file.
  */
+import { explainOtherEnvironment } from './unknown-reasons.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import {
@@ -20,7 +21,7 @@ type Results = Omit<RunResults, 'summary'>;
 export function summarize(plan: TestPlan, results: Results, unknownReasons: readonly string[] = []): string {
   const name = nameTarget(plan);
   if (results.valid === 'unknown')
-    return `The verdict is unknown for ${name}: ${explainUnknown(results, unknownReasons)}`;
+    return `The verdict is unknown for ${name}: ${explainUnknown(plan, results, unknownReasons)}`;
   // A run that is a search for races has no claims, and brings its own wording.
   const searchWords = findRunTraits(plan).search?.words;
   if (searchWords !== undefined)
@@ -71,7 +72,9 @@ function describeEarlyStop({ stopped }: Results): string {
 }
 
 /** Gives one reason: a failure of the harness, or else a check without a verdict, or else the first other reason. */
-function explainUnknown(results: Results, unknownReasons: readonly string[]): string {
+function explainUnknown(plan: TestPlan, results: Results, unknownReasons: readonly string[]): string {
+  // Whatever else went wrong may follow from that.
+  if (plan.originalEnvironment !== undefined) return `${explainOtherEnvironment(plan.originalEnvironment)}.`;
   const harnessProblem = results.harnessProblems.at(0);
   if (harnessProblem !== undefined) return formatProblem(harnessProblem);
   const unknownCheck = findDecidingCheck(results, 'unknown');

@@ -6,6 +6,8 @@
  * A *claim* is a guarantee of the target, with the checker that tests it (claims.ts). A check *decides* if it counts
  * for the run's verdict, which it does not if the target makes none of that check's claims under the run's faults.
  */
+import { type Environment, describeVariables } from '../../base/environment.ts';
+import { formatList } from '../../base/words.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
@@ -117,4 +119,9 @@ export function describeUnconfirmedFaults(faults: readonly FaultRecord[]): strin
       return [`${fault} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
     return [];
   });
+}
+
+/** @param original the variables that have other values in this replay */
+export function explainOtherEnvironment(original: Environment): string {
+  return `the original run had ${formatList(describeVariables(original))}, and a replay with other values cannot pass`;
 }

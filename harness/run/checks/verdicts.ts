@@ -11,6 +11,7 @@
  * - the system hardly served its clients (service.ts), or did not recover;
  * - a fault was injected or healed, and no probe confirmed that;
  * - the run has not shown what its plan requires (requirements.ts);
+ * - the run is a replay with other values of the environment variables that its target reads;
  * - the run was cut short (drive/cut.ts), or the harness had a problem.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
@@ -42,6 +43,7 @@ import {
   describeUnmetRequirements,
   explainNothingTested,
   explainNoRecovery,
+  explainOtherEnvironment,
   describeUnconfirmedFaults,
 } from './unknown-reasons.ts';
 
@@ -50,7 +52,7 @@ export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
     RunKindSettings &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'nodes'> & {
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'nodes' | 'originalEnvironment'> & {
       /** False if shrinking has removed the final operations, which read the data back after the faults. */
       readonly final?: boolean;
     };
@@ -100,6 +102,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   const runEvidence = collectRunEvidence({ plan, history, faults, checks, claims });
 
   const unknownReasons = [
+    plan.originalEnvironment && explainOtherEnvironment(plan.originalEnvironment),
     cut?.why,
     ...describeUnconfirmedFaults(faults),
     describeUnmetRequirements(plan, runEvidence),

@@ -6,6 +6,7 @@
  */
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
+import { withVariables } from '../../base/environment.ts';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
@@ -212,8 +213,11 @@ export function readRepro(file: string): Repro {
 }
 
 /** Returns the command that repeats the repro in the working directory on this runtime. */
-export function formatReplayCommand(runtime = 'sim'): string {
-  return runtime === 'sim' ? REPLAY_COMMAND : `${REPLAY_COMMAND} --runtime ${runtime}`;
+export function formatReplayCommand(scenario: Scenario, runtime = 'sim'): string {
+  return withVariables(
+    scenario,
+    runtime === 'sim' ? REPLAY_COMMAND : `${REPLAY_COMMAND} --runtime ${runtime}`,
+  );
 }
 
 /**
@@ -221,7 +225,10 @@ export function formatReplayCommand(runtime = 'sim'): string {
  *
  * @param command stored as `repeat`, to tell a person who opens the file how to run it
  */
-export function formatRepro(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
+export function formatRepro(
+  repro: Repro,
+  command = formatReplayCommand(repro.scenario, repro.runtime),
+): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   const isSimulated = (runtime ?? 'sim') === 'sim';
   for (const operation of scenario.operations ?? [])

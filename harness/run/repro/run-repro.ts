@@ -49,7 +49,7 @@ export function loadRunRepro(
   };
   const target = relativeTargetPath(plan.cwd ?? process.cwd(), plan.target);
   const text = formatRepro({ ...metadata, scenario: { ...scenario, target } });
-  const command = formatReplayCommand((stored ?? plan).runtime);
+  const command = formatReplayCommand(scenario, (stored ?? plan).runtime);
   const shrunk = stored && summarizeShrinking(stored, { plan, results });
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }

@@ -1,4 +1,5 @@
 /** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
+import { withVariables } from '../../base/environment.ts';
 import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
@@ -61,7 +62,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
   const tries = formatTries(shrunk, runtime === undefined ? 'scenario' : 'run');
-  const goOn = `npx splitbrain shrink ${quoted(path)}${runtimeFlag(runtime)}`;
+  const splitbrain = printable(withVariables(shrunk.scenario, 'npx splitbrain'));
+  const goOn = `${splitbrain} shrink ${quoted(path)}${runtimeFlag(runtime)}`;
   return [
     unchanged
       ? `Not shrunk: no smaller run failed in ${seconds} s. The repro has ${size}; ${tries}.`
@@ -84,8 +86,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     runtime === undefined
       ? `Written to ${path}. The mocha test next to it fails until the bug is fixed.`
       : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
-    `To see more: npx splitbrain replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
-    ...(runtime === undefined ? [`To debug it: npx splitbrain replay ${quoted(path)} --debug`] : []),
+    `To see more: ${splitbrain} replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
+    ...(runtime === undefined ? [`To debug it: ${splitbrain} replay ${quoted(path)} --debug`] : []),
   ].join('\n');
 }
 

@@ -1,6 +1,7 @@
 /** `splitbrain shrink`: follows up a stored failure. The code may have changed since, so the run is repeated first. */
 import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -59,6 +60,7 @@ export async function shrinkStored(
   const { whyNotShrunk } = findRunKind(stored.scenario);
   if (whyNotShrunk !== undefined) throw new UsageError(whyNotShrunk);
   const testbed = await loadStoredTestbed(stored);
+  if (testbed.changedVariables) watch.observer.phase(explainOtherEnvironment(testbed.changedVariables));
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? home : prepareOutDirectory(options.out);
   const isSimulated =

@@ -1,5 +1,6 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
+import { withVariables } from '../../base/environment.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { formatExchanges } from '../../../reports/terminal/exchange-lines.ts';
 import { formatProofTable } from '../../../reports/proof-table.ts';
@@ -32,7 +33,7 @@ export function summarizeFailure(
     seed: scenario.seed,
     drawn: listRandomChoices(shrunk?.scenario ?? scenario),
     directory: fromHere(directory),
-    command: `npx splitbrain replay ${args}`,
+    command: withVariables(scenario, `npx splitbrain replay ${args}`),
     ...defined({
       sentence: story?.problem.sentence,
       evidence: story && formatProofTable(story.scene, TABLE.columns, TABLE.lines),
@@ -49,7 +50,8 @@ export function summarizeFailure(
       repro: simulates ? fromHere(file) : undefined,
       unrepeatable,
       shrunk: shrunk && summarizeShrinking(shrunk),
-      further: shrunk?.finished === false ? `npx splitbrain shrink ${args}` : undefined,
+      further:
+        shrunk?.finished === false ? withVariables(scenario, `npx splitbrain shrink ${args}`) : undefined,
     }),
   };
 }

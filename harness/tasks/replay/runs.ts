@@ -2,6 +2,7 @@
  * Does the runs of `splitbrain replay`. In the simulator, the first run gets a directory and all others stay in
  * memory. On other runtimes, each run has its own directory.
  */
+import { withVariables } from '../../base/environment.ts';
 import { HarnessError } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -59,7 +60,7 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const flag = defaultReplayRuntime(stored, testbed) === 'sim' ? '' : ' --runtime sim';
   const { scenario, requested } = stored;
   const repeat = stored.madeBy ?? {
-    command: `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`,
+    command: withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`),
   };
   const first = await runAndStore(scenario, testbed, { store, requested, trace, ...repeat }, watch);
   const { history, results } = first.record;
@@ -107,7 +108,10 @@ export async function replayOnClusters(
   }
   // Shrinking may have listed the final reads at simulated times, at which a real node has not restarted yet.
   if (hasOperationsWithNodes(scenario)) scenario = { ...scenario, final: true };
-  const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`;
+  const command = withVariables(
+    scenario,
+    `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`,
+  );
   const runs: (Judged & { readonly directory: string })[] = [];
   let error: HarnessError | undefined;
   try {

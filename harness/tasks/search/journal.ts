@@ -22,12 +22,13 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
   const command = prepared.command();
   const entry = {
     ...describeTarget(fixed.target, testbed, fixed.variant),
-    name: command.replace('npx splitbrain ', ''),
+    name: command.replace(/^.*?npx splitbrain /s, ''),
     kind: 'test' as const,
     runtime: 'sim',
     ...toJournalRequirements(prepared.requirements),
     share: runs,
     command: `${command} --seeds`,
+    environment: fixed.environment,
     assertions: assertions.length === 0 ? undefined : assertions,
     required,
     points: coverage?.program.files,

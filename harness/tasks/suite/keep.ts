@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
+import { withVariables } from '../../base/environment.ts';
 import { UsageError } from '../../base/errors.ts';
 import { selectFindings } from '../../explore/replay.ts';
 import { type StoredRun, readStoredRun } from '../../explore/stored-run.ts';
@@ -72,8 +73,8 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
 }
 
-function formatReplay(file: string, { runtime }: ReproDraft): string {
-  return `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`;
+function formatReplay(file: string, { scenario, runtime }: ReproDraft): string {
+  return withVariables(scenario, `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`);
 }
 
 /** The smallest configuration whose suite runs the regression. */

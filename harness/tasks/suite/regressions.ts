@@ -1,6 +1,7 @@
 /** Finds the regressions of a suite, and turns each into runs: its replay, and then its neighbours. */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { withVariables } from '../../base/environment.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
@@ -84,7 +85,8 @@ export async function planRegression(file: string, name: string): Promise<Planne
       kind: 'regression',
       runtime,
       kept: { seed: scenario.seed, failure: stored.repro?.kept?.failure ?? stored.failure?.kind ?? '' },
-      command: `npx splitbrain ${words.map(quoted).join(' ')}`,
+      command: withVariables(scenario, `npx splitbrain ${words.map(quoted).join(' ')}`),
+      environment: scenario.environment,
     },
     testbed,
     runs: replays + neighbours,

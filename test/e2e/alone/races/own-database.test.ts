@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { chmodSync, existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
 import { runCommand } from '../../../../harness/platform/run-command.ts';
 import { AS_NOBODY, WITHOUT_BARRIER, requireBarrier } from '../../../fixtures/barrier/machines.ts';
 import { requireDocker } from '../../../integration/docker/engine.ts';
@@ -176,7 +176,7 @@ describe("a target beside the developer's own database", () => {
         const { code, output } = await run(words, { prefix: WITHOUT_BARRIER, environment: { CI: 'true' } });
         assert.deepEqual([code, hasRun()], [254, false], output);
         assert.ok(output.includes(`PostgreSQL at 127.0.0.1:${server.port} (DB_URL in .env)`), output);
-        assert.match(output, /SYS_PTRACE.*SPLITBRAIN_BARRIER=off/);
+        assert.match(output, /Stop the local servers.*SPLITBRAIN_BARRIER=off/);
       });
 
     it('should go on if no server listens there', async function () {
@@ -194,7 +194,9 @@ describe("a target beside the developer's own database", () => {
     before(requireDocker);
 
     it('should stop before an instance reaches a database on another host, unless the barrier is off', async () => {
-      const [{ address: host }] = networkInterfaces().docker0;
+      const bridge = await findEngine().ask('inspect', (docker) => docker.getNetwork('bridge').inspect());
+      // This machine has the first address of the subnet.
+      const host = bridge.IPAM.Config[0].Subnet.replace(/0\/\d+$/, '1');
       const seen = await listen({ host, port: 0 });
       const { port } = otherServer.address();
       writeFileSync(join(project.path, '.env'), `DB_URL=postgres://${host}:${port}/shop`);

@@ -117,7 +117,7 @@ describe('the databases that are exposed without the barrier', () => {
   it('should fit a screen, with the remedies', () => {
     const many = Array.from({ length: 40 }, (_, at) => `Redis at host${at}\u001b[2J`);
     const message = describeExposure('it needs Linux', many);
-    assert.match(message, /host9.*\n {2}30 more addresses\n.*it needs Linux[^]*SPLITBRAIN_BARRIER=off/);
+    assert.match(message, /host9.*\n {2}30 more addresses\n.*SPLITBRAIN_BARRIER=off.*\n.*it needs Linux/);
     assert.ok(!message.includes('\u001b'));
   });
 });

@@ -1,0 +1,142 @@
+/**
+ * Finds the environment variables that a target reads, by reading its source. A run could not tell them: a function
+ * may read a variable late, in another process, or in another language.
+ *
+ * A target may pass the whole shell on, and the user's own commands always get it. Then each variable of the shell
+ * counts that a source file of the project reads.
+ */
+import { readdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { attempt, tryReadFile } from '../base/attempt.ts';
+import { isSplitbrainFile } from '../base/loading/entry-points.ts';
+import { resolveSource } from '../base/loading/resolve.ts';
+import { pathOf } from '../base/stack.ts';
+import { DEFAULT_DATABASE } from '../project/kinds.ts';
+import { listSettings } from '../project/test-variables.ts';
+import type { Testbed } from '../run/testbed.ts';
+
+const IMPORT = /\b(?:from|import|require)\s*\(?\s*["']([^"'\n]+)["']/g;
+/** `const { BUG } = process.env`. */
+const DESTRUCTURED = String.raw`\{([^{}]*)\}\s*=\s*process\.env\b(?![.[?])`;
+/** `process.env.BUG` and `process.env['BUG']`. The last group is an assignment. */
+const FIELD = String.raw`\bprocess\.env(?:\??\.(\w+)|(?:\?\.)?\[["'](\w+)["']\])(\s*=(?!=))?`;
+const READ = new RegExp(`${DESTRUCTURED}|${FIELD}`, 'g');
+/** Any other use of the environment in JavaScript, after which the names cannot be told from other words. */
+const WHOLE = /\bprocess\.env\b|\benv\b[^;]*from ["'](?:node:)?process["']|\}\s*=\s*process\b/;
+/** `os.getenv("BUG")`, `os.environ['BUG']`, `env::var("BUG")`, `ENV.fetch('BUG')` and the like. */
+const READ_IN_OTHER_LANGUAGES = /env(?:iron|ironmentVariable|::var|)(?:\.get|\.fetch)?[([]\s*["'](\w+)/gi;
+const READ_IN_SHELL = /\$\{?(\w+)/g;
+const SOURCE = /\.(?:[cm]?[jt]sx?|py|rb|go|rs|java|kt|cs|php|exs?|c|cc|cpp)$/;
+const SHELL_SOURCE = /(?:\.sh|^package\.json)$/;
+const NO_SOURCES = /^(?:\..*|node_modules|dist|build|target|vendor|venv|store|coverage)$/;
+const PROJECT_MAX = { entries: 20_000, fileBytes: 500_000 };
+/** These describe the machine or the session, and so differ wherever a run is repeated. */
+const OF_MACHINE = new RegExp(
+  '^(?:PATH|HOME|USER|USERNAME|LOGNAME|SHELL|SHLVL|_|PWD|OLDPWD|INIT_CWD|TMPDIR|HOSTNAME|LANG|EDITOR|DISPLAY|CI|NODE|' +
+    'NODE_COMPILE_CACHE|COLOR|FORCE_COLOR|NO_COLOR|JAVA_HOME|' +
+    '(?:TERM|LC|XDG|SSH|CI|GITHUB|GITLAB|RUNNER|DOCKER|SPLITBRAIN|npm)(?:_.*)?|(?:HTTPS?|NO)_PROXY)$',
+);
+
+interface Reads {
+  readonly names: readonly string[];
+  /** The variables that the code sets itself. */
+  readonly assigned: readonly string[];
+  /** Whether the code also uses the environment as a whole. */
+  readonly isWhole: boolean;
+}
+
+/** The variables that the target's own files read, whether they are set or not. */
+export function listTargetVariables({ modules, target }: Testbed, shell = process.env): string[] {
+  const programs = [target, ...Object.values({ ...target.variants })].flatMap(
+    ({ nodeModule }) => nodeModule ?? [],
+  );
+  const texts = readModules([modules.targetModule, ...programs].map(pathOf));
+  const reads = texts.map((text) => findReads(text, shell));
+  const isPassedOn = reads.some(({ isWhole }) => isWhole);
+  const inherited = isPassedOn
+    ? listInheritedVariables(dirname(pathOf(modules.targetModule)), [], shell)
+    : [];
+  const assigned = reads.flatMap((read) => read.assigned);
+  return [...reads.flatMap(({ names }) => names), ...inherited].filter(
+    (name) => !assigned.includes(name) && !OF_MACHINE.test(name),
+  );
+}
+
+/** The variables of the shell that these commands, or the source files in this folder, read. */
+export function listInheritedVariables(
+  folder: string,
+  commands: readonly string[],
+  shell = process.env,
+): string[] {
+  const read = new Set(commands.flatMap((command) => listMatches(command, READ_IN_SHELL)));
+  for (const { path, isShell } of listSources(folder)) {
+    const text = tryReadFile(path);
+    const names = isShell
+      ? listMatches(text, READ_IN_SHELL)
+      : [...findReads(text, shell).names, ...listMatches(text, READ_IN_OTHER_LANGUAGES)];
+    for (const name of names) read.add(name);
+  }
+  // The programs get the addresses of splitbrain's databases in place of these.
+  const replaced = listSettings({ all: [], main: DEFAULT_DATABASE }, shell).map(({ name }) => name);
+  return Object.keys(shell).filter(
+    (name) => read.has(name) && !replaced.includes(name) && !OF_MACHINE.test(name),
+  );
+}
+
+/** The texts of these modules and of all that they import, without packages. */
+function readModules(entries: readonly string[]): string[] {
+  const files = new Set(entries);
+  const texts: string[] = [];
+  // The loop also visits the files that it adds.
+  for (const file of files) {
+    if (!SOURCE.test(file) || (isSplitbrainFile(file) && file !== entries[0])) continue;
+    const text = tryReadFile(file);
+    texts.push(text);
+    for (const specifier of listMatches(text, IMPORT))
+      files.add(attempt(() => resolveSource(specifier, file)) ?? '');
+  }
+  return texts;
+}
+
+function findReads(text: string, shell: NodeJS.ProcessEnv): Reads {
+  if (!text.includes('process')) return { names: [], assigned: [], isWhole: false };
+  const names: string[] = [];
+  const assigned: string[] = [];
+  const rest = text.replaceAll(
+    READ,
+    (all, pattern?: string, field?: string, key?: string, assigns?: string) => {
+      const fields =
+        pattern === undefined ? [String(field ?? key)] : listMatches(pattern, /(?:^|,)\s*([A-Za-z_]\w*)/g);
+      (assigns === undefined ? names : assigned).push(...fields);
+      return pattern?.includes('...') === true ? all : '';
+    },
+  );
+  const isWhole = WHOLE.test(rest);
+  if (!isWhole) return { names, assigned, isWhole };
+  // Code may compute a name from a prefix, such as `APP_`.
+  const words = new Set(text.match(/\w+/g));
+  const prefixes = [...words].filter((word) => /^[A-Z][A-Z\d_]*_$/.test(word));
+  const mentioned = Object.keys(shell).filter(
+    (name) => words.has(name) || prefixes.some((prefix) => name.startsWith(prefix)),
+  );
+  return { names: [...names, ...mentioned], assigned, isWhole };
+}
+
+/** The nearest files come first, so a huge project loses only its deepest ones. */
+function* listSources(root: string): Generator<{ path: string; isShell: boolean }> {
+  const folders = [root];
+  let count = 0;
+  for (const folder of folders)
+    for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
+      if (++count > PROJECT_MAX.entries) return;
+      const path = join(folder, entry.name);
+      if (entry.isDirectory() && !NO_SOURCES.test(entry.name)) folders.push(path);
+      const isShell = SHELL_SOURCE.test(entry.name);
+      const isSource = entry.isFile() && (isShell || SOURCE.test(entry.name));
+      if (isSource && (attempt(() => statSync(path).size) ?? Infinity) <= PROJECT_MAX.fileBytes)
+        yield { path, isShell };
+    }
+}
+
+const listMatches = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map(([, name]) => name);
