@@ -39,5 +39,7 @@ jobs:
         uses: actions/upload-artifact@v6
         with:
           name: report-attempt-${{ github.run_attempt }}
-          path: store
+          path: |
+            store
+            !store/**/nodes/*/data/**
           retention-days: 14

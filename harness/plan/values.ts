@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { LIMITS, type Limit, withinLimit } from '../base/limits.ts';
 import { parseDuration } from '../base/time.ts';
-import { makeDirectory } from '../store/directory.ts';
+import { OWNER_ONLY, makeDirectory } from '../store/directory.ts';
 
 /** A flag has the same limit in every command, but `--runs` here is that of `cap`. Run options are in options.ts. */
 const FLAG_LIMITS: Readonly<Record<string, Limit | undefined>> = {
@@ -44,7 +44,7 @@ export function parseJobs(text: string | undefined): number {
 /** The directory that `--out` names. It is made before anything that takes time. */
 export function prepareOutDirectory(path: string): string {
   try {
-    makeDirectory(resolve(path));
+    makeDirectory(resolve(path), OWNER_ONLY);
     accessSync(path, constants.W_OK);
   } catch (error) {
     throw new UsageError(`--out: cannot write into the directory ${path}: ${messageOf(error)}`, {

@@ -23,15 +23,26 @@ export const RUN_FILES = {
 } as const;
 
 /**
+ * The mode of a store and of each run, because a node's data may hold secrets. A store that exists already keeps its
+ * mode: `--out` may name any directory of the user.
+ */
+export const OWNER_ONLY = 0o700;
+
+/** The data directories of the nodes in a store, as a pattern for the uploads of CI services. */
+export const NODE_DATA_PATTERN = '**/nodes/*/data/**';
+
+/**
  * Makes a directory and its missing parents. Does nothing if the directory exists. Makes one level at a time, because
  * Node's `recursive` option loops for ever where directories cannot be made, such as under /proc.
+ *
+ * @param mode of the directory itself, and not of its parents
  */
-export function makeDirectory(path: string): void {
+export function makeDirectory(path: string, mode?: number): void {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return;
   const above = dirname(path);
   if (above !== path && !existsSync(above)) makeDirectory(above);
   try {
-    mkdirSync(path);
+    mkdirSync(path, { mode });
   } catch (error) {
     // Another run may have made it in the meantime.
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
@@ -47,11 +58,12 @@ export function createRunDirectory(store: string, target: string, started: Date,
   const safe = (text: string): string => text.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
   const base = resolve(store, safe(target), `${stamp}-${safe(seed)}`);
   try {
+    makeDirectory(resolve(store), OWNER_ONLY);
     makeDirectory(dirname(base));
     for (let attempt = 1; ; attempt++) {
       const path = attempt === 1 ? base : `${base}-${attempt}`;
       try {
-        mkdirSync(path);
+        mkdirSync(path, { mode: OWNER_ONLY });
         return path;
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;

@@ -3,6 +3,7 @@
  * them. Expressions reach the shell only through the environment, so no name of a branch can become a command.
  */
 import { posix } from 'node:path';
+import { NODE_DATA_PATTERN } from '../../store/directory.ts';
 import { type PackageManager, formatInstallation } from './package-manager.ts';
 import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
@@ -110,7 +111,10 @@ ${installation}
         uses: actions/upload-artifact@v6
         with:
           name: shard-\${{ matrix.shard }}-attempt-\${{ github.run_attempt }}
-          path: ${path('store')}
+          # The nodes' data directories stay here, because splitbrain cannot hide secrets in them.
+          path: |
+            ${posix.join(directory, 'store')}
+            !${posix.join(directory, 'store', NODE_DATA_PATTERN)}
           retention-days: 7
 
   # Require this job. Without always(), GitHub would skip it after a failed shard or a cancelled run, and a skipped job

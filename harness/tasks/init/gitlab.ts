@@ -3,6 +3,7 @@
  * needs only an `include`. The reasons for its parts are comments in the text, where the people who edit it see them.
  */
 import { posix } from 'node:path';
+import { NODE_DATA_PATTERN } from '../../store/directory.ts';
 import { type PackageManager, formatInstallation } from './package-manager.ts';
 import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
@@ -40,6 +41,9 @@ function jobs(
 .${name}:
   stage: test
   image: node:24
+  # splitbrain starts its own databases. In a container without SYS_PTRACE, it runs no application while any other
+  # PostgreSQL, MySQL or Redis is within reach, unless the variable SPLITBRAIN_BARRIER is "off".
+  services: []
   retry: 0
   interruptible: false
   rules:
@@ -90,6 +94,8 @@ ${name}-shard:
     expire_in: 1 week
     paths:
       - ${path('store/shards/$CI_NODE_INDEX')}
+    exclude: # splitbrain cannot hide secrets in the nodes' data directories
+      - ${path(`store/${NODE_DATA_PATTERN}/*`)}
 
 ${name}:
   extends: .${name}

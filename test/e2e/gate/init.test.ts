@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname, join, matchesGlob } from 'node:path';
 import { parse } from 'yaml';
 import { initCommand } from '../../../harness/cli/init.ts';
 import { jobManifest } from '../../../harness/tasks/suite/kubernetes/manifest.ts';
@@ -141,7 +141,7 @@ describe('splitbrain init', () => {
     for (const ci of ['github', 'gitlab']) init(join(top, 'services/my api'), ci);
     const { defaults, jobs } = parse(read(top, '.github/workflows/splitbrain-services-my-api.yml'));
     assert.equal(defaults.run['working-directory'], 'services/my api');
-    assert.equal(jobs.shard.steps.at(-1).with.path, 'services/my api/store');
+    assert.equal(jobs.shard.steps.at(-1).with.path.split('\n')[0], 'services/my api/store');
     const [{ local }] = parse(read(top, '.gitlab-ci.yml')).include;
     const { reports } = parse(read(top, local))['splitbrain-services-my-api'].artifacts;
     assert.equal(reports.junit, 'services/my api/store/merged/junit.xml');
@@ -271,6 +271,22 @@ describe('splitbrain init', () => {
       assert.deepEqual(using(gate, 'download').with, { pattern: 'shard-*', path: 'store/shards' });
       assert.doesNotMatch(using(gate, 'upload').with.name, /^shard-/);
     });
+  });
+
+  it("should upload a run without its nodes' data", () => {
+    const { steps } = generated('github', '.github/workflows/splitbrain.yml').jobs.shard;
+    const ofGithub = steps.at(-1).with.path.match(/(?<=^!).*/m)[0];
+    const [ofGitlab] = generated('gitlab', '.gitlab/splitbrain.yml')['splitbrain-shard'].artifacts.exclude;
+    const files = ['report.html', 'nodes/n1/node.log', 'nodes/n1/data/wal', 'shrunk/nodes/n1/data/base/1'];
+    for (const pattern of [ofGithub, ofGitlab])
+      assert.deepEqual(
+        files.filter((file) => !matchesGlob(`store/shards/1/etcd/run-1/${file}`, pattern)),
+        ['report.html', 'nodes/n1/node.log'],
+      );
+  });
+
+  it("should not give GitLab's jobs the database services of the project's other jobs", () => {
+    assert.deepEqual(generated('gitlab', '.gitlab/splitbrain.yml')['.splitbrain'].services, []);
   });
 
   it('should always decide on GitLab, and report only the verdict of all shards', () => {

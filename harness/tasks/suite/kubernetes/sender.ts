@@ -146,10 +146,13 @@ interface RunFile {
   readonly bytes: number;
 }
 
+/** Secrets cannot be hidden in a node's data, and many people can read a pod's log. */
+const isNodeData = (path: string): boolean => /\/nodes\/[^/]+\/data\//.test(path);
+
 function listRunFiles(store: string, directory: string): RunFile[] {
   return readdirSync(join(store, directory), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .map((file) => ({ path: relative(store, file), bytes: statSync(file).size }))
-    .filter(({ path }) => isSafePath(path));
+    .filter(({ path }) => isSafePath(path) && !isNodeData(path));
 }

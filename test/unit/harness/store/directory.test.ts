@@ -3,16 +3,19 @@
  */
 import assert from 'node:assert/strict';
 import {
+  chmodSync,
   existsSync,
   mkdtempSync,
   readFileSync,
   readdirSync,
   realpathSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { prepareOutDirectory } from '../../../../harness/plan/values.ts';
 import { writeRunFile } from '../../../../harness/base/files/run-file.ts';
 import {
   createRunDirectory,
@@ -37,6 +40,18 @@ describe('run directory', () => {
     assert.equal(create(), 'raft/20260301T123456Z-7-2');
     assert.equal(create(), 'raft/20260301T123456Z-7-3');
     assert.equal(create('raft', '8'), 'raft/20260301T123456Z-8');
+  });
+
+  it('should be closed to other users, and so should a new store, but not a directory that the user had', () => {
+    chmodSync(store, 0o755);
+    const inExisting = createRunDirectory(store, 'raft', STARTED, '7');
+    createRunDirectory(join(store, 'by a run'), 'raft', STARTED, '7');
+    prepareOutDirectory(join(store, 'by a command'));
+    const paths = [store, inExisting, join(store, 'by a run'), join(store, 'by a command')];
+    assert.deepEqual(
+      paths.map((path) => statSync(path).mode & 0o777),
+      [0o755, 0o700, 0o700, 0o700],
+    );
   });
 
   it('should stay within the store whatever target and seed are called', () => {

@@ -41,6 +41,12 @@ describe('results in the log of a pod', () => {
     assert.deepEqual(readdirSync(join(store, 'a/run-0')), ['report.html']);
   });
 
+  it("should have a node's log, but not its data", () => {
+    const files = { 'nodes/n1/node.log': 'started', 'nodes/n1/data/settings': 'hunter2' };
+    const { store } = receive(new Shard(newStore()).run(false, files).end(1));
+    assert.deepEqual(readdirSync(join(store, 'a/run-0/nodes/n1')), ['node.log']);
+  });
+
   it('should have a failure and its files before the pod ends', () => {
     const { store } = receive(new Shard(newStore()).run(false, { 'repro.json': '{}' }).log);
     assert.equal(journalIn(store).lines[0].valid, false);
