@@ -155,7 +155,7 @@ function writeEnvironment(
       ? '// The project has no .env.example. Add the variables that the application reads.'
       : `// The variables of ${example}, without its addresses and secrets.`,
     '// Tests write and migrate. Set every address and key here: the application may take a missing one from your',
-    '// .env or its own configuration, and reach a real database. Neither those nor its scripts may override these.',
+    '// .env or its own configuration, and reach a real service. Neither those nor its scripts may override these.',
     ...writeBlock(
       `env: ({ ${reads.toSorted().join(', ')} }) => ({`,
       [
