@@ -75,6 +75,7 @@ export const TIERS = {
         'e2e/commands/secrets',
         'e2e/alone/in-tests/own-data',
         'e2e/alone/races/own-database',
+        'e2e/alone/in-tests/own-files',
         'integration/process/application/barrier',
         // Runtimes.
         'e2e/commands/running',

@@ -61,8 +61,8 @@ export function racesCommand(): Command {
     .option('--migrate <command>', 'shell command that creates the tables before your tests run')
     .option(
       '--allow <address>',
-      "let the copies of your tests' requests reach this test service, such as a mail sink at localhost:1025. " +
-        'Give a port on loopback or the path of a socket; repeatable',
+      "let the copies of your tests' requests reach this test service, such as a mail sink at localhost:1025, " +
+        'or change this file or folder. Give a port on loopback, or a path such as ./uploads; repeatable',
       collect,
     )
     .option(

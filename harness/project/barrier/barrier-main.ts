@@ -14,6 +14,7 @@ import { Worker } from 'node:worker_threads';
 import { attempt } from '../../base/attempt.ts';
 import { messageOf } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { installFileFilter } from './file-thread.ts';
 import { libc } from './libc.ts';
 import type { BarrierSettings, EnclosedCommand } from './protocol.ts';
 import { installFilter } from './seccomp.ts';
@@ -59,7 +60,8 @@ libc.prctl(SET_CHILD_SUBREAPER, 1, 0, 0, 0);
 const supervisor = new Worker(new URL(moduleBeside(import.meta.url, './supervisor-main')), {
   workerData: settings,
 });
-supervisor.postMessage(installFilter(), []);
+const calls = settings.guardsFiles === true ? installFileFilter(settings.directory) : installFilter();
+supervisor.postMessage(calls, typeof calls === 'number' ? [] : [calls]);
 const variables = Object.entries(enclosed.variables).map(
   ([name, value]) => [name, value ?? undefined] as const,
 );

@@ -18,6 +18,8 @@ export interface BarrierSettings {
   readonly closesOtherDatabases?: boolean;
   /** Whether signals are passed on to the command. Otherwise they must be sent to the whole process group. */
   readonly forwardsSignals?: boolean;
+  /** Whether the calls that change files are held too, for a `FileWatch` on `directory`. That slows each write. */
+  readonly guardsFiles?: boolean;
 }
 
 export interface EnclosedCommand {

@@ -12,6 +12,15 @@ import { CALLS, awaitIoctl, findAddress, libc, seccomp } from './libc.ts';
 /** An instruction of classic BPF. A jump gives the numbers of instructions to skip. */
 type Instruction = readonly [operation: number, operand: number, ifTrue?: number, ifFalse?: number];
 
+/** A call that changes a file (file-calls.ts). */
+export interface HeldFileCall {
+  readonly number: number;
+  /** The call is held only if each of these arguments has one of these bits. */
+  readonly anyBits?: readonly (readonly [position: number, bits: number])[];
+  /** The position of the file's descriptor. Writes to the standard streams are not held. */
+  readonly descriptor?: number;
+}
+
 const HELD_CALLS = ['connect', 'listen', 'getpeername'] as const;
 const OPERATION = { load: 0x20, ifEqual: 0x15, ifAtLeast: 0x35, ifAnyBit: 0x45, return: 0x06 };
 const ACTION = { allow: 0x7f_ff_00_00, notify: 0x7f_c0_00_00, fail: 0x00_05_00_00 };
@@ -27,6 +36,7 @@ const FLAG = { allowSpeculation: 4, newListener: 8, ignoreSignals: 32 };
 const SET_MODE_FILTER = 1;
 const RESPONSE_CONTINUE = 1;
 const SET_NO_NEW_PRIVILEGES = 38;
+const FIRST_OWN_DESCRIPTOR = 3;
 const FIRST_X32_CALL = 0x40_00_00_00;
 const MSG_FASTOPEN = 0x20_00_00_00;
 const { EACCES, ENOSYS, EOPNOTSUPP } = constants.errno;
@@ -40,8 +50,25 @@ const when = (test: number, operand: number, ...block: Instruction[]): Instructi
   ...block,
 ];
 
+function holdFileCall({ number, anyBits = [], descriptor }: HeldFileCall): Instruction[] {
+  const requireArgument = (position: number, test: number, operand: number): Instruction[] => [
+    load(FIELD.arguments + position * BYTES.argument),
+    [test, operand, 1, 0],
+    ALLOW,
+  ];
+  return when(
+    OPERATION.ifEqual,
+    number,
+    ...anyBits.flatMap(([position, bits]) => requireArgument(position, OPERATION.ifAnyBit, bits)),
+    ...(descriptor === undefined
+      ? []
+      : requireArgument(descriptor, OPERATION.ifAtLeast, FIRST_OWN_DESCRIPTOR)),
+    [OPERATION.return, ACTION.notify],
+  );
+}
+
 /** The other ways to connect look unsupported, so programs fall back to `connect`. */
-function writeFilter(): Instruction[] {
+function writeFilter(fileCalls: readonly HeldFileCall[]): Instruction[] {
   const refuseFastOpen = (call: number, flagsPosition: number): Instruction[] =>
     when(
       OPERATION.ifEqual,
@@ -58,6 +85,7 @@ function writeFilter(): Instruction[] {
     ...refuseFastOpen(CALLS.sendto, 3),
     ...refuseFastOpen(CALLS.sendmsg, 2),
     ...refuseFastOpen(CALLS.sendmmsg, 3),
+    ...fileCalls.flatMap(holdFileCall),
     ALLOW,
   ];
   const legacy = [
@@ -67,7 +95,8 @@ function writeFilter(): Instruction[] {
     ),
     ALLOW,
   ];
-  return [load(FIELD.arch), ...when(OPERATION.ifEqual, CALLS.arch, ...native), ...legacy];
+  // A jump skips at most 255 instructions, so the long block comes last.
+  return [load(FIELD.arch), [OPERATION.ifEqual, CALLS.arch, legacy.length, 0], ...legacy, ...native];
 }
 
 /** A `struct sock_fprog`. Its instructions lie behind it in the same memory, so they live as long as it does. */
@@ -87,8 +116,8 @@ function encodeProgram(instructions: readonly Instruction[]): Buffer {
 export const DROP_PACKETS = encodeProgram([[OPERATION.return, 0]]);
 
 /** Filters the calling thread and its later children. Returns the descriptor from which their calls are received. */
-export function installFilter(): number {
-  const program = encodeProgram(writeFilter());
+export function installFilter(fileCalls: readonly HeldFileCall[] = []): number {
+  const program = encodeProgram(writeFilter(fileCalls));
   const flags = FLAG.newListener | FLAG.allowSpeculation;
   // Before Linux 5.19, a signal can interrupt a held call, which is then made again.
   const install = (): number =>
@@ -104,8 +133,10 @@ export function installFilter(): number {
 /** The kernel makes a call that may `proceed`. Any other call only returns 0, or fails with this negative errno. */
 export type Outcome = 'proceed' | number;
 
-/** A system call whose thread waits for a response. Each such call takes a socket as its first argument. */
+/** A system call whose thread waits for a response. */
 export class HeldCall {
+  readonly number: number;
+  /** Undefined for a call that changes a file. Any other call takes a socket as its first argument. */
   readonly name: (typeof HELD_CALLS)[number] | undefined;
   readonly thread: number;
   readonly descriptor: number;
@@ -116,12 +147,17 @@ export class HeldCall {
     this.#listener = listener;
     this.#notification = notification;
     this.thread = notification.readUInt32LE(THREAD_OFFSET);
-    this.name = HELD_CALLS.find((name) => CALLS[name] === notification.readInt32LE(DATA_OFFSET + FIELD.call));
+    this.number = notification.readInt32LE(DATA_OFFSET + FIELD.call);
+    this.name = HELD_CALLS.find((name) => CALLS[name] === this.number);
     this.descriptor = this.readInteger(0);
   }
 
   readInteger(position: number): number {
     return Number(BigInt.asIntN(32, this.#readArgument(position)));
+  }
+
+  isNull(position: number): boolean {
+    return this.#readArgument(position) === 0n;
   }
 
   /** Reads the memory that an argument points to. */
@@ -153,6 +189,12 @@ export class HeldCall {
   #readArgument(position: number): bigint {
     return this.#notification.readBigUInt64LE(DATA_OFFSET + FIELD.arguments + position * BYTES.argument);
   }
+}
+
+/** Blocks the thread. Undefined if the caller has gone meanwhile. */
+export function receiveNotification(listener: number): Buffer | undefined {
+  const notification = Buffer.alloc(BYTES.notification);
+  return attempt(() => libc.ioctl(listener, IOCTL.receive, notification)) === 0 ? notification : undefined;
 }
 
 /** Never ends. */

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, writeSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
-import { parentPort, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { sleep } from '../../base/time.ts';
 import { explainForMigration } from '../foreign.ts';
+import type { ForwardedCall } from './file-thread.ts';
 import { libc } from './libc.ts';
 import { type BarrierSettings, type Report, locateReports } from './protocol.ts';
-import { receiveCalls } from './seccomp.ts';
+import { HeldCall, receiveCalls } from './seccomp.ts';
 import { Supervisor } from './supervisor.ts';
 
 /** The last bytes that the command has sent may still be in a relay. */
@@ -28,9 +29,13 @@ flushCompileCache();
 
 assert(parentPort !== null);
 const parent = parentPort;
-parent.on('message', (message: number | 'drain') => {
+parent.on('message', (message: number | MessagePort | 'drain') => {
   if (message === 'drain') void drain();
-  else void receiveCalls(message, (call) => void supervisor.handle(call));
+  else if (typeof message === 'number') void receiveCalls(message, (call) => void supervisor.handle(call));
+  else
+    message.on('message', ([listener, notification]: ForwardedCall) => {
+      void supervisor.handle(new HeldCall(listener, Buffer.from(notification)));
+    });
 });
 
 async function drain(): Promise<void> {

@@ -24,6 +24,7 @@ import { lengthenLags } from '../profile/lags.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { Background } from './background.ts';
 import { Classifier } from './classifier.ts';
+import { FileWriters } from './file-writers.ts';
 import { Invariants } from './invariants.ts';
 import { LeakWatch } from './leak-watch.ts';
 import { mayBeRedelivered } from './redelivery.ts';
@@ -64,6 +65,7 @@ export interface SessionOptions extends Pick<RunningApp, 'profile' | 'signal' | 
   readonly invariants: readonly (readonly [name: string, invariant: DataInvariant])[];
   /** Whether the application runs inside the user's tests. It then has one process, which cannot be restarted. */
   readonly isInTests: boolean;
+  readonly fileWriters?: FileWriters;
   /** Called before each trial. It throws to end the search. */
   readonly checkTime: () => void;
   readonly showProgress: (line: string) => void;
@@ -104,6 +106,7 @@ export class AppSession implements RunningApp {
   readonly timeoutMs: number;
   readonly isInTests: boolean;
   readonly background: Background;
+  readonly fileWriters: FileWriters;
   /** Whether a leaked transaction has used up a connection of the tests' process. The tests must then run again. */
   hasLeakedInTests = false;
   readonly #checkTime: () => void;
@@ -130,6 +133,7 @@ export class AppSession implements RunningApp {
     this.signal = options.signal;
     this.timeoutMs = options.timeoutMs;
     this.isInTests = options.isInTests;
+    this.fileWriters = options.fileWriters ?? new FileWriters();
     this.traffic = new Traffic(system.application, protocolNames, new Classifier(log, this.profile));
     this.leakWatch = new LeakWatch(this.traffic, system.tracer, this.isInTests);
     this.background = new Background(this, openedMs, options.showProgress);
@@ -214,13 +218,15 @@ export class AppSession implements RunningApp {
 
   /**
    * Runs a trial of the named requests. If statements still arrive after the trial's data was read, that data was
-   * incomplete, so the trial is repeated with a longer wait. Throws LeakedTransaction or FailedRestart.
+   * incomplete, so the trial is repeated with a longer wait. Throws LeakedTransaction, StoppedCopy or FailedRestart.
    */
   async run(requests: readonly string[], plan: TrialPlan, precautions: Precautions = {}): Promise<Trial> {
     const { profile } = this;
     for (let tries = 1; ; tries++) {
       await this.#prepareTrial(requests, precautions);
-      const trial = await this.#runOnce(requests, plan, precautions);
+      const trial = await this.fileWriters.checkTrial(requests, () =>
+        this.#runOnce(requests, plan, precautions),
+      );
       if (trial.leaks?.length) throw new LeakedTransaction({ schedule: plan, precautions, trial });
       if (plan.breakpoint === undefined) profile.learnSerialRun(trial);
       if (!(await this.#hasLateWork())) return trial;

@@ -12,6 +12,7 @@ import type { Requests } from '../../external/app/requests.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';
+import { FileWriters } from '../execution/file-writers.ts';
 import { RouteNames } from '../planning/route-names.ts';
 import { ProfileData } from '../profile/data.ts';
 import { AppProfile } from '../profile/profile.ts';
@@ -71,6 +72,7 @@ export class SearchContext {
   /** What the search has planned and finished. */
   readonly tally = new Tally();
   readonly findings: Findings;
+  readonly fileWriters = new FileWriters();
   /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
   deadlineMs: number;
   /** Undefined unless the search runs inside the user's tests. */
@@ -92,7 +94,7 @@ export class SearchContext {
 
   /** Opens a session, through which requests are sent to the cluster and undone, for the duration of the work. */
   async withSession<T>(cluster: Cluster, work: (session: AppSession) => Promise<T>): Promise<T> {
-    const { options, profile, showProgress, checkTime } = this;
+    const { options, profile, showProgress, checkTime, fileWriters } = this;
     const isInTests = options.settings.tests !== undefined;
     const session = await AppSession.open(cluster, {
       ...options,
@@ -100,6 +102,7 @@ export class SearchContext {
       showProgress,
       checkTime,
       isInTests,
+      fileWriters,
     });
     return work(session).finally(() => session.close());
   }

@@ -9,6 +9,7 @@
  */
 import type { Anomaly, UnknownReason, RaceFinding } from '../../history/external/races.ts';
 import { type AppSession, UNREPEATABLE_RUN_CAUSES } from '../execution/app-session.ts';
+import { StoppedCopy } from '../execution/file-writers.ts';
 import type { RouteNames } from '../planning/route-names.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
@@ -32,6 +33,12 @@ const UNCONFIRMED_MESSAGES = {
   notSeenAgain: (sentence: string) =>
     `Not confirmed, because it did not occur again after a fresh start: ${sentence}. ${UNREPEATABLE_RUN_CAUSES}.`,
 };
+
+/** A run in which a copy was kept from changing a file confirms nothing. */
+function ignoreStoppedCopy(error: unknown): undefined {
+  if (!(error instanceof StoppedCopy)) throw error;
+  return undefined;
+}
 
 export class Findings {
   /** The search adds its experiments here. */
@@ -126,7 +133,8 @@ export class Findings {
    * that work, this confirms the pending leak and returns undefined.
    */
   async confirmLeakDuring<T>(session: AppSession, work: () => Promise<T>): Promise<T | undefined> {
-    const ending = await runUntilLeak(session, work);
+    const ending = await runUntilLeak(session, work).catch(ignoreStoppedCopy);
+    if (ending === undefined) return undefined;
     if (ending.type === 'finished') return ending.result;
     this.#acceptConfirmation(ending.leak);
     return undefined;
@@ -146,7 +154,7 @@ export class Findings {
       const experiment = candidates[round % candidates.length];
       if (finding !== undefined || picked.has(experiment) || session.hasLeakedInTests) continue;
       picked.add(experiment);
-      const confirmation = await rerunExperiment(session, experiment);
+      const confirmation = await rerunExperiment(session, experiment).catch(ignoreStoppedCopy);
       if (confirmation !== undefined) this.#acceptConfirmation(confirmation);
     }
   }

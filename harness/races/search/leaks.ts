@@ -6,9 +6,13 @@
  * A leak is reported like any other anomaly. The search does not send requests of that route again, because each
  * further leak would take another connection from the application's pool. The report of a leak has a *replay*: a
  * command that searches only the requests that lead to the leak.
+ *
+ * The same functions keep the search going without a route that changes files (execution/file-writers.ts). The search
+ * names those routes at its end.
  */
 import type { UnknownReason } from '../../history/external/races.ts';
 import { LeakedTransaction } from '../execution/app-session.ts';
+import { StoppedCopy } from '../execution/file-writers.ts';
 import { toRouteName } from '../observation/observation.ts';
 import type { Selection } from '../planning/selection.ts';
 import type { StartingState } from '../planning/starting-state.ts';
@@ -24,8 +28,9 @@ export interface SelectionContext extends StateContext {
   readonly selection: SelectedRequests & { readonly state: Pick<StartingState, 'recorded'> };
 }
 
-/** Returns whether the requests may still run. If not, marks their verdict as unknown in the tally. */
+/** Returns whether the requests may still run. If a leak is in the way, marks their verdict as unknown. */
 export function mayTry(requests: readonly string[], context: StateContext): boolean {
+  if (requests.some(context.session.fileWriters.has)) return false;
   const reason = findReasonToSkip(requests, context);
   if (reason !== undefined) context.tally.markUnknown(reason.requests, reason.sentence);
   return reason === undefined;
@@ -60,11 +65,12 @@ export function dropLeaking<Selected extends SelectedRequests>(
   };
 }
 
-/** Returns the result of the work. If a leak ends the work, this records the leak and returns undefined. */
+/** Returns the result of the work, or undefined if a stopped copy ends the work, or a leak, which it records. */
 export async function catchLeak<T>(work: Promise<T>, context: SelectionContext): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
+    if (error instanceof StoppedCopy) return undefined;
     if (!(error instanceof LeakedTransaction)) throw error;
     recordLeak(error.run, context);
     return undefined;

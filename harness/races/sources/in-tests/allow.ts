@@ -1,7 +1,7 @@
 /**
  * The option `--allow` of `splitbrain races -- <tests>`. A race sends *copies* of the tests' requests, and
  * preload/guard.ts keeps those copies from reaching other programs. `--allow localhost:1025` makes an exception for a
- * test service on loopback, such as a mail sink.
+ * test service on loopback, such as a mail sink. A path names a socket, or a file or folder that copies may change.
  *
  * A database must not be allowed, because copies would change its data for good. Connections to PostgreSQL, MySQL and
  * Redis are safe in any case, since they are redirected before they reach the guard. Other databases can be recognised
@@ -11,6 +11,7 @@
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
+import type { RaceSettings } from '../../../history/external/races.ts';
 import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
 import { REDIRECTIONS } from '../../../project/kinds.ts';
 import { OTHER_DATABASES } from '../../../project/recognize.ts';
@@ -28,8 +29,8 @@ const DATABASE_URL = /^(?:postgres|mysql|mariadb|redis|valkey|mongodb|mssql|sqls
 const PORT_IN_URL = /(?<=:)\d+(?![^\s/?,;])/g;
 /** Captures the host and the port of `localhost:1025` or `[::1]:1025`. */
 const HOST_AND_PORT = /^\[?([\w.:-]*?)]?:(\d+)$/;
-/** A path that begins with `/`, `./` or `../`, and goes on after that. */
-const EXPLICIT_PATH = /^\.{0,2}\/./;
+/** A path that begins with `/`, `./` or `../`, other than the root. */
+const EXPLICIT_PATH = /^(?:\.{1,2}\/|\/.)/;
 const PATH_PREFIX = /^\.{0,2}\//;
 
 const isUnixSocket = ({ host }: Destination): boolean => host === '';
@@ -39,8 +40,8 @@ export function parseAllowed(address: string): Destination {
   const destination = tryParseAddress(address);
   if (destination === undefined)
     throw new UsageError(
-      '--allow: expected a port on loopback, such as localhost:1025, or the path of a socket, such as ./mail.sock, ' +
-        `got "${address}"; repeat the option for more services`,
+      '--allow: expected a port on loopback, such as localhost:1025, or the path of a socket, file or folder, ' +
+        `such as ./uploads, got "${address}"; repeat the option for more services`,
     );
   if (!isLocal(destination))
     throw new UsageError(
@@ -56,6 +57,10 @@ export function parseAllowed(address: string): Destination {
     );
   }
   return destination;
+}
+
+export function listAllowedPaths({ allow = [] }: RaceSettings): string[] {
+  return allow.filter((address) => EXPLICIT_PATH.test(address));
 }
 
 function tryParseAddress(address: string): Destination | undefined {

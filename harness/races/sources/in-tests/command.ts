@@ -14,8 +14,10 @@ import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../base/module-url.ts';
 import type { InstanceSettings } from '../../../cluster/access.ts';
 import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
+import { type Group, membersOf } from '../../../platform/process/group.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { prepareBarrier } from '../../../project/barrier/barrier.ts';
+import type { WatchedProcesses } from '../../../project/files/watch.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../project/routes.ts';
 import { bundleRedirect } from '../../../project/tests-system.ts';
@@ -31,7 +33,9 @@ import { RACING_FILE, listEvents } from './shared-files.ts';
 const PRELOAD_ENTRY = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main'));
 
 export interface CommandOptions
-  extends InstanceSettings, Pick<PreloadSettings, 'allowed' | 'files' | 'timeoutMsMin' | 'tracer'> {
+  extends
+    InstanceSettings,
+    Pick<PreloadSettings, 'allowed' | 'fileRules' | 'files' | 'timeoutMsMin' | 'tracer'> {
   /** A command line for the shell. */
   readonly command: string;
   readonly outputFile: string;
@@ -49,6 +53,12 @@ export class TestCommand {
   readonly #directory = realpathSync(this.#marks.privateDirectory());
   readonly #channels = new ProcessChannels();
   readonly #foreignWatch = new ForeignWatch(this.#directory, this.#channels);
+  #group: Group | undefined;
+  readonly processes: WatchedProcesses = {
+    directories: [this.#directory],
+    listPids: () => (this.#group === undefined ? [] : membersOf(this.#group).map(({ pid }) => pid)),
+    listServingPids: () => this.#channels.listServingPids(),
+  };
 
   /** Whether any process has loaded the preload script. */
   get wasLoaded(): boolean {
@@ -62,7 +72,7 @@ export class TestCommand {
 
   /** Resolves to the command's exit code, or to the name of the signal that has ended it. */
   async run(options: CommandOptions): Promise<number | string> {
-    const { env, ports, allowed, files, timeoutMsMin, tracer } = options;
+    const { env, ports, allowed, fileRules, files, timeoutMsMin, tracer } = options;
     const port = await this.#channels.listen(options.createCalls);
     const tracerPorts = tracer === undefined ? [] : [tracer.port];
     const settings: PreloadSettings = {
@@ -72,6 +82,7 @@ export class TestCommand {
       harnessPorts: [port, ...tracerPorts, ...ports],
       routes: JSON.parse(env[ROUTES_VARIABLE]) as Routes,
       allowed,
+      fileRules,
       lateMsMax: LATE_WORK_WAIT_MS,
       files,
       timeoutMsMin,
@@ -149,7 +160,10 @@ export class TestCommand {
       variables,
       outputFile,
       AbortSignal.any([signal, stop.signal]),
-      { enclose: (start) => encloseInBarrier(start, barrier) },
+      {
+        enclose: (start) => encloseInBarrier(start, { ...barrier, guardsFiles: true }),
+        onStart: (group) => (this.#group = group),
+      },
     );
     // Refusing a foreign connection would not end the tests soon, because drivers retry for minutes.
     this.#foreignWatch.start(harnessPorts, stop.signal, () => stop.abort());

@@ -34,6 +34,10 @@ export class ProcessChannels {
     return this.#pids;
   }
 
+  listServingPids(): number[] {
+    return [...this.#servingProcesses].flatMap((testProcess) => this.#pids.get(testProcess) ?? []);
+  }
+
   /** Begins to accept channels, and returns the loopback port for them. */
   listen(createCalls: (testProcess: TestProcess) => OfferedCalls): Promise<number> {
     this.#server.on('connection', (socket) => this.#accept(socket, createCalls));

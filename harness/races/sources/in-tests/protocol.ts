@@ -16,6 +16,7 @@
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
 import type { Destination } from '../../../project/destination.ts';
+import type { FileRules } from '../../../project/files/rules.ts';
 import type { Routes } from '../../../project/routes.ts';
 import type { SentRequest } from '../record/exchange.ts';
 
@@ -33,6 +34,8 @@ export interface PreloadSettings {
   readonly routes: Routes;
   /** The test services that copies may reach (`--allow`). */
   readonly allowed: readonly Destination[];
+  /** Which files copies may change. */
+  readonly fileRules: FileRules;
   /** How long the script waits for a request's remaining work. A timer with a longer delay is not part of that work. */
   readonly lateMsMax: number;
   /** The absolute paths of the test files to run. Undefined means every file. */
@@ -82,8 +85,6 @@ export interface HarnessCalls {
   noteBuiltRequest(request: RequestLine, atMs: number): void;
   /** Says that `fetch` has sent a request, which may be a `Request` that was reported as built. */
   noteFetch(request: RequestLine): void;
-  /** Says that a copy has written to a file. Called once for each copy and file. */
-  noteFileWrite(route: string, file: string): void;
 }
 
 /** The functions of a process of the tests that the harness can call. */
@@ -93,14 +94,18 @@ export interface ProcessCalls {
   /**
    * Sends a copy of a served request to the application that has served it.
    *
-   * @param route the name under which the copy's writes to files are reported
+   * @param routes the routes that get the blame if the copy tries to change a file
    * @param replacement a request to send to that application instead, with its body in Base64
    */
-  sendCopy(id: number, route: string, replacement?: RequestHead & { body: string }): Promise<CopyResult>;
+  sendCopy(
+    id: number,
+    routes: readonly string[],
+    replacement?: RequestHead & { body: string },
+  ): Promise<CopyResult>;
   /** Prepares the process for copies. It may be called several times before `endSegment`. */
   beginRace(): Promise<void>;
   /** Says that the requests served so far get no more copies, and that the tests are about to go on. */
-  endSegment(): Promise<void>;
+  endSegment(): void;
   /** Returns the names of the environment variables that contain this port, for an error message. */
   findVariables(port: number): string[];
 }

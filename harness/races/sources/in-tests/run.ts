@@ -15,17 +15,18 @@ import { relative } from 'node:path';
 import { sleep } from '../../../base/time.ts';
 import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { TestName } from '../../../history/external/races.ts';
+import { createFileRules } from '../../../project/files/rules.ts';
+import { FileWatch } from '../../../project/files/watch.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { withRedo } from '../record/redo.ts';
 import type { Recorder, Segment } from '../record/recorder.ts';
-import { parseAllowed } from './allow.ts';
+import { listAllowedPaths, parseAllowed } from './allow.ts';
 import { CallQueue } from './call-queue.ts';
 import type { OfferedCalls, TestProcess } from './process-channels.ts';
 import { type CommandOptions, TestCommand } from './command.ts';
 import { DIRECT_CALL_REASON, DirectCalls } from './direct-calls.ts';
 import { Pace } from './pace.ts';
-import type { HarnessCalls } from './protocol.ts';
 import { type RecordingOptions, TestRecording } from './recording.ts';
 import type { EndedTest, RunPlan } from './run-plan.ts';
 import { type AnnouncedRequest, RequestServing } from './serving.ts';
@@ -52,7 +53,6 @@ export interface RunOptions extends RunPlan, RecordingOptions {
    * ends, so all runs share this map, and a pause looks up what an earlier run has added.
    */
   readonly titlesBySegmentEnd: Map<string, string>;
-  readonly onFileWrite: HarnessCalls['noteFileWrite'];
 }
 
 /** What a run notes while the tests go on. */
@@ -98,6 +98,7 @@ export class TestRun {
   readonly #recording: TestRecording;
   readonly #directCalls = new DirectCalls();
   readonly #pace: Pace;
+  readonly #fileWatch: FileWatch;
   readonly #progress: Progress = {
     hasEndedTest: false,
     hasRaced: false,
@@ -109,7 +110,9 @@ export class TestRun {
     this.#session = session;
     this.#options = options;
     this.#statements = new TestStatements(session);
-    this.#serving = new RequestServing(this.#queue, this.#statements);
+    this.#serving = new RequestServing(this.#queue, this.#statements, session.fileWriters);
+    const rules = createFileRules(process.cwd(), listAllowedPaths(options.search.options.settings));
+    this.#fileWatch = new FileWatch(rules, this.#command.processes);
     this.#pace = new Pace(options.search.options.settings.budgetMs);
     this.#recording = new TestRecording(session, this.#statements, options);
   }
@@ -118,6 +121,7 @@ export class TestRun {
   async run(): Promise<RunResult> {
     const timeLimit = this.#options.search.createTimeLimit();
     const polling = this.#pollStatements();
+    this.#session.fileWriters.use(this.#fileWatch);
     try {
       const commandOptions = this.#buildCommandOptions(timeLimit);
       const exit = await this.#command.run(commandOptions);
@@ -142,6 +146,7 @@ export class TestRun {
       this.#queue.stop();
       await polling;
       this.#recording.reportSecrets();
+      this.#session.fileWriters.use(undefined);
       this.#command.close();
       // Closes the proxies in front of the databases, because the next run may need the same port.
       const { application } = this.#session;
@@ -161,6 +166,7 @@ export class TestRun {
       outputFile,
       files,
       allowed: (search.options.settings.allow ?? []).map(parseAllowed),
+      fileRules: this.#fileWatch.rules,
       timeoutMsMin: pauses.size > 0 ? TEST_TIMEOUT_MS.paused : TEST_TIMEOUT_MS.recorded,
       tracer: tracesOrigins ? system.tracer.settings : undefined,
       signal: AbortSignal.any([timeLimit, this.#queue.stopSignal]),
@@ -183,7 +189,6 @@ export class TestRun {
       endTest: (title, hasFailed) => queue.addCall(() => this.#handleEndOfTest(title, hasFailed)),
       noteBuiltRequest: (request, atMs) => this.#directCalls.noteBuilt(request, atMs),
       noteFetch: (request) => this.#directCalls.noteSent(request),
-      noteFileWrite: this.#options.onFileWrite,
     };
   }
 
@@ -198,8 +203,7 @@ export class TestRun {
   async #handleRequest(request: AnnouncedRequest): Promise<void> {
     const { search, pauses, titlesBySegmentEnd } = this.#options;
     const { recorder } = this.#recording;
-    const { name } = await this.#recording.record(() => this.#serving.serve(request));
-    this.#serving.setName(request.head, name);
+    await this.#session.fileWriters.observe(() => this.#recording.record(() => this.#serving.serve(request)));
     search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
     if (!pauses.has(recorder.end)) return;
     // An unknown test runner reports no titles.
@@ -240,7 +244,8 @@ export class TestRun {
       if (round.length === 0) continue;
       this.#progress.hasRaced = true;
       this.#recording.reportSecrets();
-      await this.#command.whileRacing(() => withRedo(this.#session, round, (race) => race.run()));
+      const runRaces = (): Promise<void> => withRedo(this.#session, round, (race) => race.run());
+      await this.#command.whileRacing(() => this.#session.fileWriters.guard(runRaces));
     }
   }
 }

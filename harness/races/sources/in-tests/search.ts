@@ -31,7 +31,6 @@ import type { RunResult } from './run.ts';
 import { explainServerFailure } from './server-failures.ts';
 import { TestRuns } from './test-runs.ts';
 import { UnendedTransactionSearch } from './unended-transactions.ts';
-import { WrittenFiles } from './written-files.ts';
 
 /** A command that keeps failing after copies were sent runs this often in all. Each run costs the tests' full time. */
 const FAILING_RUNS_MAX = 4;
@@ -52,7 +51,6 @@ class TestsSearch {
   readonly #unendedSearch: UnendedTransactionSearch;
   readonly #runs: TestRuns;
   readonly #routesWithoutWrites = new RoutesWithoutWrites();
-  readonly #writtenFiles = new WrittenFiles();
   /** How splitbrain's database servers differ from those that the project declares, which may be why tests fail. */
   readonly #serverNotes: readonly string[];
 
@@ -72,7 +70,6 @@ class TestsSearch {
         this.#recordedSearch.learnLag(sample.recorded);
         this.#routesWithoutWrites.add(sample.recorded);
       },
-      onFileWrite: (route, file) => this.#writtenFiles.add(route, file),
     });
   }
 
@@ -80,11 +77,10 @@ class TestsSearch {
     const search = this.#search;
     const { tally } = search;
     for (const note of this.#serverNotes) search.options.say(note);
-    const racing = this.#raceAllPairs(session).finally(() => this.#coverage.reportOpenPairs());
     try {
-      await search.confirmAfter(racing, () => this.#confirmPendingResults());
+      await search.confirmAfter(this.#raceAllPairs(session), () => this.#confirmPendingResults());
     } finally {
-      for (const note of this.#writtenFiles.listNotes()) tally.addNote(note);
+      this.#coverage.reportOpenPairs();
     }
     // If nothing could be raced, the reason for that is all that the user needs.
     if (tally.isEmpty && tally.hasUnknownReasons) return;

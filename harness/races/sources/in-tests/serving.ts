@@ -6,11 +6,11 @@
  * again. A race sends its *copies* of the request with that function.
  */
 import { sleep } from '../../../base/time.ts';
+import type { FileWriters } from '../../execution/file-writers.ts';
 import type { Exchange } from '../record/exchange.ts';
 import type { CallQueue } from './call-queue.ts';
 import type { TestProcess } from './process-channels.ts';
-import { formatRoute } from './direct-calls.ts';
-import type { RequestHead, RequestLine, ServedRequest } from './protocol.ts';
+import type { RequestHead, ServedRequest } from './protocol.ts';
 import type { TestStatements } from './statements.ts';
 
 /**
@@ -27,17 +27,15 @@ export interface AnnouncedRequest {
   readonly head: RequestHead;
 }
 
-const formatRequestLine = ({ method, path }: RequestLine): string => `${method} ${path}`;
-
 export class RequestServing {
   readonly #queue: CallQueue;
   readonly #statements: TestStatements;
-  /** Maps a line such as `POST /orders/7` to the request's name in reports, such as `POST /orders/:id`. */
-  readonly #namesByRequestLine = new Map<string, string>();
+  readonly #fileWriters: FileWriters;
   /** The process whose application is serving a request at this moment. */
   #servingProcess: TestProcess | undefined;
 
-  constructor(queue: CallQueue, statements: TestStatements) {
+  constructor(queue: CallQueue, statements: TestStatements, fileWriters: FileWriters) {
+    this.#fileWriters = fileWriters;
     this.#queue = queue;
     this.#statements = statements;
   }
@@ -56,11 +54,6 @@ export class RequestServing {
       lateMs,
       ...this.#createResender(request),
     };
-  }
-
-  /** Sets the name under which the report lists the files that copies of this request write. */
-  setName(request: RequestLine, name: string): void {
-    this.#namesByRequestLine.set(formatRequestLine(request), name);
   }
 
   /** Returns undefined if the process has exited, or if the request has kept other calls waiting for too long. */
@@ -85,15 +78,13 @@ export class RequestServing {
    * throws, so that the copy counts as failed. The search keeps only a failure's message, so first-copies.ts asks
    * `findObstacle` whether splitbrain has caused the failure, and not the application.
    */
-  #createResender({ testProcess, id, head }: AnnouncedRequest): Pick<Exchange, 'resend' | 'findObstacle'> {
+  #createResender({ testProcess, id }: AnnouncedRequest): Pick<Exchange, 'resend' | 'findObstacle'> {
     let lastObstacle: string | undefined;
     return {
       findObstacle: () => lastObstacle,
       resend: async (replacement) => {
-        const line = replacement ?? head;
-        const name = this.#namesByRequestLine.get(formatRequestLine(line)) ?? formatRoute(line);
         const encoded = replacement && { ...replacement, body: replacement.body.toString('base64') };
-        const { response, obstacle } = await testProcess('sendCopy', id, name, encoded);
+        const { response, obstacle } = await testProcess('sendCopy', id, this.#fileWriters.suspects, encoded);
         lastObstacle = obstacle;
         if (obstacle !== undefined) throw new Error(obstacle);
         return response;

@@ -15,7 +15,7 @@ import type { Sample } from './derived/sample.ts';
 import type { RunPlan } from './run-plan.ts';
 import { type RunOptions, type RunResult, TestRun } from './run.ts';
 
-interface TestRunsOptions extends Pick<RunOptions, 'command' | 'onRequest' | 'onFileWrite'> {
+interface TestRunsOptions extends Pick<RunOptions, 'command' | 'onRequest'> {
   readonly coverage: PairCoverage;
   /** Called before each run. */
   readonly onStart: () => void;
@@ -51,9 +51,11 @@ export class TestRuns {
    * @param firstSession the databases that the search has started with. Only its first run passes them.
    */
   async run(announcement: string, plan: RunPlan, firstSession?: AppSession): Promise<RunResult> {
-    const { findings } = this.#search;
-    // A new leak adds a leaking route, or a finding if this run confirms it. Requiring that keeps the reruns finite.
-    const countDiscoveries = (): number => findings.leakingRoutes.size + findings.confirmed.length;
+    const { findings, fileWriters } = this.#search;
+    // A new leak adds a leaking route, or a finding if this run confirms it, or a route that changes files if the stop
+    // of its copy has caused the leak. Requiring that keeps the reruns finite.
+    const countDiscoveries = (): number =>
+      findings.leakingRoutes.size + findings.confirmed.length + fileWriters.reasons.size;
     const discoveriesBefore = countDiscoveries();
     const result = await this.#runOnce(announcement, plan, firstSession);
     const hasNewLeak = result.hasLeaked && countDiscoveries() > discoveriesBefore;
@@ -64,7 +66,7 @@ export class TestRuns {
   #runOnce(announcement: string, plan: RunPlan, firstSession: AppSession | undefined): Promise<RunResult> {
     const search = this.#search;
     const { directory, withFreshCluster, say } = search.options;
-    const { command, coverage, onFileWrite, onStart } = this.#options;
+    const { command, coverage, onStart } = this.#options;
     this.#count++;
     const logName = this.#count === 1 ? 'tests.log' : `tests-${this.#count}.log`;
     const outputFile = fromHere(join(directory, logName));
@@ -79,7 +81,6 @@ export class TestRuns {
       titlesBySegmentEnd: this.#titlesBySegmentEnd,
       coverage: plan.isRevisit ? undefined : coverage,
       onRequest: (sample) => this.#noteRequest(sample),
-      onFileWrite,
     };
     onStart();
     const runIn = (session: AppSession): Promise<RunResult> => new TestRun(session, options).run();

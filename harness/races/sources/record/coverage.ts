@@ -109,9 +109,9 @@ export class PairCoverage {
   }
 
   /**
-   * Allows each open pair one more attempt, unless one of its requests has left a transaction open. Returns the
-   * segments that a rerun must race for these pairs and for the untested singles. A segment may be listed several
-   * times.
+   * Allows each open pair one more attempt, unless one of its requests has left a transaction open or changes files.
+   * Returns the segments that a rerun must race for these pairs and for the untested singles. A segment may be listed
+   * several times.
    *
    * @param withPostponed whether to list the segments of pairs that were only postponed
    */
@@ -121,6 +121,7 @@ export class PairCoverage {
     for (const progress of this.#progressByKey.values()) {
       const { pair, open } = progress;
       if (open === undefined || pair.some((name) => leakingRoutes.has(toRouteName(name)))) continue;
+      if (pair.some(this.#search.fileWriters.has)) continue;
       progress.allowOneMoreAttempt();
       if (withPostponed || !open.isPostponed) segments.push(open.segment);
     }
@@ -152,9 +153,9 @@ export class PairCoverage {
 
   /** Marks everything that is still open as unknown in the search's tally. Call this once, at the end. */
   reportOpenPairs(): void {
-    const { tally, options } = this.#search;
+    const { tally, options, fileWriters, profile } = this.#search;
     for (const { pair, open } of this.#progressByKey.values()) {
-      if (open === undefined) continue;
+      if (open === undefined || pair.some(fileWriters.has)) continue;
       tally.plan([pair], []);
       for (const { requests, sentence } of open.unknownReasons) tally.markUnknown(requests, sentence);
     }
@@ -164,16 +165,25 @@ export class PairCoverage {
       if (!isSelected || this.#isIgnored(name)) continue;
       if (!this.#racedWriters.has(name)) tally.markUnknown([name], describeUnraced(name, reason));
     }
+    // Such a route is untested even if some of its requests were raced.
+    for (const [route, reason] of fileWriters.reasons) {
+      const isSelected = only?.flat().some((name) => fileWriters.toRoute(name) === route) ?? true;
+      if (isSelected && !profile.ignored.isIgnored(route))
+        tally.markUnknown([route], describeUnraced(route, reason));
+    }
   }
 
   /** Throws a UsageError if `--only` names a request that was never seen. */
   assertOnlyIsKnown(): void {
-    assertKnownRequests([...this.#knownNames], this.#search.options.settings);
+    assertKnownRequests(
+      [...this.#knownNames, ...this.#search.fileWriters.reasons.keys()],
+      this.#search.options.settings,
+    );
   }
 
   /** Returns the pairs and singles of each starting state that are still worth trying. */
   #select({ states, isFull, file, end }: Segment): RecordedSelection[] {
-    const { tally, options } = this.#search;
+    const { tally, options, fileWriters } = this.#search;
     if (isFull)
       tally.markUnknown(
         [],
@@ -185,7 +195,9 @@ export class PairCoverage {
       this.addKnownNames(Object.keys(state.requests));
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => this.#isWorthRacing(state, pair, segment));
-      const singles = selection.singles.filter((name) => !takenSingles.has(identifySingle(name, state)));
+      const singles = selection.singles.filter(
+        (name) => !takenSingles.has(identifySingle(name, state)) && !fileWriters.has(name),
+      );
       for (const name of singles) takenSingles.add(identifySingle(name, state));
       return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment };
     });
@@ -194,7 +206,7 @@ export class PairCoverage {
   #isWorthRacing(state: RecordedState, pair: Pair, segment: SegmentId): boolean {
     const { score } = findOccurrence(state, pair);
     const isWanted = this.#findProgress(state, pair, segment).isWorthRacing(score);
-    return isWanted && !pair.some((name) => this.#isIgnored(name));
+    return isWanted && !pair.some((name) => this.#isIgnored(name) || this.#search.fileWriters.has(name));
   }
 
   /** Moves the verdicts of one starting state into the search's tally, and leaves the pairs without a verdict open. */

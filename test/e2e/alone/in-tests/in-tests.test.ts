@@ -38,7 +38,6 @@ describe('races inside tests', () => {
       [],
     );
     assert.doesNotMatch(fixed.output, /tests again/);
-    assert.doesNotMatch(fixed.notes.join(), /wrote to files/);
     assert.equal(fixed.notes.filter((note) => /mutex inside/.test(note)).length, 1);
   }
 
@@ -58,34 +57,6 @@ describe('races inside tests', () => {
 
     it('should pass with a gap lock, as the user of --database @full', () =>
       assertPasses(['--database=mysql://ann@localhost/box-office', ...flags], pairs));
-  });
-
-  describe('with copies that write to files', () => {
-    const findNote = ({ notes }) => notes.filter((note) => note.startsWith('Copies ')).join(' ');
-    beforeEach(() => void (project = copyProject('effects')));
-
-    it('should name each file with its route and its count, and no other file', async () => {
-      const found = await search(['--', 'node files.js write read']);
-      assert.equal(found.code, 0, found.output);
-      const note = findNote(found);
-      assert.deepEqual([...note.matchAll(/`(.*?)`/g)].map(([, file]) => file).sort(), [
-        ...['add-on.sqlite', 'brief-add-on.sqlite', 'brief-built-in.sqlite', 'built-in.sqlite', 'callback'],
-        ...['descriptor', 'handle', 'inbox', 'promise', 'renamed', 'stream', 'sync', 'uploads'],
-      ]);
-      assert.deepEqual([...new Set(note.match(/POST \S+/g))], ['POST /write']);
-      assert.ok(note.includes(`\`sync\` (${read('sync').length - 1} times)`), note);
-    });
-
-    it('should have no note if the copies only seem to write @full', async () => {
-      const found = await search(['--', 'node files.js read']);
-      assert.deepEqual([found.code, findNote(found)], [0, ''], found.output);
-    });
-
-    it('should also print the note beside a failure @full', async () => {
-      const { code, output } = await search(['--', 'node files.js write'], { RACY: '1' });
-      assert.equal(code, 1, output);
-      assert.match(output, /Copies wrote to files[^]*`sync`/);
-    });
   });
 
   describe('with handlers that tests call directly', () => {

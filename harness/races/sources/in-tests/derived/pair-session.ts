@@ -88,8 +88,12 @@ export class PairSession {
 
   /** Sends a request to the writer's server outside any trial, so that its writes stay. */
   async sendWithoutUndo(request: SentRequest): Promise<RecordedRequest['outcome']> {
-    const response = await this.pair.writer.recorded.resend?.(request).catch(() => undefined);
-    await this.session.traffic.settle(SETTLE.quietMs, SETTLE.limitMs);
+    const { name, resend } = this.pair.writer.recorded;
+    const response = await this.session.fileWriters.checkTrial([name], async () => {
+      const received = await resend?.(request).catch(() => undefined);
+      await this.session.traffic.settle(SETTLE.quietMs, SETTLE.limitMs);
+      return received;
+    });
     const isGraphql = findGraphqlOperation(request) !== undefined;
     const outcome = classifyResponse(response, isGraphql);
     if (outcome === 'ok') this.#hasAppResponded = true;

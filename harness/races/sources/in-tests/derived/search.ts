@@ -103,14 +103,17 @@ export class DerivedSearch {
   }
 
   #listPairs({ samples }: EndedTest, session: AppSession): DerivedPair[] {
-    const { options, profile } = this.#search;
+    const { options, profile, fileWriters } = this.#search;
     const pairs = listDerivedPairs(samples, this.memory, session.log);
-    for (const pair of pairs) this.#onPairListed(toRequestNames(pair));
+    for (const pair of pairs) {
+      this.#onPairListed(toRequestNames(pair));
+      fileWriters.addVariant(pair.secondName, pair.secondRoute);
+    }
     return pairs.filter((pair) => {
       // The target's `ignore` list holds routes as well as tables.
       const routes = [pair.writer.recorded.name, pair.secondRoute];
-      const isIgnored = routes.some((route) => profile.ignored.isIgnored(route));
-      return !isIgnored && isSelected(toRequestNames(pair), options.settings);
+      const isLeftOut = routes.some((route) => profile.ignored.isIgnored(route) || fileWriters.has(route));
+      return !isLeftOut && isSelected(toRequestNames(pair), options.settings);
     });
   }
 

@@ -11,8 +11,8 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
 
 export interface Copy {
-  /** The name of the copied request, such as `POST /orders`. */
-  readonly route: string;
+  /** The routes of the copy's trial, such as `POST /orders`. */
+  readonly routes: readonly string[];
   /** The first forbidden thing that the copy has tried (guard.ts), as a phrase for the user with a remedy. */
   obstacle?: string;
   /** Ends the copy with the status 500, because of an error that the application has not caught. */

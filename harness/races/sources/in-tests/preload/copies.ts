@@ -14,7 +14,6 @@ import type { SentRequest } from '../../record/exchange.ts';
 import type { CopyResult, RequestHead } from '../protocol.ts';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { type Copy, type MockedCall, type RequestContext, findCopy, runInContext } from './context.ts';
-import type { FileWrites } from './file-writes.ts';
 import type { MockedCalls } from './mocked-calls.ts';
 import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';
 
@@ -41,11 +40,9 @@ export class Copies {
   readonly #runningCopies = new Set<Copy>();
   /** The functions that remove the patches of `beginRace`. The list is empty outside races. */
   readonly #removePatches: (() => void)[] = [];
-  readonly #fileWrites: FileWrites;
   readonly #mockedCalls: MockedCalls;
 
-  constructor(fileWrites: FileWrites, mockedCalls: MockedCalls) {
-    this.#fileWrites = fileWrites;
+  constructor(mockedCalls: MockedCalls) {
     this.#mockedCalls = mockedCalls;
   }
 
@@ -56,7 +53,6 @@ export class Copies {
   /** Installs the patches that copies need, unless they are installed already. */
   async beginRace(): Promise<void> {
     if (this.#removePatches.length > 0) return;
-    this.#fileWrites.beginRace();
     const stopCatchingErrors = this.#catchUncaughtErrors();
     const stopWatchingMocks = this.#mockedCalls.watch();
     this.#removePatches.push(stopCatchingErrors, stopWatchingMocks);
@@ -64,21 +60,24 @@ export class Copies {
   }
 
   /** Forgets the originals and removes the patches, before the tests go on. */
-  endSegment(): Promise<void> {
+  endSegment(): void {
     this.#originals.clear();
     for (const removePatch of this.#removePatches.splice(0)) removePatch();
-    return this.#fileWrites.endRace();
   }
 
   /** Implements `ProcessCalls.sendCopy`, which explains the parameters. */
-  async send(id: number, route: string, replacement?: RequestHead & { body: string }): Promise<CopyResult> {
+  async send(
+    id: number,
+    routes: readonly string[],
+    replacement?: RequestHead & { body: string },
+  ): Promise<CopyResult> {
     const original = this.#originals.get(id);
     if (original === undefined) throw new Error('the request was not kept');
     const { handle, mockedCalls } = original;
     const request = replacement
       ? { ...replacement, body: Buffer.from(replacement.body, 'base64') }
       : original.request;
-    const { copy, failure } = createCopy(route);
+    const { copy, failure } = createCopy(routes);
     const server = startPrivateServer((incoming, outgoing) => {
       passedRequests.add(incoming);
       // The list is cloned, because each copy uses up the recorded responses in it.
@@ -88,7 +87,6 @@ export class Copies {
     await once(server, 'listening');
     const socket = connectToPrivateServer(server);
     this.#runningCopies.add(copy);
-    this.#fileWrites.beginCopy(copy);
     try {
       const response = await Promise.race([failure, sendOverSocket(request, socket)]);
       return { response, obstacle: copy.obstacle };
@@ -96,7 +94,6 @@ export class Copies {
       this.#runningCopies.delete(copy);
       socket.destroy();
       server.close();
-      await this.#fileWrites.endCopy(copy);
     }
   }
 
@@ -118,11 +115,11 @@ export class Copies {
 }
 
 /** `failure` resolves only if `copy.fail` is called. It then stands in for the response, which may never come. */
-function createCopy(route: string): { copy: Copy; failure: Promise<HttpResponse> } {
+function createCopy(routes: readonly string[]): { copy: Copy; failure: Promise<HttpResponse> } {
   let resolveFailure: (response: HttpResponse) => void;
   const failure = new Promise<HttpResponse>((resolve) => (resolveFailure = resolve));
   const copy: Copy = {
-    route,
+    routes,
     fail: (error) => resolveFailure({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
   };
   return { copy, failure };

@@ -14,6 +14,7 @@ import childProcess from 'node:child_process';
 import dgram from 'node:dgram';
 import http2 from 'node:http2';
 import { syncBuiltinESMExports } from 'node:module';
+import { Socket } from 'node:net';
 import { attempt } from '../../../../base/attempt.ts';
 import { quoted } from '../../../../base/shell.ts';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
@@ -27,7 +28,7 @@ import { tests } from '../../../../project/foreign.ts';
 import { isAllowed, suggestAllowed } from '../allow.ts';
 import type { PreloadSettings } from '../protocol.ts';
 import { isRacing } from '../shared-files.ts';
-import { findCopy } from './context.ts';
+import { findCopy, requestContexts } from './context.ts';
 import { type CheckDestination, type OnDial, guardSockets } from './socket-guard.ts';
 import type { TestServers } from './test-servers.ts';
 
@@ -53,6 +54,12 @@ export function installGuard(
     return testServers.hasEverListened(destination) ? undefined : refuseUnlessAllowed(destination, 'calls');
   };
 
+  // A pool keeps the connection that a copy has opened. Its callbacks would make later tests count as that copy.
+  wrapMethod(Socket.prototype, 'connect', (_, args, connect) =>
+    findCopy() !== undefined && isAmong(readDestination(args), harnessPorts)
+      ? requestContexts.exit(connect)
+      : connect(),
+  );
   guardSockets(checkConnection, onDial);
   guardHttp2(checkConnection);
   guardDatagrams((destination) => refuseUnlessAllowed(destination, 'sends a UDP datagram to'));

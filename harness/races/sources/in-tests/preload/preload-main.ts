@@ -15,6 +15,7 @@
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';
 import { type Destination, formatDestination, isAmong } from '../../../../project/destination.ts';
+import { guardFiles } from '../../../../project/files/script-guard.ts';
 import { findVariables } from '../../../../project/foreign.ts';
 import { redirectDatabases } from '../../../../project/redirect.ts';
 import { type RemoteCaller, openChannel } from '../channel.ts';
@@ -22,7 +23,7 @@ import type { HarnessCalls, PreloadSettings, ProcessCalls } from '../protocol.ts
 import { addEvent } from '../shared-files.ts';
 import { watchBuiltRequests } from './built-requests.ts';
 import { Copies } from './copies.ts';
-import { FileWrites } from './file-writes.ts';
+import { findCopy } from './context.ts';
 import { installGuard } from './guard.ts';
 import { watchHapi } from './hapi.ts';
 import { watchHono } from './hono.ts';
@@ -57,10 +58,7 @@ async function callHarness<Name extends keyof HarnessCalls>(
 /** The addresses to which this process has really connected, and not just to a mock. */
 const dialledAddresses = new Set<string>();
 const mockedCalls = new MockedCalls(dialledAddresses);
-const fileWrites = new FileWrites(SETTINGS.directory, (route, file) =>
-  callHarness('noteFileWrite', route, file),
-);
-const copies = new Copies(fileWrites, mockedCalls);
+const copies = new Copies(mockedCalls);
 /** Makes this process wait while another process of the tests uses the databases. */
 const turns = new Turns(SETTINGS.directory);
 const testServers = new TestServers(SETTINGS.directory);
@@ -79,7 +77,7 @@ const servers = new Servers(SETTINGS.directory, originals, nestedRequests);
 
 const processCalls: ProcessCalls = {
   serve: (id) => originals.serve(id),
-  sendCopy: (id, route, replacement) => copies.send(id, route, replacement),
+  sendCopy: (id, routes, replacement) => copies.send(id, routes, replacement),
   beginRace() {
     // The tracer needs source maps for the lines of a finding, and the runner has compiled the application by now.
     if (SETTINGS.tracer !== undefined) learnSourceMaps();
@@ -109,7 +107,10 @@ function isOwnServer(destination: Destination): boolean {
   return isAmong(destination, SETTINGS.harnessPorts) || testServers.isListening(destination);
 }
 
-fileWrites.installPatches();
+guardFiles(SETTINGS.directory, () => {
+  const copy = findCopy();
+  return copy && { rules: SETTINGS.fileRules, routes: copy.routes };
+});
 testServers.announceOwnServers();
 installGuard(SETTINGS, testServers, noteConnection);
 // This patch wraps the guard's patch of `connect`, so the guard sees only the redirected address.

@@ -1,0 +1,190 @@
+/**
+ * The system calls that change files, and what each of them changes. The barrier holds them for the guard of
+ * ../files, which so covers every language. A descriptor may have been opened before a race, so `write` is held too.
+ */
+import { constants as fileConstants, readlinkSync, statSync } from 'node:fs';
+import { constants } from 'node:os';
+import { tryReadFile } from '../../base/attempt.ts';
+import { checkCall, readPhase } from '../files/protocol.ts';
+import { type Action, type FileChange, findOpenAction, resolvePath } from '../files/rules.ts';
+import type { HeldCall, HeldFileCall, Outcome } from './seccomp.ts';
+import { findProcessId } from './sockets.ts';
+
+type ListChanges = (call: HeldCall) => FileChange[];
+interface FileCall extends Omit<HeldFileCall, 'number'> {
+  /** On x64, and on arm64, which lacks the older calls. */
+  readonly numbers: readonly [x64: number, arm64?: number];
+  readonly changes: ListChanges;
+}
+
+const { O_APPEND, O_CREAT, O_TRUNC, O_WRONLY } = fileConstants;
+const OPEN_CHANGES = O_APPEND | O_CREAT | O_TRUNC;
+const AT = { workingDirectory: -100, noFollow: 0x1_00 };
+const MAP = { write: 2, shared: 1 };
+const PATH_BYTES_MAX = 4096;
+const STDERR_DESCRIPTOR = 2;
+const OPEN_HOW_FLAGS_BYTES = 4;
+
+/** A path in an argument, with or without a link at its end. `…At` has the descriptor of its folder before it. */
+const path =
+  (action: Action, position: number): ListChanges =>
+  (call) =>
+    describePath(call, action, { position });
+const entry =
+  (action: Action, position: number): ListChanges =>
+  (call) =>
+    describePath(call, action, { position, followsLink: false });
+const entryAt =
+  (action: Action, position: number): ListChanges =>
+  (call) =>
+    describePath(call, action, { position, hasFolder: true, followsLink: false });
+const touchAt =
+  (flagsPosition?: number): ListChanges =>
+  (call) => {
+    const followsLink = flagsPosition === undefined || (call.readInteger(flagsPosition) & AT.noFollow) === 0;
+    return describePath(call, 'touch', { position: 1, hasFolder: true, followsLink });
+  };
+const both =
+  (first: ListChanges, second: ListChanges): ListChanges =>
+  (call) => [...first(call), ...second(call)];
+const open =
+  (position: number, readFlags: (call: HeldCall) => number): ListChanges =>
+  (call) => {
+    const action = findOpenAction(readFlags(call));
+    return action === undefined ? [] : describePath(call, action, { position, hasFolder: position > 0 });
+  };
+/** A call that changes the open file in this argument. `next` writes at the descriptor's own position. */
+const onFile = (action: Action | 'next', position = 0): Omit<FileCall, 'numbers'> => ({
+  descriptor: position,
+  changes: (call) => describeDescriptor(call, action, call.readInteger(position)),
+});
+
+const FILE_CALLS: Record<string, FileCall> = {
+  open: { numbers: [2], anyBits: [[1, OPEN_CHANGES]], changes: open(0, (call) => call.readInteger(1)) },
+  openat: {
+    numbers: [257, 56],
+    anyBits: [[2, OPEN_CHANGES]],
+    changes: open(1, (call) => call.readInteger(2)),
+  },
+  openat2: {
+    numbers: [437, 437],
+    changes: open(1, (call) => call.read(2, OPEN_HOW_FLAGS_BYTES).readInt32LE()),
+  },
+  creat: { numbers: [85], changes: path('replace', 0) },
+  truncate: { numbers: [76, 45], changes: path('replace', 0) },
+  write: { numbers: [1, 64], ...onFile('next') },
+  writev: { numbers: [20, 66], ...onFile('next') },
+  sendfile: { numbers: [40, 71], ...onFile('next') },
+  splice: { numbers: [275, 76], ...onFile('next', 2) },
+  copy_file_range: { numbers: [326, 285], ...onFile('next', 2) },
+  pwrite64: { numbers: [18, 68], ...onFile('write') },
+  pwritev: { numbers: [296, 70], ...onFile('write') },
+  pwritev2: { numbers: [328, 287], ...onFile('write') },
+  ftruncate: { numbers: [77, 46], ...onFile('write') },
+  fallocate: { numbers: [285, 47], ...onFile('write') },
+  mmap: {
+    numbers: [9, 222],
+    anyBits: [
+      [2, MAP.write],
+      [3, MAP.shared],
+    ],
+    ...onFile('write', 4),
+  },
+  unlink: { numbers: [87], changes: entry('remove', 0) },
+  rmdir: { numbers: [84], changes: entry('remove', 0) },
+  unlinkat: { numbers: [263, 35], changes: entryAt('remove', 1) },
+  rename: { numbers: [82], changes: both(entry('move', 0), entry('move', 1)) },
+  renameat: { numbers: [264, 38], changes: both(entryAt('move', 1), entryAt('move', 3)) },
+  renameat2: { numbers: [316, 276], changes: both(entryAt('move', 1), entryAt('move', 3)) },
+  link: { numbers: [86], changes: both(entry('touch', 0), entry('create', 1)) },
+  linkat: { numbers: [265, 37], changes: both(entryAt('touch', 1), entryAt('create', 3)) },
+  symlink: { numbers: [88], changes: entry('create', 1) },
+  symlinkat: { numbers: [266, 36], changes: entryAt('create', 2) },
+  mknod: { numbers: [133], changes: entry('create', 0) },
+  mknodat: { numbers: [259, 33], changes: entryAt('create', 1) },
+  chmod: { numbers: [90], changes: path('touch', 0) },
+  fchmod: { numbers: [91, 52], ...onFile('touch') },
+  fchmodat: { numbers: [268, 53], changes: touchAt() },
+  fchmodat2: { numbers: [452, 452], changes: touchAt(3) },
+  chown: { numbers: [92], changes: path('touch', 0) },
+  lchown: { numbers: [94], changes: entry('touch', 0) },
+  fchown: { numbers: [93, 55], ...onFile('touch') },
+  fchownat: { numbers: [260, 54], changes: touchAt(4) },
+  utime: { numbers: [132], changes: path('touch', 0) },
+  utimes: { numbers: [235], changes: path('touch', 0) },
+  futimesat: { numbers: [261], changes: touchAt() },
+  utimensat: { numbers: [280, 88], changes: touchAt(3) },
+  setxattr: { numbers: [188, 5], changes: path('touch', 0) },
+  lsetxattr: { numbers: [189, 6], changes: entry('touch', 0) },
+  fsetxattr: { numbers: [190, 7], ...onFile('touch') },
+  removexattr: { numbers: [197, 14], changes: path('touch', 0) },
+  lremovexattr: { numbers: [198, 15], changes: entry('touch', 0) },
+  fremovexattr: { numbers: [199, 16], ...onFile('touch') },
+};
+
+export const HELD_FILE_CALLS = Object.values(FILE_CALLS).flatMap((call) => {
+  const number = call.numbers.at(process.arch === 'x64' ? 0 : 1);
+  return number === undefined ? [] : { ...call, number };
+});
+const CALLS_BY_NUMBER = new Map(HELD_FILE_CALLS.map((call) => [call.number, call]));
+
+export function checkFileCall(call: HeldCall, directory: string): Outcome {
+  const phase = readPhase(directory);
+  if (phase === undefined) return 'proceed';
+  const ruling = checkCall(listChanges(call), {
+    directory,
+    phase,
+    findPid: () => findProcessId(call.thread),
+  });
+  return { allow: 'proceed' as const, skip: 0, forbid: -constants.errno.EACCES }[ruling];
+}
+
+function listChanges(call: HeldCall): FileChange[] {
+  try {
+    return CALLS_BY_NUMBER.get(call.number)?.changes(call) ?? [];
+  } catch (error) {
+    // A program can hide its memory from other processes. Any other error is a bad argument, which fails the call too.
+    const isHidden = ['EACCES', 'EPERM'].includes(String((error as NodeJS.ErrnoException).code));
+    const program = tryReadFile(`/proc/${call.thread}/comm`).trim();
+    return isHidden ? [{ action: 'replace', path: `a file of ${program}` }] : [];
+  }
+}
+
+function describePath(
+  call: HeldCall,
+  action: Action,
+  {
+    position,
+    hasFolder = false,
+    followsLink = true,
+  }: { position: number; hasFolder?: boolean; followsLink?: boolean },
+): FileChange[] {
+  const folder = hasFolder ? call.readInteger(position - 1) : AT.workingDirectory;
+  const self = `/proc/${call.thread}`;
+  const from = folder === AT.workingDirectory ? `${self}/cwd` : `${self}/fd/${folder}`;
+  // Without a path, the call means the descriptor itself.
+  const [given] = call.isNull(position)
+    ? ['']
+    : call.read(position, PATH_BYTES_MAX).toString().split('\0', 1);
+  if (given === '') return hasFolder ? describeDescriptor(call, action, folder) : [];
+  if (/^\/dev\/std(?:out|err)$/.test(given)) return [];
+  // These names would mean the supervisor's own descriptors.
+  const name = given.replace(/^\/proc\/(?:thread-)?self(?=\/)|^\/dev(?=\/fd\/)/, self);
+  return [{ action, path: resolvePath(name, { from, followsLink }) }];
+}
+
+function describeDescriptor(call: HeldCall, action: Action | 'next', descriptor: number): FileChange[] {
+  if (descriptor <= STDERR_DESCRIPTOR) return [];
+  const link = `/proc/${call.thread}/fd/${descriptor}`;
+  // Most writes go to sockets and pipes, whose links are not paths.
+  const file = readlinkSync(link);
+  if (!file.startsWith('/')) return [];
+  const { nlink, size } = statSync(link);
+  if (nlink === 0) return [];
+  if (action !== 'next') return [{ action, path: file }];
+  const [, position, octalFlags] =
+    /pos:\s*(\d+)\s+flags:\s*(\d+)/.exec(tryReadFile(link.replace('/fd/', '/fdinfo/'))) ?? [];
+  const flags = Number.parseInt(octalFlags, 8);
+  if ((flags & O_APPEND) !== 0) return [{ action: 'append', path: file }];
+  return [{ action: (flags & O_WRONLY) !== 0 && Number(position) === size ? 'extend' : 'write', path: file }];
+}

@@ -1,0 +1,117 @@
+/**
+ * Knows the recorded routes that change files or SQLite. No undo reaches those changes, so such a route gets no further
+ * copies, and the search cannot pass. The guards of project/files report and stop the changes.
+ *
+ * Only the preloaded script can tell which copy has made a change. Any other change is blamed on the *suspects*: the
+ * requests that were sent last.
+ */
+import { fromHere } from '../../base/shell.ts';
+import { sleep } from '../../base/time.ts';
+import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
+import type { FileWatch } from '../../project/files/watch.ts';
+import { toRouteName } from '../observation/observation.ts';
+import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
+
+/** A request of the trial may not change files, so the trial shows nothing about the application. */
+export class StoppedCopy extends Error {}
+
+/** Each reason continues the sentence "POST /orders was not raced: …". */
+const REASONS = {
+  original: (file: string) => `it changes \`${file}\`, which splitbrain cannot restore`,
+  copy: (file: string) => `a copy was stopped from changing \`${file}\`, which splitbrain cannot restore`,
+  unguarded: (file: string) => `without the barrier, nothing keeps copies from changing \`${file}\``,
+};
+const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
+
+/** One object serves a whole search. */
+export class FileWriters {
+  /** Why each route gets no copies. */
+  readonly reasons = new Map<string, string>();
+  readonly #routesByRequest = new Map<string, string>();
+  #watch: FileWatch | undefined;
+  #suspects: readonly string[] = [];
+  #isGuarding = false;
+  #unguardedFile: string | undefined;
+  /** When a change was last stopped, by `performance.now()`. */
+  #lastStopMs = -Infinity;
+
+  get suspects(): readonly string[] {
+    return this.#suspects;
+  }
+
+  /** Call it for each start of the application. Without a watch, nothing is guarded. */
+  use(watch: FileWatch | undefined): void {
+    this.#readReports();
+    this.#watch = watch;
+    this.#suspects = [];
+    this.#isGuarding = false;
+  }
+
+  /** For a request that is made from a recorded request, and has a name of its own. */
+  addVariant(request: string, route: string): void {
+    this.#routesByRequest.set(request, route);
+  }
+
+  toRoute(request: string): string {
+    return this.#routesByRequest.get(request) ?? toRouteName(request);
+  }
+
+  readonly has = (request: string): boolean => this.reasons.has(this.toRoute(request));
+
+  /** Does the work that records one request, and notes what the request changes. */
+  async observe<Recorded extends { readonly name: string }>(
+    record: () => Promise<Recorded>,
+  ): Promise<Recorded> {
+    this.#watch?.setPhase('reporting');
+    const recorded = await record().finally(() => this.#watch?.setPhase('none'));
+    this.#suspects = [recorded.name];
+    this.#readReports();
+    return recorded;
+  }
+
+  /** Does work that sends copies. If the work throws, the guards stay on, because a copy may still be running. */
+  async guard(work: () => Promise<void>): Promise<void> {
+    const watch = this.#watch;
+    const hasBarrier = (await findBarrierObstacle()) === undefined;
+    this.#unguardedFile = hasBarrier ? undefined : await watch?.findUnguardedFile();
+    watch?.setPhase('stopping');
+    this.#isGuarding = true;
+    await work();
+    this.#readReports();
+    // The copies before the stop may have left the same work in a queue.
+    const remainingMs = this.#lastStopMs + LATE_WORK_WAIT_MS - performance.now();
+    if (remainingMs > 0) await sleep(remainingMs);
+    this.#isGuarding = false;
+    watch?.setPhase('none');
+    this.#readReports();
+  }
+
+  /** Runs a trial. Throws StoppedCopy if one of its requests has tried a change. */
+  async checkTrial<Result>(requests: readonly string[], runTrial: () => Promise<Result>): Promise<Result> {
+    if (!this.#isGuarding) return runTrial();
+    this.#readReports();
+    const routes = requests.map((request) => this.toRoute(request));
+    this.#suspects = routes;
+    if (this.#unguardedFile !== undefined) {
+      this.#blame(routes, 'unguarded', this.#unguardedFile);
+      throw new StoppedCopy();
+    }
+    const result = await runTrial();
+    if (this.#readReports().some((route) => routes.includes(route))) throw new StoppedCopy();
+    return result;
+  }
+
+  /** Returns the routes that get the blame. */
+  #readReports(): string[] {
+    return (this.#watch?.takeReports() ?? []).flatMap(({ path, isStopped, routes = this.#suspects }) => {
+      if (isStopped) this.#lastStopMs = performance.now();
+      this.#blame(routes, isStopped ? 'copy' : 'original', path);
+      return routes;
+    });
+  }
+
+  #blame(routes: readonly string[], cause: keyof typeof REASONS, path: string): void {
+    for (const route of routes)
+      if (!this.reasons.has(route)) this.reasons.set(route, `${REASONS[cause](fromHere(path))}. ${REMEDY}`);
+  }
+}
