@@ -32,6 +32,7 @@ const LAYERS = {
     'assertions exchanges http mocks clients strace origins app invariants cluster pods compose',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
+  'harness/project': 'files',
   'harness/simulator/builtins': 'files modules',
   'harness/run': 'target faults checks application phases repro',
   'harness/simulator': 'guard builtins',

@@ -76,6 +76,7 @@ export const TIERS = {
         'e2e/alone/in-tests/own-data',
         'e2e/alone/races/own-database',
         'e2e/alone/in-tests/own-files',
+        'e2e/alone/races/record-files',
         'integration/process/application/barrier',
         // Runtimes.
         'e2e/commands/running',

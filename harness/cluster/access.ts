@@ -231,6 +231,16 @@ export interface InstanceSettings {
 }
 
 /** The part of a cluster that clients of an outside system use (external/clients/client.ts). */
+/** A local program of an application whose changes of files can be stopped (project/files). */
+export interface GuardedProgram {
+  readonly node: NodeId;
+  /** Where its guard looks for orders. */
+  readonly directory: string;
+  /** Whether it is an instance or a worker, and not a service. */
+  readonly isInstance: boolean;
+  readonly listPids: () => number[];
+}
+
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
   readonly entries: readonly NodeId[];
@@ -256,6 +266,8 @@ export interface SystemAccess {
   readonly operator?: Operator;
   /** Present if the Node instances are traced (external/origins). */
   readonly tracer?: object | undefined;
+  /** Empty unless the plan has `prepareFileGuard`. */
+  listGuardedPrograms?(): readonly GuardedProgram[];
   /** The databases that invariants can query. */
   databases?(): readonly DatabaseAddress[];
   /**

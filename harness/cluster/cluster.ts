@@ -176,6 +176,11 @@ export interface ClusterPlan {
   readonly startAttempt?: { readonly alone?: NodeId | undefined };
   /** Whether an application's Node instances can be asked for the lines behind their statements. */
   readonly tracesOrigins?: boolean;
+  /**
+   * Present if an application's local programs must be kept from changing files at times. The barrier does that. On a
+   * machine without it, the function returns a script for the Node instances to preload.
+   */
+  readonly prepareFileGuard?: () => Promise<string | undefined>;
   readonly startTrouble?: StartTrouble;
   /** Whether an application's instance is restarted after a crash, which still fails the run. */
   readonly keepsGoing?: boolean;

@@ -27,6 +27,8 @@ export interface BarrierSite {
 export interface EnclosedNode {
   readonly node: NodeId;
   readonly isMigration: boolean;
+  /** Whether the barrier also holds the node's changes of files. */
+  readonly guardsFiles: boolean;
   /** The node's private directory. */
   readonly directory: string;
   /** The ports on loopback that belong to the cluster. */

@@ -6,7 +6,7 @@
 import type { Cluster, Parts } from '../cluster/cluster.ts';
 import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Access, NodeAddresses } from '../cluster/access.ts';
+import type { Access, GuardedProgram, NodeAddresses } from '../cluster/access.ts';
 import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
 import type { Barrier } from './barrier.ts';
@@ -69,6 +69,7 @@ export interface Deployment
   readonly transport?: Transport | undefined;
   /** Present if the Node instances are traced. In the simulator, only from `start` on. */
   readonly tracer?: Tracer | undefined;
+  readonly guardedPrograms?: readonly GuardedProgram[];
   /** The time as the node's program reads it. Without this method, the user's `clock` confirms clock faults. */
   readClock?(node: NodeId): number;
   /** Starts all programs. Does not wait until they serve. */

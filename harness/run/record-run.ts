@@ -167,7 +167,7 @@ function planCluster(request: TestRequest, log: RunLog): ClusterPlan {
     ...planClusterNodes(plan, target, neededAbilities),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
-    ...driver.clusterPlanFields,
+    ...driver.planCluster?.(plan),
     directory,
     progress: (line) => log.phase(line, findKind(target).showsStartProgress ? undefined : 'routine'),
   };

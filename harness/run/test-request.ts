@@ -54,8 +54,8 @@ export interface StartedRun extends TestRequest {
 
 /** What a kind of run does with its started cluster. The steps before and after are the same for all kinds. */
 export interface Driver {
-  /** Fields to add to the cluster's plan. */
-  readonly clusterPlanFields?: Pick<ClusterPlan, 'tracesOrigins'>;
+  /** Returns fields to add to the cluster's plan. */
+  planCluster?(plan: TestRequest['plan']): Pick<ClusterPlan, 'tracesOrigins' | 'prepareFileGuard'>;
   /** Works on the cluster, and records the history with `recorder`. */
   drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
   /** If present, these replace all other checkers. They must be quick, because they also judge an interrupted run. */

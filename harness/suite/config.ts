@@ -18,7 +18,10 @@ export interface RaceOptions {
   readonly migrate?: string;
   /** With `tests`: the URL that is written in the tests' code, such as `postgres://shop@localhost:5432/shop_test`. */
   readonly database?: string;
-  /** With `tests`: the test services on loopback that copies of requests may reach, such as `localhost:1025`. */
+  /**
+   * With `tests`: the test services on loopback that copies of requests may reach, such as `localhost:1025`. With
+   * `tests` or `record`: the files and folders that copies may change, such as `./uploads`.
+   */
   readonly allow?: string | readonly string[];
   /** Whether warnings fail the entry. */
   readonly strict?: boolean;

@@ -117,7 +117,8 @@ export class ProcessTracer implements Tracer {
     if (this.#tracesRun) this.#stopFollowing = this.origins.followClients();
   }
 
-  addPreload(launch: Launch, directory: string): Launch {
+  /** @param otherScript runs after the tracer's own */
+  addPreload(launch: Launch, directory: string, otherScript = ''): Launch {
     const { NODE_OPTIONS: own = '' } = launch.env as Partial<Launch['env']>;
     // With these flags, Node would refuse to load the script, or to let it capture stacks.
     if (/--((experimental-)?permission|frozen-intrinsics)\b/.test([own, launch.args].join(' ')))
@@ -129,7 +130,10 @@ export class ProcessTracer implements Tracer {
         ...launch.env,
         NODE_OPTIONS: `--require ${JSON.stringify(join(directory, PRELOAD_FILE))} ${own}`.trim(),
       },
-      files: { ...launch.files, [PRELOAD_FILE]: `const SETTINGS = ${settings};\n${this.#script}` },
+      files: {
+        ...launch.files,
+        [PRELOAD_FILE]: `const SETTINGS = ${settings};\n${this.#script}${otherScript}`,
+      },
     };
   }
 

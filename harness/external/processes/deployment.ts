@@ -16,7 +16,7 @@ import { RunMarks } from '../../platform/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
+import type { Addresses, GuardedProgram, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage, launchOf, portNames } from '../launch.ts';
 import { ProcessTracer, tracesRun } from '../origins/tracer.ts';
@@ -62,6 +62,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly fileCalls: FileCalls;
   readonly power: Power;
   readonly tracer: ProcessTracer | undefined;
+  readonly guardedPrograms: GuardedProgram[] = [];
   readonly entries: readonly NodeId[];
   readonly bystanders: readonly NodeId[];
   readonly shutdowns: Parts['shutdowns'] = {
@@ -78,6 +79,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly #statementProxies = new Map<NodeId, StatementProxy>();
   /** The ports of the statement proxies, by link. They must stay reserved while a proxy refuses connections. */
   readonly #entrances = new Map<string, ReservedPort>();
+  #fileGuardScript: string | undefined;
 
   constructor(roles: readonly LocalRole[], plan: ClusterPlan, site: Site) {
     super();
@@ -121,6 +123,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       await this.#add(containers.get(id) ?? this.#createNode(id, role), role);
     await this.#pings.open();
     await this.tracer?.open();
+    this.#fileGuardScript = await this.#plan.prepareFileGuard?.();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
     for (const { id, role } of members) await this.#prepare(this.member(id), role);
     await settleAll(this.#all.map((node) => this.#site.launch(node.id, () => node.start())));
@@ -239,7 +242,11 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#placed.set(node.id, { role, placement: { ...peers, ...own } });
     this.#install(node.id, FIRST_STAGE);
     if (!isBehindBarrier(role.spec)) return;
-    const enclosed = { node: node.id, isMigration: role.spec.runs === 'once', directory: node.config };
+    const guardsFiles = this.#plan.prepareFileGuard !== undefined && !isBystander(role.spec);
+    const program = { node: node.id, directory: node.config };
+    const isInstance = role.spec.protocol === undefined;
+    if (guardsFiles) this.guardedPrograms.push({ ...program, isInstance, listPids: () => node.pids() });
+    const enclosed = { ...program, isMigration: role.spec.runs === 'once', guardsFiles };
     node.enclose = (start) =>
       this.#site.findBarrier()?.enclose(start, { ...enclosed, ownPorts: this.#listOwnPorts(peers) });
   }
@@ -255,7 +262,9 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     const { role, placement } = requireNode(this.#placed, node);
     const launch = launchOf(atStage(role.spec, stage), { ...placement, rejoins: stage.rejoins });
     const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
-    const traced = isInstance ? this.tracer?.addPreload(launch, placement.config) : undefined;
+    const traced = isInstance
+      ? this.tracer?.addPreload(launch, placement.config, this.#fileGuardScript)
+      : undefined;
     this.#local(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 

@@ -25,7 +25,7 @@ export interface RaceSettings {
   readonly migrate?: string;
   /** With `tests`: the PostgreSQL URL that is written in the tests' code. */
   readonly database?: string;
-  /** With `tests`: the test services on loopback that copies of requests may reach, such as `localhost:1025`. */
+  /** The test services that copies of requests may reach, such as `localhost:1025`, and the paths they may change. */
   readonly allow?: readonly string[];
   /**
    * Limits the search to these pairs of requests. If a list has only one name, the search tests that request under

@@ -77,7 +77,10 @@ class ApplicationBarrier implements Barrier {
     });
   }
 
-  enclose(start: ProcessStart, { node, isMigration, directory, ownPorts }: EnclosedNode): ProcessStart {
+  enclose(
+    start: ProcessStart,
+    { node, isMigration, guardsFiles, directory, ownPorts }: EnclosedNode,
+  ): ProcessStart {
     this.#callers.set(directory, node);
     const env = { ...start.env, ...(isMigration && WITHOUT_DOCKER) };
     const redirecting = start.env[ROUTES_VARIABLE];
@@ -87,7 +90,7 @@ class ApplicationBarrier implements Barrier {
         : { routes: JSON.parse(redirecting) as Routes, endsAtForeign: true };
     return this.#enclose(
       { ...start, env },
-      { ...settings, directory, closesDocker: isMigration, forwardsSignals: true },
+      { ...settings, directory, guardsFiles, closesDocker: isMigration, forwardsSignals: true },
     );
   }
 

@@ -10,7 +10,12 @@ import { type FileChange, type FileRules, type Ruling, judgeChange, toDatabasePa
 // Saved at load time, because the tests may mock `fs` later.
 const { appendFileSync, existsSync, readFileSync } = fs;
 
-export const FILE_NAMES = { phase: 'files-phase', writes: 'files-written', guarded: 'files-guarded' };
+export const FILE_NAMES = {
+  phase: 'files-phase',
+  writes: 'files-written',
+  guarded: 'files-guarded',
+  loaded: 'files-loaded',
+};
 
 /** Without a phase, as while a test prepares its files, the guards let everything pass. */
 export interface Phase {
@@ -59,7 +64,16 @@ export function checkCall(
   return ruling;
 }
 
+/** What each line of the guards' files holds. */
+export interface Lines {
+  readonly writes: WriteReport;
+  /** A file that was opened through a module which the preloaded script guards. */
+  readonly guarded: string;
+  /** The id of a process of a recorded application that has loaded the script. */
+  readonly loaded: number;
+}
+
 /** The directory is gone if a process outlives its run. */
-export function addLine(directory: string, name: 'writes' | 'guarded', entry: WriteReport | string): void {
+export function addLine<Name extends keyof Lines>(directory: string, name: Name, entry: Lines[Name]): void {
   attempt(() => appendFileSync(join(directory, FILE_NAMES[name]), `${JSON.stringify(entry)}\n`));
 }

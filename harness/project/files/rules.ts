@@ -70,17 +70,26 @@ const hasContent = (path: string): boolean => (attempt(() => lstatSync(path).siz
 /** Users know `app.db`, and not the files that SQLite keeps beside it. */
 export const toDatabasePath = (path: string): string => path.replace(SQLITE_COMPANION, '');
 
-/** @param allowed the files and folders that copies may change, from the project's folder */
-export function createFileRules(project: string, allowed: readonly string[] = []): FileRules {
+/**
+ * @param projectFolders the first is the folder in which the user's command runs
+ * @param allowed the files and folders that copies may change, from that folder
+ */
+export function createFileRules(
+  projectFolders: readonly string[],
+  allowed: readonly string[] = [],
+): FileRules {
   const temporary = [tmpdir(), ...TEMPORARY_FOLDERS].map((folder) => resolvePath(folder));
-  const folders = [project, attempt(homedir) ?? project].map((folder) => resolvePath(folder));
+  const projects = projectFolders.map((folder) => resolvePath(folder));
   // A checkout in /tmp/ci is the user's as a whole, also if the project is only /tmp/ci/packages/api.
-  const checkouts = temporary
-    .filter((folder) => isAtOrBelow(folders[0], folder))
-    .map((folder) => join(folder, relative(folder, folders[0]).split(sep)[0]));
+  const checkouts = projects.flatMap((project) =>
+    temporary
+      .filter((folder) => isAtOrBelow(project, folder))
+      .map((folder) => join(folder, relative(folder, project).split(sep)[0])),
+  );
+  const [project] = projects;
   return {
-    project: folders[0],
-    own: [...folders, ...checkouts],
+    project,
+    own: [...projects, ...checkouts, resolvePath(attempt(homedir) ?? project)],
     temporary,
     allowed: allowed.map((path) => resolvePath(path, { from: project })),
   };

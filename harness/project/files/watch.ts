@@ -2,9 +2,11 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../base/attempt.ts';
+import type { GuardedProgram } from '../../cluster/access.ts';
+import { socketsOf } from '../../platform/process/socket-table.ts';
 import { listOpenFiles } from './open-files.ts';
-import { FILE_NAMES, type Phase, type WriteReport } from './protocol.ts';
-import { type FileRules, judgeChange, toDatabasePath } from './rules.ts';
+import { FILE_NAMES, type Lines, type Phase, type WriteReport } from './protocol.ts';
+import { type FileRules, judgeChange, resolvePath, toDatabasePath } from './rules.ts';
 
 export interface WatchedProcesses {
   /** The directories that the guards of the processes look at. */
@@ -12,6 +14,8 @@ export interface WatchedProcesses {
   readonly listPids: () => readonly number[];
   /** Default: all processes serve requests. */
   readonly listServingPids?: () => readonly number[];
+  /** Present if splitbrain has started the application, and no tests run in its processes. */
+  readonly programs?: readonly GuardedProgram[];
 }
 
 export class FileWatch {
@@ -21,11 +25,21 @@ export class FileWatch {
   readonly #takenCounts = new Map<string, number>();
 
   constructor(rules: FileRules, processes: WatchedProcesses) {
-    this.rules = { ...rules, allowed: [...rules.allowed, ...processes.directories] };
+    const ownFolders = processes.directories.map((directory) => resolvePath(directory));
+    this.rules = { ...rules, allowed: [...rules.allowed, ...ownFolders] };
     this.#processes = processes;
   }
 
-  setPhase(name: 'reporting' | 'stopping' | 'none', directories = this.#processes.directories): void {
+  /** Whether every change comes from a request, and none from a test that prepares its files. */
+  get hasOnlyRequests(): boolean {
+    return this.#processes.programs !== undefined;
+  }
+
+  /** @param nodes Default: all processes. */
+  setPhase(name: 'reporting' | 'stopping' | 'none', nodes?: readonly string[]): void {
+    const programs = this.#processes.programs?.filter(({ node }) => nodes?.includes(node) ?? true);
+    const directories =
+      programs?.map(({ directory }) => directory) ?? (nodes ? [] : this.#processes.directories);
     const servingPids = this.#processes.listServingPids?.();
     const phase: Phase = { rules: this.rules, stops: name === 'stopping', servingPids };
     for (const directory of directories) {
@@ -42,19 +56,30 @@ export class FileWatch {
   /** Returns the reports that have come since the last call. */
   takeReports(): WriteReport[] {
     return this.#processes.directories.flatMap((directory) => {
-      const lines = readLines(directory, FILE_NAMES.writes);
+      const lines = readLines(directory, 'writes');
       const taken = this.#takenCounts.get(directory) ?? 0;
       this.#takenCounts.set(directory, lines.length);
-      return lines.slice(taken).map((line) => JSON.parse(line) as WriteReport);
+      return lines.slice(taken);
     });
+  }
+
+  /** Returns an instance that has a process with sockets but without the preloaded script, unless the user agrees. */
+  async findUnguardedInstance(): Promise<string | undefined> {
+    if (this.rules.allowed.includes(this.rules.project)) return undefined;
+    for (const { node, directory, isInstance, listPids } of this.#processes.programs ?? []) {
+      const loadedPids = readLines(directory, 'loaded');
+      const otherPids = isInstance ? listPids().filter((pid) => !loadedPids.includes(pid)) : [];
+      if ((await socketsOf(otherPids, true)).length > 0) return node;
+    }
+    return undefined;
   }
 
   /** Returns a protected file that is open in code which the preloaded script cannot stop. */
   async findUnguardedFile(): Promise<string | undefined> {
     const { directories, listPids, listServingPids = listPids } = this.#processes;
     const openFiles = await listOpenFiles(listPids());
-    const lines = directories.flatMap((directory) => readLines(directory, FILE_NAMES.guarded));
-    const guarded = new Set(lines.map((line) => toDatabasePath(JSON.parse(line) as string)));
+    const lines = directories.flatMap((directory) => readLines(directory, 'guarded'));
+    const guarded = new Set(lines.map(toDatabasePath));
     const servingPids = listServingPids();
     return openFiles
       .filter(({ pid, isWriteOnly }) => !isWriteOnly || servingPids.includes(pid))
@@ -68,5 +93,7 @@ export class FileWatch {
 }
 
 /** The text after the last newline is still being written. */
-const readLines = (directory: string, name: string): string[] =>
-  tryReadFile(join(directory, name)).split('\n').slice(0, -1);
+function readLines<Name extends keyof Lines>(directory: string, name: Name): Lines[Name][] {
+  const lines = tryReadFile(join(directory, FILE_NAMES[name])).split('\n').slice(0, -1);
+  return lines.map((line) => JSON.parse(line) as Lines[Name]);
+}

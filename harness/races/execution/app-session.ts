@@ -195,8 +195,10 @@ export class AppSession implements RunningApp {
     if (this.isInTests && this.traffic.hasUncommitted)
       await this.application.resetConnections(this.system.entries[0]);
     await this.undo();
-    await this.#start(instances);
-    await this.background.awaitStartupWork();
+    await this.fileWriters.whileStarting(instances, async () => {
+      await this.#start(instances);
+      await this.background.awaitStartupWork();
+    });
     // The start itself may have written data.
     await this.undo();
     this.#isFreshlyRestarted = true;
@@ -206,7 +208,7 @@ export class AppSession implements RunningApp {
     await this.cluster.kill(instance);
     await this.application.drop(instance);
     await onDown();
-    await this.#start([instance]);
+    await this.fileWriters.whileStarting([instance], () => this.#start([instance]));
     await this.background.awaitPolls([instance]);
   }
 

@@ -15,13 +15,25 @@ import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 /** A request of the trial may not change files, so the trial shows nothing about the application. */
 export class StoppedCopy extends Error {}
 
+const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
 /** Each reason continues the sentence "POST /orders was not raced: …". */
 const REASONS = {
-  original: (file: string) => `it changes \`${file}\`, which splitbrain cannot restore`,
-  copy: (file: string) => `a copy was stopped from changing \`${file}\`, which splitbrain cannot restore`,
-  unguarded: (file: string) => `without the barrier, nothing keeps copies from changing \`${file}\``,
+  original: (file: string) => `it changes \`${file}\`, which splitbrain cannot restore. ${REMEDY}`,
+  copy: (file: string) =>
+    `a copy was stopped from changing \`${file}\`, which splitbrain cannot restore. ${REMEDY}`,
+  file: (file: string) => `without the barrier, nothing keeps copies from changing \`${file}\`. ${REMEDY}`,
+  instance: (node: string) =>
+    `without the barrier, only Node processes can be kept from changing your files, and ${node} has another. ` +
+    'Use --runtime docker, or pass --allow ./ if copies may change any file',
 };
-const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
+
+async function explainMissingGuard(watch: FileWatch | undefined): Promise<string | undefined> {
+  if (watch === undefined || (await findBarrierObstacle()) === undefined) return undefined;
+  const node = await watch.findUnguardedInstance();
+  if (node !== undefined) return REASONS.instance(node);
+  const file = await watch.findUnguardedFile();
+  return file === undefined ? undefined : REASONS.file(fromHere(file));
+}
 
 /** One object serves a whole search. */
 export class FileWriters {
@@ -31,7 +43,8 @@ export class FileWriters {
   #watch: FileWatch | undefined;
   #suspects: readonly string[] = [];
   #isGuarding = false;
-  #unguardedFile: string | undefined;
+  /** Why no copy at all may be sent. */
+  #missingGuard: string | undefined;
   /** When a change was last stopped, by `performance.now()`. */
   #lastStopMs = -Infinity;
 
@@ -62,22 +75,29 @@ export class FileWriters {
   async observe<Recorded extends { readonly name: string }>(
     record: () => Promise<Recorded>,
   ): Promise<Recorded> {
-    this.#watch?.setPhase('reporting');
-    const recorded = await record().finally(() => this.#watch?.setPhase('none'));
+    const watch = this.#watch;
+    this.#readReports();
+    watch?.setPhase('reporting');
+    const recorded = await record();
+    // Otherwise the phase stays, so that the request's late work is seen too.
+    if (watch?.hasOnlyRequests === false) watch.setPhase('none');
     this.#suspects = [recorded.name];
     this.#readReports();
     return recorded;
   }
 
-  /** Does work that sends copies. If the work throws, the guards stay on, because a copy may still be running. */
-  async guard(work: () => Promise<void>): Promise<void> {
+  /**
+   * Does work that sends copies. If the work throws, the guards stay on, because a copy may still be running. With
+   * `isLast`, they stay on in any case, because no test needs the application afterwards.
+   */
+  async guard(work: () => Promise<void>, { isLast = false } = {}): Promise<void> {
     const watch = this.#watch;
-    const hasBarrier = (await findBarrierObstacle()) === undefined;
-    this.#unguardedFile = hasBarrier ? undefined : await watch?.findUnguardedFile();
+    this.#missingGuard = await explainMissingGuard(watch);
     watch?.setPhase('stopping');
     this.#isGuarding = true;
     await work();
     this.#readReports();
+    if (isLast) return;
     // The copies before the stop may have left the same work in a queue.
     const remainingMs = this.#lastStopMs + LATE_WORK_WAIT_MS - performance.now();
     if (remainingMs > 0) await sleep(remainingMs);
@@ -86,14 +106,21 @@ export class FileWriters {
     this.#readReports();
   }
 
+  /** A program may change files as it starts, such as its pid file. */
+  async whileStarting(nodes: readonly string[], start: () => Promise<void>): Promise<void> {
+    if (!this.#isGuarding) return start();
+    this.#watch?.setPhase('none', nodes);
+    await start().finally(() => this.#watch?.setPhase('stopping', nodes));
+  }
+
   /** Runs a trial. Throws StoppedCopy if one of its requests has tried a change. */
   async checkTrial<Result>(requests: readonly string[], runTrial: () => Promise<Result>): Promise<Result> {
     if (!this.#isGuarding) return runTrial();
     this.#readReports();
     const routes = requests.map((request) => this.toRoute(request));
     this.#suspects = routes;
-    if (this.#unguardedFile !== undefined) {
-      this.#blame(routes, 'unguarded', this.#unguardedFile);
+    if (this.#missingGuard !== undefined) {
+      this.#blame(routes, this.#missingGuard);
       throw new StoppedCopy();
     }
     const result = await runTrial();
@@ -105,13 +132,12 @@ export class FileWriters {
   #readReports(): string[] {
     return (this.#watch?.takeReports() ?? []).flatMap(({ path, isStopped, routes = this.#suspects }) => {
       if (isStopped) this.#lastStopMs = performance.now();
-      this.#blame(routes, isStopped ? 'copy' : 'original', path);
+      this.#blame(routes, REASONS[isStopped ? 'copy' : 'original'](fromHere(path)));
       return routes;
     });
   }
 
-  #blame(routes: readonly string[], cause: keyof typeof REASONS, path: string): void {
-    for (const route of routes)
-      if (!this.reasons.has(route)) this.reasons.set(route, `${REASONS[cause](fromHere(path))}. ${REMEDY}`);
+  #blame(routes: readonly string[], reason: string): void {
+    for (const route of routes) if (!this.reasons.has(route)) this.reasons.set(route, reason);
   }
 }

@@ -6,10 +6,13 @@
  * The search sends its requests itself, so the history gets only a few entries: the search's results (search-run.ts),
  * and which services the application has used. checker.ts judges those entries.
  */
+import { fileURLToPath } from 'node:url';
 import { startup } from '../../../checkers/standard/startup.ts';
 import type { Json } from '../../base/json.ts';
+import { moduleBeside } from '../../base/module-url.ts';
 import { fromNow } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { bundlePreload } from '../../external/origins/tracer.ts';
 import { SERVICES } from '../../history/external/background.ts';
 import { type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
@@ -27,12 +30,22 @@ const KEPT_PROGRESS_INTERVAL_MS = 60_000;
 /** @param begunMs when the search's time budget began, by `performance.now()` */
 export function createRaceDriver(begunMs = performance.now()): Driver {
   return {
-    clusterPlanFields: { tracesOrigins: true },
+    planCluster: (plan) => ({
+      tracesOrigins: true,
+      ...(readRaceSettings(plan).record !== undefined && { prepareFileGuard }),
+    }),
     drive: (run, cluster, recorder) => driveRaces(run, cluster, recorder, begunMs),
     // The other checkers need the operations of clients, or would report the errors that the search provokes.
     checkers: [races, startup],
     writeRepro: writeRaceRepro,
   };
+}
+
+/** If the script fails in an old Node, it does not report that it has loaded, and no copy is sent. */
+async function prepareFileGuard(): Promise<string | undefined> {
+  if ((await findBarrierObstacle()) === undefined) return undefined;
+  const main = fileURLToPath(moduleBeside(import.meta.url, '../../project/files/preload-main'));
+  return `try {\n${await bundlePreload(main)}} catch {}\n`;
 }
 
 async function driveRaces(

@@ -60,14 +60,15 @@ function assertOptionsSuitTests({ record, allow = [] }: RaceSettings, runtime: s
   for (const address of allow) parseAllowed(address);
 }
 
-function assertNoOptionsOfTests({ migrate, database, allow }: RaceSettings): void {
+function assertNoOptionsOfTests({ migrate, database, allow = [], record }: RaceSettings): void {
   if (migrate !== undefined)
     throw new UsageError("--migrate: it needs --tests; otherwise set migrate in the target's app(…)");
   if (database !== undefined)
     throw new UsageError("--database: it needs --tests; otherwise pass db.url in the target's env");
-  if (allow !== undefined)
+  // A recording takes the paths of files that its copies may change.
+  if (allow.some((address) => record === undefined || parseAllowed(address).host !== ''))
     throw new UsageError(
-      '--allow: it needs --tests; only the requests inside tests are kept from other services',
+      '--allow: it needs --tests, or --record and a path; only the requests inside tests are kept from other services',
     );
 }
 

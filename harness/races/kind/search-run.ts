@@ -80,6 +80,7 @@ export class SearchRun {
       invariants: listDataInvariants(run.target),
       ignore: run.target.ignore,
       settings: withRecordingDirectory(this.#settings, run),
+      projectFolders: [findCommandDirectory(run), dirname(fileURLToPath(run.targetModule))],
       begunMs,
       timeoutMs: run.plan.operationTimeoutMs,
       directory: run.clusterPlan.directory,
@@ -115,11 +116,11 @@ export class SearchRun {
 }
 
 /** Makes the command of `--record` or `--tests` run in its original directory, even in a replay from elsewhere. */
-function withRecordingDirectory(settings: RaceSettings, { plan, targetModule }: StartedRun): RaceSettings {
+function withRecordingDirectory(settings: RaceSettings, run: StartedRun): RaceSettings {
   const field = settings.tests === undefined ? 'record' : 'tests';
   const command = settings[field];
-  if (typeof command !== 'string' || plan.recordedIn === undefined) return settings;
-  const directory = resolve(dirname(fileURLToPath(targetModule)), plan.recordedIn);
+  if (typeof command !== 'string') return settings;
+  const directory = findCommandDirectory(run);
   if (directory === process.cwd()) return settings;
   if (!existsSync(directory))
     throw new UsageError(
@@ -127,4 +128,8 @@ function withRecordingDirectory(settings: RaceSettings, { plan, targetModule }: 
         "set this field to that directory's path from the target's file",
     );
   return { ...settings, [field]: `cd ${quoted(directory)}; ${command}` };
+}
+
+function findCommandDirectory({ plan: { recordedIn }, targetModule }: StartedRun): string {
+  return recordedIn === undefined ? process.cwd() : resolve(dirname(fileURLToPath(targetModule)), recordedIn);
 }

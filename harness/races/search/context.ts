@@ -11,6 +11,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import type { Requests } from '../../external/app/requests.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
+import { type FileRules, createFileRules } from '../../project/files/rules.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';
 import { FileWriters } from '../execution/file-writers.ts';
 import { RouteNames } from '../planning/route-names.ts';
@@ -33,6 +34,8 @@ export interface RaceSearchOptions {
   /** The target's `ignore`: the tables, columns and keys that are not compared. */
   readonly ignore?: readonly string[] | undefined;
   readonly settings: RaceSettings;
+  /** The folder in which the user's command runs, and then the target's folder. */
+  readonly projectFolders: readonly string[];
   /** When the budget began, by `performance.now()`. */
   readonly begunMs: number;
   /** The time that one request may take. */
@@ -72,6 +75,8 @@ export class SearchContext {
   /** What the search has planned and finished. */
   readonly tally = new Tally();
   readonly findings: Findings;
+  /** Which files the copies of recorded requests may change. */
+  readonly fileRules: FileRules;
   readonly fileWriters = new FileWriters();
   /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
   deadlineMs: number;
@@ -87,6 +92,8 @@ export class SearchContext {
     this.profile = new AppProfile(new ProfileData(options.ignore));
     this.routes = new RouteNames(this.profile.ignored, options.settings.only);
     this.findings = new Findings(this.profile, this.routes, options.onFinding);
+    // An address such as `localhost:1025` becomes the path of a file that nobody has.
+    this.fileRules = createFileRules(options.projectFolders, options.settings.allow);
     this.deadlineMs = options.begunMs + options.settings.budgetMs;
   }
 

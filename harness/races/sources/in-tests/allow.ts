@@ -11,7 +11,6 @@
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
-import type { RaceSettings } from '../../../history/external/races.ts';
 import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
 import { REDIRECTIONS } from '../../../project/kinds.ts';
 import { OTHER_DATABASES } from '../../../project/recognize.ts';
@@ -57,10 +56,6 @@ export function parseAllowed(address: string): Destination {
     );
   }
   return destination;
-}
-
-export function listAllowedPaths({ allow = [] }: RaceSettings): string[] {
-  return allow.filter((address) => EXPLICIT_PATH.test(address));
 }
 
 function tryParseAddress(address: string): Destination | undefined {

@@ -15,13 +15,12 @@ import { relative } from 'node:path';
 import { sleep } from '../../../base/time.ts';
 import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { TestName } from '../../../history/external/races.ts';
-import { createFileRules } from '../../../project/files/rules.ts';
 import { FileWatch } from '../../../project/files/watch.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { withRedo } from '../record/redo.ts';
 import type { Recorder, Segment } from '../record/recorder.ts';
-import { listAllowedPaths, parseAllowed } from './allow.ts';
+import { parseAllowed } from './allow.ts';
 import { CallQueue } from './call-queue.ts';
 import type { OfferedCalls, TestProcess } from './process-channels.ts';
 import { type CommandOptions, TestCommand } from './command.ts';
@@ -111,8 +110,7 @@ export class TestRun {
     this.#options = options;
     this.#statements = new TestStatements(session);
     this.#serving = new RequestServing(this.#queue, this.#statements, session.fileWriters);
-    const rules = createFileRules(process.cwd(), listAllowedPaths(options.search.options.settings));
-    this.#fileWatch = new FileWatch(rules, this.#command.processes);
+    this.#fileWatch = new FileWatch(options.search.fileRules, this.#command.processes);
     this.#pace = new Pace(options.search.options.settings.budgetMs);
     this.#recording = new TestRecording(session, this.#statements, options);
   }

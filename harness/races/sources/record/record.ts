@@ -8,6 +8,7 @@ import { formatList, plural } from '../../../base/words.ts';
 import type { SystemAccess } from '../../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { Group } from '../../../platform/process/group.ts';
+import type { FileWriters } from '../../execution/file-writers.ts';
 import { explainRefusedConnection, runRecordedCommand } from './command.ts';
 import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
 import { RecordingProxy } from './proxy.ts';
@@ -30,6 +31,7 @@ interface RecordOptions {
   /** The running application. */
   readonly system: SystemAccess;
   readonly recorder: Recorder;
+  readonly fileWriters: FileWriters;
   /** Called after each request, before its client gets the response. `processes` is undefined without a command. */
   readonly afterRequest?: (processes: Group | undefined) => Promise<void>;
   /** Prints a line for the user. A `routine` line shows progress, and the next line replaces it. */
@@ -47,7 +49,7 @@ interface RecordingResult {
 }
 
 export async function recordRequests(options: RecordOptions): Promise<RecordingResult> {
-  const { system, recorder, afterRequest, say } = options;
+  const { system, recorder, fileWriters, afterRequest, say } = options;
   if (options.command === true) assertInteractiveInput();
   // Examples of the requests that may write, but were too large or too slow to be recorded.
   const unfinishedNames = new Set<string>();
@@ -57,7 +59,7 @@ export async function recordRequests(options: RecordOptions): Promise<RecordingR
   let processes: Group | undefined;
 
   async function recordRequest(forward: () => Promise<Exchange>): Promise<void> {
-    const request = await recorder.record(forward);
+    const request = await fileWriters.observe(() => recorder.record(forward));
     if (isUnfinishedWrite(request) && unfinishedNames.size < EXAMPLE_NAMES_MAX)
       unfinishedNames.add(request.name);
     say(`recording: ${recorder.progress}`, 'routine');

@@ -14,6 +14,7 @@ import { TIMESTAMP_GAP_MS } from '../../execution/background.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { reportLimits } from '../../search/limits.ts';
 import { PairCoverage, type RecordedSelection } from './coverage.ts';
+import { whileWatchingFiles } from './files.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
 import { withRedo } from './redo.ts';
@@ -39,14 +40,18 @@ export async function searchRecorded(search: SearchContext, command: string | tr
   const coverage = new PairCoverage(search);
   await search.withSession(cluster, async (session) => {
     try {
-      const lostEnds = await recordAndRace({ search, coverage, session }, command);
+      const lostEnds = await whileWatchingFiles(search, session, () =>
+        recordAndRace({ search, coverage, session }, command),
+      );
       // A second run helps only where a lost segment has pairs that no other segment has covered.
       const openEnds = coverage.reopen().map(({ end }) => end);
       const endsToRace = new Set(openEnds.filter((end) => lostEnds.has(end)));
       // What a person has sent cannot be recorded again.
       if (endsToRace.size > 0 && command !== true) {
         const rerun = (freshSession: AppSession): Promise<void> =>
-          rerunWithPauses({ search, coverage, session: freshSession }, command, endsToRace);
+          whileWatchingFiles(search, freshSession, () =>
+            rerunWithPauses({ search, coverage, session: freshSession }, command, endsToRace),
+          );
         await withFreshCluster((freshCluster) => search.withSession(freshCluster, rerun));
       }
     } finally {
@@ -70,6 +75,7 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
     file: fromHere(join(directory, 'record.log')),
     system: session.system,
     recorder,
+    fileWriters: search.fileWriters,
     say,
     signal: isManual ? signal : search.createTimeLimit(),
   });
@@ -82,7 +88,10 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
   const selections = coverage.planSegment(await recorder.finishSegment());
   coverage.assertOnlyIsKnown();
   search.showProgress('running each request alone');
-  for (const selection of selections) await raceAndConfirm(run, selection);
+  const raceAll = async (): Promise<void> => {
+    for (const selection of selections) await raceAndConfirm(run, selection);
+  };
+  await search.fileWriters.guard(raceAll, { isLast: true });
   return lostEnds;
 }
 
@@ -107,6 +116,7 @@ async function rerunWithPauses(
     file: fromHere(join(directory, 'record-2.log')),
     system: session.system,
     recorder,
+    fileWriters: search.fileWriters,
     say: search.showProgress,
     signal: AbortSignal.any([search.createTimeLimit(), allRaced.signal]),
     async afterRequest(processes) {
@@ -116,7 +126,9 @@ async function rerunWithPauses(
       await whilePaused(processes, async () => {
         await session.background.settle(TIMESTAMP_GAP_MS);
         const selections = coverage.planSegment(await recorder.finishSegment());
-        await withRedo(session, selections, (selection) => raceAndConfirm(run, selection));
+        const raceAll = (): Promise<void> =>
+          withRedo(session, selections, (selection) => raceAndConfirm(run, selection));
+        await search.fileWriters.guard(raceAll, { isLast: remainingEnds.size === 0 });
       });
       if (remainingEnds.size === 0) allRaced.abort();
     },

@@ -20,7 +20,7 @@ describe('the rules for the files of copies', () => {
   }
 
   const judge = (action, name, allowed = []) =>
-    judgeChange({ action, path: resolvePath(name, { from: project }) }, createFileRules(project, allowed));
+    judgeChange({ action, path: resolvePath(name, { from: project }) }, createFileRules([project], allowed));
 
   it('should protect the whole checkout inside the temporary folder, and nothing beside it', () => {
     for (const path of ['data', join(checkout, 'data')]) assert.equal(judge('create', path), 'forbid');

@@ -62,6 +62,9 @@ describe('the plan of a search for races', () => {
     assert.deepEqual(parseScenario(createScenario('1'), 'test.json').races, races);
     assert.match(command(), / --allow localhost:1025 --allow \.\/mail\.sock --tests /);
     assert.throws(() => assertCanRace(shop(), {}, { ...SEARCH, allow }), /--allow: it needs --tests/);
+    const recording = { ...SEARCH, record: 'npm test' };
+    assert.throws(() => assertCanRace(shop(), {}, { ...recording, allow }), /--allow: it needs --tests/);
+    assertCanRace(shop(), {}, { ...recording, allow: ['./uploads'] });
     assert.throws(() => assertCanRace(shop(), {}, { ...races, allow: ['mail:25'] }), /not on loopback/);
   });
 

@@ -12,6 +12,7 @@ import { HttpClient } from '../../../../../../harness/external/http/client.ts';
 import { processStart } from '../../../../../../harness/platform/owner.ts';
 import { RouteNames } from '../../../../../../harness/races/planning/route-names.ts';
 import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
+import { FileWriters } from '../../../../../../harness/races/execution/file-writers.ts';
 import { recordRequests } from '../../../../../../harness/races/sources/record/record.ts';
 import { Recorder } from '../../../../../../harness/races/sources/record/recorder.ts';
 import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
@@ -64,6 +65,7 @@ describe('recordRequests', () => {
       settle,
     });
     const recording = await recordRequests({
+      fileWriters: new FileWriters(),
       command,
       recorder,
       file: join(directory.path, 'record.log'),
