@@ -147,7 +147,9 @@ class ApplicationBarrier implements Barrier {
 
   #suggestRemedy(caller: string, foreign: Foreign): string {
     const port = 'address' in foreign ? /\d+$/.exec(foreign.address)?.[0] : undefined;
-    const source = this.#named.find(({ to, isHint }) => !isHint && to?.endpoint === port)?.source;
+    const source = this.#named.find(
+      ({ to, isHint }) => !isHint && port !== undefined && to?.endpoint === port,
+    )?.source;
     const origin = source === undefined ? '' : `That address is ${source}. `;
     const remedy = caller.includes(HOOK)
       ? 'Move that work into `migrate`, which gets the addresses of the services in `uses`'

@@ -8,7 +8,6 @@
 import childProcess from 'node:child_process';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
-import { attempt } from '../../base/attempt.ts';
 import { quoted } from '../../base/shell.ts';
 import { wrapMethod } from '../../base/wrap-method.ts';
 import { hostAndPort } from '../../cluster/access.ts';
@@ -20,6 +19,7 @@ import type { Foreign } from '../foreign.ts';
 import { HANDSHAKE_BYTES_MAX, isHttp, recognizeAddress, recognizeHandshake } from '../recognize.ts';
 import type { Routes } from '../routes.ts';
 import { findClosed } from './closed.ts';
+import { checkNativeCalls } from './native-drivers.ts';
 import type { EnclosedCommand } from './protocol.ts';
 
 const SHELL = '/bin/sh';
@@ -51,6 +51,7 @@ export function guardHooks(state: object, guard: HookGuard): () => void {
   if (!isInstalled) {
     isInstalled = true;
     guardSockets();
+    checkNativeCalls(checkNativeCall);
     guardChildren();
     guardBlockingChildren();
     syncBuiltinESMExports();
@@ -103,11 +104,24 @@ function checkWrite(socket: Socket, data: unknown): Error | undefined {
   return error;
 }
 
-function isOwn(to: Destination, { listOwnAddresses }: HookGuard): boolean {
-  return (attempt(listOwnAddresses) ?? []).map(hostAndPort).some(({ host, port }) => {
-    const isSameHost = host === to.host || (isLocal(to) && isLocal({ host, endpoint: '' }));
-    return isSameHost && String(port) === to.endpoint;
+function checkNativeCall(title: string, ports: readonly number[]): Error | undefined {
+  const guard = findGuard();
+  const isOwnPort = (address: string): boolean => ports.includes(hostAndPort(address).port);
+  if (guard === undefined || guard.listOwnAddresses().some(isOwnPort)) return undefined;
+  return guard.refuse({
+    cause: 'other database',
+    title: 'a database',
+    address: `the address that ${title} has got`,
   });
+}
+
+function isOwn(to: Destination, { listOwnAddresses }: HookGuard): boolean {
+  return listOwnAddresses()
+    .map(hostAndPort)
+    .some(({ host, port }) => {
+      const isSameHost = host === to.host || (isLocal(to) && isLocal({ host, endpoint: '' }));
+      return isSameHost && String(port) === to.endpoint;
+    });
 }
 
 function identifyDatabase(to: Destination, bytes: Buffer, routes: Routes): Foreign | undefined {

@@ -10,6 +10,7 @@
  */
 import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { watchNativeDrivers } from '../../project/barrier/native-drivers.ts';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../../base/loading/loader.ts';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import {
@@ -57,6 +58,7 @@ async function importTarget(url: string): Promise<Target> {
       asPromise(() => completeExternal({ ...describeProject(dirname(pathOf(url))), workloads: [] })),
     );
   }
+  watchNativeDrivers();
   const module = await loadWithParameters(url, () =>
     importUserModule(url).catch((error: unknown) => {
       // A wrong value is the fault of `--param`, so its error must not blame the file.
