@@ -15,6 +15,8 @@ interface NativeDriver {
   readonly title: string;
   /** The methods that connect or send. */
   readonly methods: readonly string[];
+  /** What such a method returns if it fails, and has no callback. */
+  readonly fail: (error: Error) => unknown;
   /** Whether a client with these arguments leaves its connections to JavaScript, or has none. */
   readonly isHarmless?: (args: readonly unknown[]) => boolean;
 }
@@ -24,10 +26,12 @@ const DRIVERS: Readonly<Record<string, NativeDriver>> = {
   PQ: {
     title: 'pg-native',
     methods: ['$connect', '$connectSync', '$exec', '$execParams', '$sendQuery', '$sendQueryParams'],
+    fail: () => false,
   },
   QueryEngine: {
     title: "Prisma's engine",
     methods: ['connect', 'query', 'startTransaction'],
+    fail: (error) => Promise.reject(error),
     isHarmless: ([options, _logger, adapter]) =>
       adapter !== undefined ||
       /provider\s*=\s*"sqlite"/.test(String(Reflect.get(Object(options), 'datamodel'))),
@@ -66,15 +70,14 @@ export function watchAddOn(exports: Partial<Record<string, Client>>): void {
   }
 }
 
-function watchClient(client: object, { title, methods }: NativeDriver, ports: number[]): void {
+function watchClient(client: object, { title, methods, fail }: NativeDriver, ports: number[]): void {
   for (const method of methods)
     wrapMethod(client, method, (_, args, call) => {
       if (method.includes('connect')) ports.push(...listPorts(args));
       const error = checkCall?.(title, ports);
       if (error === undefined) return call();
       const callback = args.at(-1);
-      if (typeof callback !== 'function') throw error;
-      return process.nextTick(callback, error);
+      return typeof callback === 'function' ? process.nextTick(callback, error) : fail(error);
     });
 }
 

@@ -33,9 +33,9 @@ describe('a native driver in a function of a target', () => {
   const createEngine = (url, provider = 'postgresql', adapter = undefined) =>
     new addOn.QueryEngine({ datamodel: `provider = "${provider}"`, env: { DB_URL: url } }, () => {}, adapter);
 
-  it("should be refused if it was made earlier with another address than the cluster's", () => {
+  it("should be refused if it was made earlier with another address than the cluster's", async () => {
     const engine = createEngine(THEIRS);
-    assert.throws(() => inHook(() => engine.query()), /refused: .*Prisma's engine/);
+    await assert.rejects(() => inHook(() => engine.query()), /refused: .*Prisma's engine/);
     assert.equal(engine.query(), 'sent');
   });
 
