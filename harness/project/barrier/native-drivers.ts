@@ -77,7 +77,9 @@ function watchClient(client: object, { title, methods, fail }: NativeDriver, por
       const error = checkCall?.(title, ports);
       if (error === undefined) return call();
       const callback = args.at(-1);
-      return typeof callback === 'function' ? process.nextTick(callback, error) : fail(error);
+      if (typeof callback !== 'function') return fail(error);
+      process.nextTick(callback, error);
+      return undefined;
     });
 }
 
