@@ -260,7 +260,7 @@ export function hideSecrets(value: Json): Json {
 /**
  * Copies only what changes, because a history can fill half of the memory.
  *
- * @param name that of the nearest secret field around the value, or empty
+ * @param name that of the nearest secret field around the value, and then those of the fields within it. Or empty.
  * @param rename changes the name of a field
  */
 export function mapScalars(
@@ -284,7 +284,7 @@ export function mapScalars(
   for (const field in value) {
     const part: unknown = value[field as keyof object];
     const own = nameField(value, field);
-    const changed = mapScalars(part, namesSecret(own) ? own : name, change, rename);
+    const changed = mapScalars(part, namesSecret(own) ? own : name && `${name} ${field}`, change, rename);
     if (!Object.is(changed, part)) (copy ??= { ...value })[field] = changed;
     isRenamed ||= rename !== undefined && rename(field) !== field;
   }

@@ -6,6 +6,7 @@ import { tryParseJson } from '../base/attempt.ts';
 import { getOrInsert } from '../base/collections.ts';
 import { hideInReport } from '../base/secrets/hide.ts';
 import { learnFromData } from '../base/secrets/learn.ts';
+import { CREDENTIALS } from '../history/external/background.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from './reporter.ts';
 import { keepNamesVisible } from './run-secrets.ts';
@@ -17,7 +18,10 @@ const learnedLengths = new WeakMap<History, number>();
 /** Learns the secrets that operations have sent or got. */
 export function learnFromHistory(history: History): void {
   // A history may still grow.
-  for (let at = learnedLengths.get(history) ?? 0; at < history.length; at++) learnFromData(history[at].value);
+  for (let at = learnedLengths.get(history) ?? 0; at < history.length; at++) {
+    const { process, f, value } = history[at];
+    if (process !== 'nemesis' || f === CREDENTIALS) learnFromData(value);
+  }
   learnedLengths.set(history, history.length);
 }
 
@@ -29,6 +33,7 @@ function hideInRecord(record: RunRecord): RunRecord {
   const { plan, results, history, logs, trace, repro, shrunk, exchanges } = record;
   keepNamesVisible(plan);
   learnFromHistory(history);
+  learnFromData(Object.values(logs));
   const hide = <T>(data: T): T => hideInReport(data, 'user');
   function* hideEach<T>(entries: Iterable<T>): Generator<T> {
     for (const entry of entries) yield hide(entry);

@@ -34,8 +34,14 @@ export function hideText(text: string, hides = inFiles): string {
   return hidePasswords(revision === readRevision() ? shown : replaceKnown(shown, hides));
 }
 
+function learnFromScalar(scalar: string | number): string | number {
+  if (typeof scalar === 'string') learnFromText(scalar);
+  return scalar;
+}
+
 function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = false): T {
-  learnFromData(data);
+  // A later text may name a secret that an earlier one has without a name.
+  mapScalars(data, '', learnFromScalar);
   const change = (scalar: string | number, name: string): string | number => {
     const shown = typeof scalar === 'string' ? hide(scalar) : scalar;
     return hidesFields && name !== '' && isSecret(name, String(shown)) ? HIDDEN : shown;
@@ -60,6 +66,7 @@ export function hideInTexts<T>(data: T): T {
 
 /** For the user's data, in which a field such as `password` has a secret, even if that is a number. */
 export function hideInData<T>(data: T): T {
+  learnFromData(data);
   return hideStrings(data, hideText, true);
 }
 
@@ -72,30 +79,36 @@ export function hideInReport<T>(data: T, fields: 'user' | 'harness'): T {
   return hideStrings(data, (text) => hideText(text, inReports), fields === 'user');
 }
 
-/** For a verdict, from which failures get their names. A name must be the same in every run, and a digest is not. */
-export function hideInVerdict<T>(verdict: T): T {
-  return hideStrings(verdict, (text) => hideText(text, inReports).replaceAll(PLACEHOLDER, HIDDEN));
+/** For a text from which a failure gets its name. A name must be the same in every run, and a digest is not. */
+export function hideInName(text: string): string {
+  return hideText(text, inReports).replaceAll(PLACEHOLDER, HIDDEN);
 }
 
 /** Like `hideInStored`, for JSON or lines of JSON. It keeps the layout and the digits of large numbers. */
 export function hideInJson(json: string, hide: (text: string) => string = hideValues): string {
   if (!mayHaveSecret(json)) return json;
-  learnFromText(json);
   return json.replaceAll(JSON_STRING, (literal, at: number) => {
     const text = literal.includes('\\') ? tryParseJson(literal) : literal.slice(1, -1);
     if (typeof text !== 'string') return literal;
+    learnFromText(text);
     const shown = json[at + literal.length] === ':' ? hideFieldName(text) : hide(text);
     return shown === text ? literal : JSON.stringify(shown);
   });
 }
 
-/** For whole lines of a log or a terminal. A line of JSON stays valid. */
-export function hideInLines(text: string): string {
+/**
+ * For whole lines of a log or a terminal. A line of JSON stays valid.
+ *
+ * @param isLog whether a program of the user has written the lines, so that the names of their fields count
+ */
+export function hideInLines(text: string, isLog = true): string {
   if (!mayHaveSecret(text)) return text;
   return text.replaceAll(/[^\n]+/g, (line) => {
     if (!mayHaveSecret(line)) return line;
-    const isJson = /^\s*[[{]/.test(line) && tryParseJson(line) !== undefined;
-    return isJson ? hideInJson(line, hideText) : hideText(line);
+    const json = /^\s*[[{]/.test(line) ? tryParseJson(line) : undefined;
+    if (json === undefined) return hideText(line);
+    if (isLog) learnFromData(json);
+    return hideInJson(line, hideText);
   });
 }
 
@@ -115,7 +128,10 @@ export function hideInStream(stream: NodeJS.WritableStream): void {
   hiddenStreams.add(stream);
   const write = stream.write.bind(stream) as (...parameters: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
-    if (typeof chunk === 'string') return write(hideInLines(chunk), ...rest);
-    return write(isUtf8(chunk) ? Buffer.from(hideInLines(Buffer.from(chunk).toString())) : chunk, ...rest);
+    if (typeof chunk === 'string') return write(hideInLines(chunk, false), ...rest);
+    return write(
+      isUtf8(chunk) ? Buffer.from(hideInLines(Buffer.from(chunk).toString(), false)) : chunk,
+      ...rest,
+    );
   };
 }

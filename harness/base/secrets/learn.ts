@@ -80,7 +80,8 @@ function decode(value: string): string[] {
 export function learnFromData(data: unknown): void {
   mapScalars(data, '', (scalar, name) => {
     if (typeof scalar !== 'string') return scalar;
-    if (name !== '') learnNamed(scalar, name);
+    // Within `credentials`, the field `user` is evidence. Only a random word is worth hiding everywhere.
+    if (name !== '') learnNamed(scalar, resemblesApiKey(scalar) ? name.split(' ', 1)[0] : name);
     learnFromText(scalar);
     return scalar;
   });

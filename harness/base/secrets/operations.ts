@@ -12,7 +12,7 @@ import { attempt } from '../attempt.ts';
 import { getOrInsert } from '../collections.ts';
 import { UsageError } from '../errors.ts';
 import { listUserFiles } from '../loading/loaded-files.ts';
-import { PLACEHOLDER, hidePasswords, mapScalars } from '../passwords.ts';
+import { PLACEHOLDER, hidePasswords, mapScalars, namesPassword } from '../passwords.ts';
 import { listFew } from '../words.ts';
 import { learnFromData, listNamedSecrets, resemblesApiKey } from './learn.ts';
 import {
@@ -34,6 +34,7 @@ const VARIABLE = /^(?![a-z]{10}$)\w+$/;
 const KNOWN_AT_START = /^(?:env|args|files|secrets|login)\./;
 /** A user may have to supply so many values for a replay. */
 const CONSTANTS_MAX = 5;
+const TOKEN_LENGTH_MIN = 16;
 
 const firstSent = new Set<Secret>();
 
@@ -90,6 +91,9 @@ function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions)
 
 /** Nothing shows whether a workload has made a value up. But it has few constants, and makes up many values. */
 function guessOrigin(secret: Secret): Secret['origin'] {
+  // Workloads label their clients and attempts with tokens such as `client-1`.
+  if (!namesPassword(secret.name) && !resemblesApiKey(secret.value) && secret.value.length < TOKEN_LENGTH_MIN)
+    return 'workload';
   if (readCode().texts.some((text) => text.includes(secret.value))) return 'constant';
   if (firstSent.size > CONSTANTS_MAX) return 'workload';
   if (firstSent.add(secret).size <= CONSTANTS_MAX) return 'constant';

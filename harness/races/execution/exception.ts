@@ -8,7 +8,7 @@
  */
 import { stripVTControlCharacters } from 'node:util';
 import { poll } from '../../base/polling.ts';
-import { hideInVerdict } from '../../base/secrets/hide.ts';
+import { hideInName } from '../../base/secrets/hide.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { OutsideCluster } from '../../external/cluster/cluster.ts';
 import { CrashReader } from '../../external/crash.ts';
@@ -76,7 +76,7 @@ export function findException(lines: readonly string[]): string | undefined {
   for (const line of lines) if (!ACCESS_LOG.test(line)) crashReader.read(line);
   const exception = findNamedException(lines) ?? crashReader.error;
   if (exception === undefined) return undefined;
-  const text = hideInVerdict(exception.trim());
+  const text = hideInName(exception.trim());
   if (text.length <= EXCEPTION_LENGTH_MAX) return text;
   return `${text.slice(0, EXCEPTION_LENGTH_MAX - 1).toWellFormed()}…`;
 }

@@ -11,7 +11,7 @@
  * Nothing here can stop a checker that hangs. check-run.ts does that, by calling this code in another process.
  */
 import { messageOf } from '../../base/errors.ts';
-import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
+import type { CheckContext, Checker, Problem, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import {
   explainMisreport,
@@ -20,10 +20,10 @@ import {
 } from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
-import { isJsonObject } from '../../base/json.ts';
+import { defined, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { describeThrown } from '../../base/mistake.ts';
-import { hideInVerdict } from '../../base/secrets/hide.ts';
+import { hideInName, hideInReport } from '../../base/secrets/hide.ts';
 import { learnFromHistory } from '../../store/secrets.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult } from '../../store/results.ts';
@@ -57,8 +57,8 @@ export async function runChecker(
     if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - beganMs);
     // The search for secrets reads the whole history, so it is skipped for a pass, which has no problems to show.
     if (rawVerdict.valid !== true) learnFromHistory(history);
-    const verdict = hideInVerdict(requireEvidence(rawVerdict));
-    const problems = verdict.problems.map(sanitizeProblem);
+    const verdict = hideInReport(requireEvidence(rawVerdict), 'harness');
+    const problems = verdict.problems.map(sanitizeProblem).map(withStableName);
     const tookMs = Math.round(performance.now() - beganMs);
     const hasUsedAllTime = tookMs >= context.timeoutMs;
     return { checker: checker.name, ...withTimeUp({ ...verdict, problems }, hasUsedAllTime), tookMs };
@@ -69,6 +69,12 @@ export async function runChecker(
         : describeThrown(error, Reflect.get(checker, 'check'));
     return unfinishedResult(checker.name, `the checker failed: ${why}`, performance.now() - beganMs);
   }
+}
+
+function withStableName(problem: Problem): Problem {
+  const { title, kind, origin } = problem;
+  const parts = { kind: kind && hideInName(kind), origin: origin && hideInName(origin) };
+  return { ...problem, title: hideInName(title), ...defined(parts) };
 }
 
 /**

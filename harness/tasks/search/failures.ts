@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type ExplorationReport, type SearchFinding, writeFindingsPage } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
+import { hideInTexts } from '../../base/secrets/hide.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration } from '../../explore/exploration.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
@@ -55,7 +56,7 @@ export function addFindingsPage(
 ): ExplorationReport {
   if (report.findings === undefined || report.findings.length === 0) return report;
   try {
-    return { ...report, findingsPage: writeFindingsPage(report, flags.out) };
+    return { ...report, findingsPage: writeFindingsPage(hideInTexts(report), flags.out) };
   } catch (error) {
     watch.observer.phase(`the page of the findings could not be written: ${messageOf(error)}`);
     return report;

@@ -9,6 +9,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { fromHere } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
+import { hideInTexts } from '../../base/secrets/hide.ts';
 import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
@@ -58,12 +59,12 @@ export async function writeVerdict(
     coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
   const reached =
     coverage === undefined ? [] : [`Code coverage: the runs reached ${sharesWords(coverage)}${where}.`];
-  const gate = { ...judged, notes: [...reached, ...judged.notes] };
+  const gate = hideInTexts({ ...judged, notes: [...reached, ...judged.notes] });
   const data = { madeBy: SIGNATURE, ...gate, coverage };
   try {
     writeRunJson(store, FILES.gate, data);
     writeRunFile(store, FILES.junit, gateJunit(gate));
-    writeRunJson(store, FILES.durations, measureDurations(gate, joined));
+    writeRunJson(store, FILES.durations, measureDurations(judged, joined));
     const { page } = writePage(store, catalogue.readGateSuite(gate, joined, progress));
     return { gate: data, page: fromHere(page) };
   } catch (error) {

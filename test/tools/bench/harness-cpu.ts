@@ -114,9 +114,9 @@ export const secrets: Benchmark = {
       const simulation = ['raft', '--runtime', 'sim', '--workload', 'kv', '--rate', '2000'];
       for (const name of ['helpers', 'fetch', 'simulator']) {
         process.env.BUSY_CLIENT = name;
-        const [target, timeLimit] = name === 'simulator' ? [simulation, '30s'] : [mock, '10s'];
+        const target = name === 'simulator' ? simulation : mock;
         const pairs = Array.from({ length: PAIRS }, () =>
-          [base, ROOT].map((root) => measureCheckout(root, target, scratch, timeLimit)),
+          [base, ROOT].map((root) => measureCheckout(root, target, scratch, '10s')),
         );
         const perCpuTime = pairs.map(
           ([before, after]) => after.operations / after.ms / (before.operations / before.ms),

@@ -48,6 +48,6 @@ describe('the reports of a run', () => {
       return { valid: false, summary: `got ${password}, of length ${password.length}`, problems: [] };
     };
     const { summary } = await runChecker({ name: 'own', check }, history, { logs: {}, timeoutMs: 10_000 });
-    assert.equal(summary, 'got ***, of length 7');
+    assert.match(summary, /^got hidden\(\w+\), of length 7$/);
   });
 });

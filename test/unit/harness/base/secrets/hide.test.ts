@@ -4,12 +4,13 @@ import { PassThrough } from 'node:stream';
 import * as fc from 'fast-check';
 import { matchesHidden } from '../../../../../harness/base/passwords.ts';
 import {
+  hideInData,
   hideInJson,
   hideInLines,
   hideInStored,
   hideInStream,
   hideInTexts,
-  hideInVerdict,
+  hideInName,
   hideText,
   hideValues,
 } from '../../../../../harness/base/secrets/hide.ts';
@@ -27,7 +28,7 @@ const SOURCES = {
   file: (secret) => learnConfiguration({ files: { 'shop.conf': `port = 1\nlicense_key = "${secret}"` } }),
   url: (secret) => learnVariables({ DB_URL: `postgres://ann:${encodeURIComponent(secret)}@db/shop` }),
   basic: (secret) => learnFromHeader('Authorization', `Basic ${base64(`ann:${secret}`)}`),
-  field: (secret) => hideInStored({ user: { password: secret } }),
+  field: (secret) => hideInData({ user: { password: secret } }),
   log: (secret) => hideText(`using ${JSON.stringify({ api_key: secret })}`),
 };
 
@@ -59,7 +60,7 @@ describe('hiding by value', () => {
     });
 
   it('should give one value one placeholder and two values two, also as keys', () => {
-    const hidden = hideInStored({ tokens: ['k3Jx9fT2a', 'k3Jx9fT2b'], owner: { k3Jx9fT2a: 'k3Jx9fT2b' } });
+    const hidden = hideInData({ tokens: ['k3Jx9fT2a', 'k3Jx9fT2b'], owner: { k3Jx9fT2a: 'k3Jx9fT2b' } });
     const [first, second] = hidden.tokens;
     assert.match(`${first} ${second}`, /^hidden\(\w+\) hidden\(\w+\)$/);
     assert.notEqual(first, second);
@@ -121,13 +122,21 @@ describe('hiding by name', () => {
   });
 
   it('should keep fencing tokens, and values whose name is only about a secret', () => {
-    hideInStored([{ token: '1234567' }, { tokenHolder: 'broker-17' }, { token: 'invalid_signature' }]);
+    hideInData([{ token: '1234567' }, { tokenHolder: 'broker-17' }, { token: 'invalid_signature' }]);
     const text = '1234567 broker-17 invalid_signature';
     assert.equal(hideValues(text), text);
   });
 
-  it('should give a verdict the same words in every run', () => {
-    assert.equal(hideInVerdict('token=v5Tg8Nc3 was refused: v5Tg8Nc3'), 'token=*** was refused: ***');
+  it('should not take the argument or the error of an operation such as resetPassword for a secret', () => {
+    const json = '{"f":"resetPassword","value":"member-4711","counts":{"resetPassword":"status-503x"}}';
+    assert.equal(hideInJson(json), json);
+    hideInTexts(JSON.parse(json));
+    hideInData({ credentials: { user: 'member-4711', id: 'n3Kd8Wq1Zx5' } });
+    assert.match(hideValues('member-4711 status-503x n3Kd8Wq1Zx5'), /^member-4711 status-503x hidden\(/);
+  });
+
+  it('should give a failure the same name in every run', () => {
+    assert.equal(hideInName('token=v5Tg8Nc3 was refused: v5Tg8Nc3'), 'token=*** was refused: ***');
   });
 });
 
