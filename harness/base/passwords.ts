@@ -108,7 +108,7 @@ export function namesPassword(name: string): boolean {
 
 /** False for most texts, and quick. */
 export function mayNameSecret(text: string): boolean {
-  return MAY_HAVE_SECRET.test(text);
+  return text.length >= 'pwd=x'.length && MAY_HAVE_SECRET.test(text);
 }
 
 export function namesSecretHeader(name: string): boolean {
@@ -257,11 +257,20 @@ export function hideSecrets(value: Json): Json {
   }) as Json;
 }
 
+/** Names of mere letters that say nothing of a secret. A history has the same few in each of its entries. */
+const plainFields = new Set<string>();
+const PLAIN_FIELDS_MAX = 1000;
+
+function noteIfPlain(field: string): void {
+  if (plainFields.size >= PLAIN_FIELDS_MAX || !/^[a-zA-Z]+$/.test(field)) return;
+  if (!namesSecret(field) && !SETTING.value.test(field)) plainFields.add(field);
+}
+
 /**
  * Copies only what changes, because a history can fill half of the memory.
  *
  * @param name that of the nearest secret field around the value, and then those of the fields within it. Or empty.
- * @param rename changes the name of a field
+ * @param rename changes the name of a field, unless that has only letters
  */
 export function mapScalars(
   value: unknown,
@@ -283,10 +292,13 @@ export function mapScalars(
   let isRenamed = false;
   for (const field in value) {
     const part: unknown = value[field as keyof object];
-    const own = nameField(value, field);
-    const changed = mapScalars(part, namesSecret(own) ? own : name && `${name} ${field}`, change, rename);
+    const isPlain = plainFields.has(field);
+    const own = isPlain ? field : nameField(value, field);
+    const inner = !isPlain && namesSecret(own) ? own : name && `${name} ${field}`;
+    if (!isPlain) noteIfPlain(field);
+    const changed = mapScalars(part, inner, change, rename);
     if (!Object.is(changed, part)) (copy ??= { ...value })[field] = changed;
-    isRenamed ||= rename !== undefined && rename(field) !== field;
+    isRenamed ||= !isPlain && rename !== undefined && rename(field) !== field;
   }
   if (rename === undefined || !isRenamed) return copy ?? value;
   return Object.fromEntries(Object.entries(copy ?? value).map(([field, part]) => [rename(field), part]));

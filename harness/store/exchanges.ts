@@ -11,6 +11,7 @@ import { z } from 'zod';
 import { attempt, tryParseJson } from '../base/attempt.ts';
 import { openNameless, writeRunFile } from '../base/files/run-file.ts';
 import { hideInData, hideText } from '../base/secrets/hide.ts';
+import { mayNameSecret } from '../base/passwords.ts';
 import type { ExchangeSink } from '../external/exchanges/watch.ts';
 import type { Exchange, OperationExchanges } from '../history/external/exchange.ts';
 import { type History, callsAt } from '../history/operation.ts';
@@ -133,7 +134,7 @@ function hideInExchange(exchange: Exchange): Exchange {
 
 /** A secret field of JSON may have a number, a list or an object as its value. */
 function hideInBody(text: string): string {
-  const json = text.startsWith('{') || text.startsWith('[') ? tryParseJson(text) : undefined;
+  const json = /^[[{]/.test(text) && mayNameSecret(text) ? tryParseJson(text) : undefined;
   const hiddenJson = hideInData(json);
   return hiddenJson === json ? hideText(text) : JSON.stringify(hiddenJson);
 }

@@ -13,6 +13,7 @@ import { noteOperation } from '../base/secrets/operations.ts';
 import { keepVisible, listConfiguredTexts, readRevision } from '../base/secrets/registry.ts';
 import { learnCommand, learnVariables } from '../base/secrets/variables.ts';
 import { listFew } from '../base/words.ts';
+import { mayNameSecret } from '../base/passwords.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import { hideInEntry } from '../history/recorder.ts';
@@ -48,7 +49,10 @@ export class RunSecrets {
   finish(history: History): string[] {
     // A log may name a secret that the history has without a name, and the history tells whose value that is.
     for (const name of listTextFiles(this.#directory).filter((text) => text.endsWith('.log')))
-      for (const chunk of readChunks(join(this.#directory, name))) hideInLines(chunk.toString());
+      for (const chunk of readChunks(join(this.#directory, name))) {
+        const text = chunk.toString();
+        if (mayNameSecret(text)) hideInLines(text);
+      }
     if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
     return hideInRunFiles(this.#directory, [RUN_FILES.history]);
   }

@@ -6,6 +6,7 @@ import { tryParseJson } from '../base/attempt.ts';
 import { getOrInsert } from '../base/collections.ts';
 import { hideInReport } from '../base/secrets/hide.ts';
 import { learnFromData } from '../base/secrets/learn.ts';
+import { readRevision } from '../base/secrets/registry.ts';
 import { CREDENTIALS } from '../history/external/background.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from './reporter.ts';
@@ -13,6 +14,7 @@ import { keepNamesVisible } from './run-secrets.ts';
 
 /** Every report of a run asks, and the answer takes a pass over the whole history. */
 const hiddenRecords = new WeakMap<RunRecord, RunRecord>();
+const hiddenLists = new WeakMap<object, { readonly revision: number; readonly hidden: readonly unknown[] }>();
 const learnedLengths = new WeakMap<History, number>();
 
 /** Learns the secrets that operations have sent or got. */
@@ -29,11 +31,19 @@ export function withoutSecrets(record: RunRecord): RunRecord {
   return getOrInsert(hiddenRecords, record, () => hideInRecord(record));
 }
 
+/** The records of one run share their long lists, and differ only in their results. */
+function hideList<T>(list: readonly T[]): readonly T[] {
+  const known = hiddenLists.get(list);
+  if (known?.revision === readRevision() && known.hidden.length === list.length) return known.hidden as T[];
+  const hidden = hideInReport(list, 'user');
+  hiddenLists.set(list, { revision: readRevision(), hidden });
+  return hidden;
+}
+
 function hideInRecord(record: RunRecord): RunRecord {
   const { plan, results, history, logs, trace, repro, shrunk, exchanges } = record;
   keepNamesVisible(plan);
   learnFromHistory(history);
-  learnFromData(Object.values(logs));
   const hide = <T>(data: T): T => hideInReport(data, 'user');
   function* hideEach<T>(entries: Iterable<T>): Generator<T> {
     for (const entry of entries) yield hide(entry);
@@ -42,11 +52,11 @@ function hideInRecord(record: RunRecord): RunRecord {
   const hasSecrets = hide(scenario) !== scenario;
   return {
     ...record,
-    logs: Object.fromEntries(Object.entries(logs).map(([node, log]) => [node, hide(log)])),
+    logs: Object.fromEntries(Object.entries(logs).map(([node, log]) => [node, hideList(log)])),
     plan: hide(plan),
     results: hideInReport(results, 'harness'),
-    history: hide(history),
-    ...(exchanges && { exchanges: hideInReport(exchanges, 'harness') }),
+    history: hideList(history),
+    ...(exchanges && { exchanges: hideList(exchanges) }),
     ...(trace && { trace: { [Symbol.iterator]: () => hideEach(trace) } }),
     ...(shrunk && { shrunk: withoutSecrets(shrunk) }),
     // With more hidden than its placeholders, the repro would be another run.

@@ -34,19 +34,15 @@ export function hideText(text: string, hides = inFiles): string {
   return hidePasswords(revision === readRevision() ? shown : replaceKnown(shown, hides));
 }
 
-function learnFromScalar(scalar: string | number): string | number {
-  if (typeof scalar === 'string') learnFromText(scalar);
-  return scalar;
-}
-
 function hideStrings<T>(data: T, hide: (text: string) => string, hidesFields = false): T {
-  // A later text may name a secret that an earlier one has without a name.
-  mapScalars(data, '', learnFromScalar);
   const change = (scalar: string | number, name: string): string | number => {
     const shown = typeof scalar === 'string' ? hide(scalar) : scalar;
     return hidesFields && name !== '' && isSecret(name, String(shown)) ? HIDDEN : shown;
   };
-  return mapScalars(data, '', change, hideFieldName) as T;
+  const revision = readRevision();
+  const hidden = mapScalars(data, '', change, hideFieldName);
+  // A later text may have named a secret that an earlier one has without a name.
+  return (revision === readRevision() ? hidden : mapScalars(data, '', change, hideFieldName)) as T;
 }
 
 /** A map may have tokens as its keys. A name of mere letters may be a field of one of splitbrain's formats. */
@@ -56,7 +52,12 @@ function hideFieldName(field: string): string {
 
 /** For data that checkers or replays read. Returns the data itself if it has no secret. */
 export function hideInStored<T>(data: T): T {
-  return hideStrings(data, hideValues);
+  return hideStrings(data, hideStoredText);
+}
+
+function hideStoredText(text: string): string {
+  learnFromText(text);
+  return hideValues(text);
 }
 
 /** For the harness's own data. Its fields say nothing: a count may stand under a name such as `resetPassword`. */
@@ -85,12 +86,11 @@ export function hideInName(text: string): string {
 }
 
 /** Like `hideInStored`, for JSON or lines of JSON. It keeps the layout and the digits of large numbers. */
-export function hideInJson(json: string, hide: (text: string) => string = hideValues): string {
+export function hideInJson(json: string, hide: (text: string) => string = hideStoredText): string {
   if (!mayHaveSecret(json)) return json;
   return json.replaceAll(JSON_STRING, (literal, at: number) => {
     const text = literal.includes('\\') ? tryParseJson(literal) : literal.slice(1, -1);
     if (typeof text !== 'string') return literal;
-    learnFromText(text);
     const shown = json[at + literal.length] === ':' ? hideFieldName(text) : hide(text);
     return shown === text ? literal : JSON.stringify(shown);
   });

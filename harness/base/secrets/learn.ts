@@ -44,13 +44,12 @@ export function learnNamed(value: string, name: string, label?: string): void {
 
 /** Learns the secrets that a text names. */
 export function learnFromText(text: string, label?: string): void {
-  for (const [name, value] of listNamedSecrets(text)) learnNamed(value, name, label);
+  if (mayNameSecret(text)) for (const [name, value] of listNamedSecrets(text)) learnNamed(value, name, label);
 }
 
 /** The names and values of the secrets that a text names. A value that may be escaped comes after its plain form. */
 export function listNamedSecrets(text: string): (readonly [name: string, value: string])[] {
   const secrets: (readonly [string, string])[] = [];
-  if (!mayNameSecret(text)) return secrets;
   const add = (found: string, name: string): string => {
     // A pattern may have taken the punctuation after the value.
     const value = found.replace(/[,.)\]}]+$/, '');

@@ -182,6 +182,7 @@ function forgetOlderHalf(): void {
  * @param hides is asked for each secret in the text
  */
 export function replaceKnown(text: string, hides: (secret: Secret) => boolean): string {
+  if (text.length < LENGTH_MIN) return text;
   let shown = '';
   let copied = 0;
   let hash = 0;
