@@ -31,13 +31,15 @@ export interface FileChange {
 /** With `skip`, the call does nothing, but seems to succeed. */
 export type Ruling = 'allow' | 'skip' | 'forbid';
 
-/** The innermost folder around a path decides. A path in none of them is protected. */
+/** Of `own` and `temporary`, the innermost folder around a path decides. A path in none of them is protected. */
 export interface FileRules {
   readonly project: string;
+  /** The folder of splitbrain's runs, which changes by itself. */
+  readonly store?: string;
   /** They stay protected inside a temporary folder. */
   readonly own: readonly string[];
   readonly temporary: readonly string[];
-  /** Files and folders. Such an entry wins over an equal entry of `own`. */
+  /** Files and folders that copies may change, wherever they lie. */
   readonly allowed: readonly string[];
 }
 
@@ -57,6 +59,8 @@ const TOOL_FILE = /^\.coverage\b|\.tsbuildinfo$|\.timestamp-[\w-]+\.mjs$|^\.[\da
 /** Such as `app.log`, `app.log.1.gz`, `access_log`, `server.out` and `logs`. */
 const LOG_NAME = /(?:^|[._-])logs?(?:$|[._-])|\.(?:out|err)$/i;
 const LOG_FOLDER = /^\.?logs?$/i;
+/** Such a file may hold a log, but no logger rotates it. */
+const DATA_NAME = /\.(?:json|csv|xml|ya?ml|md|db|sqlite3?)$/i;
 /** LevelDB, RocksDB and Kafka keep their data in such files. */
 const JOURNAL_NAME = /^\d+\.log$/;
 const SQLITE_COMPANION = /-(?:wal|shm|journal)$/;
@@ -126,13 +130,16 @@ export function judgeChange(change: FileChange, rules: FileRules): Ruling {
   const ruling = judgeSqlite(change);
   if (ruling !== undefined) return ruling;
   if (!isLog(path)) return 'forbid';
+  const grows = action === 'create' || action === 'append' || action === 'extend';
+  if (!grows && (DATA_NAME.test(path) || attempt(() => lstatSync(path).isDirectory()) === true))
+    return 'forbid';
   // A logger that rotates its files also removes the oldest, and may throw if it cannot.
   if (action === 'remove') return 'skip';
   const overwrites = action === 'write' || (action === 'replace' && hasContent(path));
   return overwrites ? 'forbid' : 'allow';
 }
 
-function isProtected(path: string, { own, temporary, allowed }: FileRules): boolean {
+export function isProtected(path: string, { own, temporary, allowed }: FileRules): boolean {
   const measure = (folders: readonly string[], inner: string): number =>
     Math.max(0, ...folders.filter((folder) => isAtOrBelow(inner, folder)).map(({ length }) => length));
   if (allowed.some((entry) => isAtOrBelow(path, entry) || toDatabasePath(path) === entry)) return false;

@@ -1,9 +1,10 @@
 /** The harness's end of the guards: it sets their phase, and reads their reports (protocol.ts). */
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../base/attempt.ts';
 import type { GuardedProgram } from '../../cluster/access.ts';
 import { socketsOf } from '../../platform/process/socket-table.ts';
+import { findChangedPath } from './changed-files.ts';
 import { listOpenFiles } from './open-files.ts';
 import { FILE_NAMES, type Lines, type Phase, type WriteReport } from './protocol.ts';
 import { type FileRules, judgeChange, resolvePath, toDatabasePath } from './rules.ts';
@@ -63,6 +64,12 @@ export class FileWatch {
     });
   }
 
+  /** Call it right after `setPhase`. The result searches the project for what has changed since then. */
+  prepareSearch(): () => string | undefined {
+    const sinceMs = statSync(join(this.#processes.directories[0], FILE_NAMES.phase)).ctimeMs;
+    return () => findChangedPath({ rules: this.rules, sinceMs, guarded: this.#listGuardedFiles() });
+  }
+
   /** Returns an instance that has a process with sockets but without the preloaded script, unless the user agrees. */
   async findUnguardedInstance(): Promise<string | undefined> {
     if (this.rules.allowed.includes(this.rules.project)) return undefined;
@@ -76,10 +83,9 @@ export class FileWatch {
 
   /** Returns a protected file that is open in code which the preloaded script cannot stop. */
   async findUnguardedFile(): Promise<string | undefined> {
-    const { directories, listPids, listServingPids = listPids } = this.#processes;
+    const { listPids, listServingPids = listPids } = this.#processes;
     const openFiles = await listOpenFiles(listPids());
-    const lines = directories.flatMap((directory) => readLines(directory, 'guarded'));
-    const guarded = new Set(lines.map(toDatabasePath));
+    const guarded = this.#listGuardedFiles();
     const servingPids = listServingPids();
     return openFiles
       .filter(({ pid, isWriteOnly }) => !isWriteOnly || servingPids.includes(pid))
@@ -89,6 +95,11 @@ export class FileWatch {
       })
       .map(({ path }) => toDatabasePath(path))
       .find((path) => !guarded.has(path));
+  }
+
+  #listGuardedFiles(): Set<string> {
+    const paths = this.#processes.directories.flatMap((directory) => readLines(directory, 'guarded'));
+    return new Set(paths.map(toDatabasePath));
   }
 }
 

@@ -15,6 +15,8 @@ import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 /** A request of the trial may not change files, so the trial shows nothing about the application. */
 export class StoppedCopy extends Error {}
 
+/** A search of the project takes milliseconds, so each route gets only so many. */
+const SEARCHES_PER_ROUTE_MAX = 3;
 const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
 /** Each reason continues the sentence "POST /orders was not raced: …". */
 const REASONS = {
@@ -40,6 +42,7 @@ export class FileWriters {
   /** Why each route gets no copies. */
   readonly reasons = new Map<string, string>();
   readonly #routesByRequest = new Map<string, string>();
+  readonly #searchCounts = new Map<string, number>();
   #watch: FileWatch | undefined;
   #suspects: readonly string[] = [];
   #isGuarding = false;
@@ -72,17 +75,19 @@ export class FileWriters {
   readonly has = (request: string): boolean => this.reasons.has(this.toRoute(request));
 
   /** Does the work that records one request, and notes what the request changes. */
-  async observe<Recorded extends { readonly name: string }>(
+  async observe<Recorded extends { readonly name: string; readonly mayWrite: boolean }>(
     record: () => Promise<Recorded>,
   ): Promise<Recorded> {
     const watch = this.#watch;
     this.#readReports();
     watch?.setPhase('reporting');
+    const search = (await findBarrierObstacle()) === undefined ? undefined : watch?.prepareSearch();
     const recorded = await record();
     // Otherwise the phase stays, so that the request's late work is seen too.
     if (watch?.hasOnlyRequests === false) watch.setPhase('none');
     this.#suspects = [recorded.name];
     this.#readReports();
+    if (search !== undefined && recorded.mayWrite) this.#searchProject(recorded.name, search);
     return recorded;
   }
 
@@ -126,6 +131,14 @@ export class FileWriters {
     const result = await runTrial();
     if (this.#readReports().some((route) => routes.includes(route))) throw new StoppedCopy();
     return result;
+  }
+
+  #searchProject(route: string, search: () => string | undefined): void {
+    const count = this.#searchCounts.get(route) ?? 0;
+    if (count === SEARCHES_PER_ROUTE_MAX || this.reasons.has(route)) return;
+    this.#searchCounts.set(route, count + 1);
+    const path = search();
+    if (path !== undefined) this.#blame([route], REASONS.original(fromHere(path)));
   }
 
   /** Returns the routes that get the blame. */

@@ -5,13 +5,14 @@
  * The search first sees an *anomaly*, such as a lost update. *Confirming* an anomaly means to reproduce it after a
  * fresh start of the application, which turns the anomaly into a *finding*.
  */
+import { join } from 'node:path';
 import { tryReadFile } from '../../base/attempt.ts';
 import { timerMs } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Requests } from '../../external/app/requests.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
-import { type FileRules, createFileRules } from '../../project/files/rules.ts';
+import { type FileRules, createFileRules, resolvePath } from '../../project/files/rules.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';
 import { FileWriters } from '../execution/file-writers.ts';
 import { RouteNames } from '../planning/route-names.ts';
@@ -93,7 +94,8 @@ export class SearchContext {
     this.routes = new RouteNames(this.profile.ignored, options.settings.only);
     this.findings = new Findings(this.profile, this.routes, options.onFinding);
     // An address such as `localhost:1025` becomes the path of a file that nobody has.
-    this.fileRules = createFileRules(options.projectFolders, options.settings.allow);
+    const rules = createFileRules(options.projectFolders, options.settings.allow);
+    this.fileRules = { ...rules, store: resolvePath(join(options.directory, '../..')) };
     this.deadlineMs = options.begunMs + options.settings.budgetMs;
   }
 

@@ -96,6 +96,12 @@ describe("races beside the user's files", () => {
     assertUntested(found, PYTHON_ROUTES, /^without the barrier, .* `data\/python/);
   });
 
+  it('should notice without the barrier that another program has changed a file for a request', async () => {
+    const found = await search('unseen harmless', NO_BARRIER);
+    assertUntested(found, ['rewrite', 'prune'], /^it changes `data\/(python|folder)`/);
+    assert.equal(readData().python, `${original.python}x`);
+  });
+
   it('should stop the copies for a user who is not root @full', async function () {
     if (process.geteuid() !== 0) skip(this, 'only root can become another user');
     execFileSync('chown', ['-R', '65534', project.path]);

@@ -35,7 +35,7 @@ const memory = new DatabaseSync(':memory:');
 const logger = pino(pino.destination('app.log'));
 const thread = groups.includes('node') && new Worker('./helper.js');
 const child = groups.includes('node') && fork('./helper.js');
-const python = groups.includes('python') && spawn('python3', ['helper.py']);
+const python = spawn('python3', ['helper.py', groups.includes('python') ? 'open' : 'closed']);
 /** Lets the copies' late work go on, once the races are over. */
 const racesOver = Promise.withResolvers();
 
@@ -82,6 +82,10 @@ const ROUTES = {
     overwrite: () => runPython("file.write(b'x')"),
     insert: () => runPython(`database.execute('${ADD}')`),
     delete: () => runPython("os.remove('data/old')"),
+  },
+  unseen: {
+    rewrite: () => runPython("open('data/python', 'a').write('x')"),
+    prune: () => runPython("os.remove('data/folder/' + min(os.listdir('data/folder')))"),
   },
   harmless: {
     read() {

@@ -1,8 +1,9 @@
-"""Runs each line of its input as code, and responds with a line. Its file and its database are open all the time."""
+"""Runs each line of its input as code, and responds with a line. It keeps a file and a database open."""
 import os, sqlite3, sys
 
-file = open('data/python', 'r+b', buffering=0)
-database = sqlite3.connect('data/python.sqlite', isolation_level=None)
+if sys.argv[1:] != ['closed']:
+    file = open('data/python', 'r+b', buffering=0)
+    database = sqlite3.connect('data/python.sqlite', isolation_level=None)
 for line in sys.stdin:
     try:
         exec(line)

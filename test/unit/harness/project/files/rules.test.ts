@@ -52,6 +52,11 @@ describe('the rules for the files of copies', () => {
       assert.equal(judge('append', write(name)), 'forbid', name);
   });
 
+  it('should only let a log grow that looks like data, and keep the folder of logs', () => {
+    const rulings = ['append', 'move', 'remove'].map((action) => judge(action, write('logs/audit.json')));
+    assert.deepEqual([...rulings, judge('remove', 'logs')], ['allow', 'forbid', 'forbid', 'forbid']);
+  });
+
   it('should allow the caches and reports of tools, but not data of the same name', () => {
     for (const name of ['node_modules/.vite/a', 'src/__pycache__/a.pyc', '.next/a', 'coverage/lcov.info'])
       assert.equal(judge('replace', write(name)), 'allow', name);
