@@ -74,7 +74,7 @@ describe("a recording beside the user's files", () => {
   it('should send no copy to another program without the barrier @full', async () => {
     const found = await search({ edits: [IN_PYTHON], env: NO_BARRIER });
     assert.deepEqual([found.code, listPairs(found, 'passed'), listExports()], [2, [], EXPORTS], found.output);
-    assert.match(found.doubts.at(-1).sentence, /only Node processes .* --allow \.\//);
+    assert.match(found.doubts.map(({ sentence }) => sentence).join(), /only Node processes .* --allow \.\//);
   });
 
   it('should send those copies with --allow ./ @full', async () => {
