@@ -94,7 +94,8 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 function hideSecretsInOutput(command: string): void {
-  shareDigestKey();
+  // A check stores no run on whose placeholders its processes must agree.
+  if (command !== 'check') shareDigestKey();
   learnVariables(process.env);
   hideInStream(process.stderr);
   if (!DATA_COMMANDS.includes(command)) hideInStream(process.stdout);

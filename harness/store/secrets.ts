@@ -7,6 +7,7 @@ import { getOrInsert } from '../base/collections.ts';
 import { hideInReport } from '../base/secrets/hide.ts';
 import { learnFromData } from '../base/secrets/learn.ts';
 import { readRevision } from '../base/secrets/registry.ts';
+import { learnVariables } from '../base/secrets/variables.ts';
 import { CREDENTIALS } from '../history/external/background.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from './reporter.ts';
@@ -43,6 +44,7 @@ function hideList<T>(list: readonly T[]): readonly T[] {
 function hideInRecord(record: RunRecord): RunRecord {
   const { plan, results, history, logs, trace, repro, shrunk, exchanges } = record;
   keepNamesVisible(plan);
+  learnVariables(process.env);
   learnFromHistory(history);
   const hide = <T>(data: T): T => hideInReport(data, 'user');
   function* hideEach<T>(entries: Iterable<T>): Generator<T> {

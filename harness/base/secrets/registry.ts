@@ -6,7 +6,7 @@
  * may hold a token for each request of a long run. So it finds values through a hash of their first characters, and a
  * search costs the same for any number of them.
  */
-import { createHmac, randomBytes } from 'node:crypto';
+import type * as Crypto from 'node:crypto';
 import { getOrInsert } from '../collections.ts';
 import { PLACEHOLDER } from '../passwords.ts';
 
@@ -46,6 +46,9 @@ const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
 const LETTERS = 26;
 const CUT = '…';
+
+/** Loading it would take a tenth of the time of a short `splitbrain check`. */
+const loadCrypto = (): typeof Crypto => process.getBuiltinModule('node:crypto');
 
 const escapeJson = (text: string): string => JSON.stringify(text).slice(1, -1);
 
@@ -87,7 +90,7 @@ export function readRevision(): number {
  * processes that start from now on inherit it, and so agree on the placeholders.
  */
 export function shareDigestKey(): string {
-  return (process.env['SPLITBRAIN_PLACEHOLDER_KEY'] ??= randomBytes(16).toString('hex'));
+  return (process.env['SPLITBRAIN_PLACEHOLDER_KEY'] ??= loadCrypto().randomBytes(16).toString('hex'));
 }
 
 export function isDistinctive(value: string): boolean {
@@ -226,7 +229,8 @@ function formatPlaceholder({ secret, encoding }: Form): string {
 
 /** It has only letters, so that it stays whole where a checker drops the numbers of a message. */
 function computeDigest(secret: Secret): string {
-  const bytes = createHmac('sha256', shareDigestKey())
+  const bytes = loadCrypto()
+    .createHmac('sha256', shareDigestKey())
     .update(secret.value)
     .digest()
     .subarray(0, DIGEST_LENGTH);

@@ -22,6 +22,9 @@ const ABOUT_SECRET = new RegExp(
 );
 /** Test setups often use one word as the user, the database and the password. */
 const NAMES_EVIDENCE = /(?:^|_|^PG)(?:USER(?:NAME)?|DB|DATABASE|HOST)$/;
+/** Most variables lack these, and compiling the exact patterns would delay the start of every command. */
+const MAY_BE_SECRET =
+  /key|token|secret|pass|pwd|credential|salt|pepper|private|pin|auth|cookie|jwt|pat$|webhook/i;
 /** A key in base64 may begin with a slash too, but has neither a dot nor a first folder in one case. */
 const PATH = /^(?:[.~]{1,2}\/|\/(?:[a-z]+|[A-Z][a-z]+)\/|\/[^\s:]*\.\w+$)/;
 /** `--admin-password secret`, also within the script of a shell. */
@@ -51,8 +54,9 @@ function toCapitals(name: string): string {
 }
 
 function isWhollySecret(name: string, value: string): boolean {
+  if (!MAY_BE_SECRET.test(name) || PATH.test(value)) return false;
   const words = toCapitals(name);
-  if (ABOUT_SECRET.test(words) || PATH.test(value)) return false;
+  if (ABOUT_SECRET.test(words)) return false;
   if (!namesSecretVariable(words) && !OTHER_SECRET.test(words)) return false;
   // Under a name such as `KEY`, a number is evidence, as it is under `TOKEN`.
   return isSecret(words, value) || (isSecret('password', value) && !/^[-\d./:]*$/.test(value));
