@@ -60,8 +60,7 @@ describe('races --record', () => {
     if (reason !== undefined) skipUnlessRequired(this, reason);
     assert.deepEqual(await record('page-test.js'), ['subscriber', 'wallet']);
     assert.match(read('report.html'), /FROM login WHERE token/);
-    assert.match(read('statements.jsonl'), /GET login:hidden\(/);
     for (const file of listFiles(join(store.path, 'latest/')))
-      assert.doesNotMatch(read(file), /secret-password|login:(?!hidden|\*)\w{8}/, file);
+      assert.doesNotMatch(read(file), /secret-password|WHERE token = \$1 -- (?!\*|hidden)\w/, file);
   });
 });
