@@ -1,6 +1,6 @@
 /** The environment variables that a run has depended on, as its plan and its repro store them. */
 import { PLACEHOLDER } from './passwords.ts';
-import { resemblesApiKey } from './secrets/learn.ts';
+import { resemblesApiKey } from './secrets/registry.ts';
 import { isSecretVariable } from './secrets/variables.ts';
 import { quoted } from './shell.ts';
 

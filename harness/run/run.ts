@@ -110,7 +110,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
 
   // The disks help to debug a failure, but only take up space after a pass.
   if (judged.valid === true) discardDisks(directory, plan.nodes);
-  const results = await hideSecrets(secrets, { history, results: judged }, log);
+  const results = await clearSecrets(secrets, { history, results: judged }, log);
   await log.attempt('The repro could not be written', () =>
     request.driver?.writeRepro?.(directory, plan, history),
   );
@@ -180,7 +180,7 @@ async function addEvidence(
 }
 
 /** Clears the run's files of all secrets that are known by now. Returns the results with what that has to report. */
-async function hideSecrets(
+async function clearSecrets(
   secrets: RunSecrets,
   { history, results }: Pick<RunRecord, 'history' | 'results'>,
   log: RunLog,

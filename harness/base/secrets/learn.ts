@@ -11,11 +11,10 @@ import {
   namesPassword,
   namesSecretHeader,
 } from '../passwords.ts';
-import { addSecret, isWords } from './registry.ts';
+import { addSecret, isWords, resemblesApiKey } from './registry.ts';
 
 /** In a query, `key` may also name the key of a store. Few of those have a long word of letters and digits. */
 const IN_QUERY = /[?&](?:key|sig|signature|auth|jwt)=([\w.~%+/-]{12,}=*)/gi;
-const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
 /** `must have 8 characters` is a message about a password, and `readToken(request)` is code. */
 const PROSE_OR_CODE = /\b(?:must|should|is|not|too|least) |^[\w.]+\(|^\$\{/i;
 /** Clients send the same few headers again and again. */
@@ -24,10 +23,6 @@ const HEADERS_KEPT = 1000;
 const BODY_LENGTH_MAX = 4096;
 
 const knownHeaders = new Set<string>();
-
-export function resemblesApiKey(value: string): boolean {
-  return RANDOM_WORD.test(value);
-}
 
 /**
  * Learns a value that stands under this name.

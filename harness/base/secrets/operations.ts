@@ -14,7 +14,7 @@ import { UsageError } from '../errors.ts';
 import { listUserFiles } from '../loading/loaded-files.ts';
 import { PLACEHOLDER, hidePasswords, mapScalars, namesPassword } from '../passwords.ts';
 import { listFew } from '../words.ts';
-import { learnFromData, listNamedSecrets, resemblesApiKey } from './learn.ts';
+import { learnFromData, listNamedSecrets } from './learn.ts';
 import {
   LENGTH_MIN,
   type Secret,
@@ -24,6 +24,7 @@ import {
   isDistinctive,
   keepVisible,
   replaceKnown,
+  resemblesApiKey,
   setOrigin,
 } from './registry.ts';
 import { learnEnvFiles, learnVariables } from './variables.ts';

@@ -36,6 +36,7 @@ const WORD_LENGTH_MIN = 12;
 const WORDS = /^(?:.?[a-z_ .-]+|[A-Z_ .-]+)$/;
 /** Numbers, times and addresses. */
 const NO_WORD = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
+const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
 /** Limits the memory of a long search. Beyond it, the older half of the values without a label is forgotten. */
 const SECRETS_MAX = 200_000;
 /** Characters in the hash, and its bits for each of them. */
@@ -45,7 +46,6 @@ const HASH_MASK = 2 ** (HASHED.length * HASHED.bits) - 1;
 const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
 const LETTERS = 26;
-const CUT = '…';
 
 /** Loading it would take a tenth of the time of a short `splitbrain check`. */
 const loadCrypto = (): typeof Crypto => process.getBuiltinModule('node:crypto');
@@ -96,6 +96,10 @@ export function shareDigestKey(): string {
 export function isDistinctive(value: string): boolean {
   if (value.length < LENGTH_MIN || NO_WORD.test(value) || value.search(PLACEHOLDER) >= 0) return false;
   return value.length >= WORD_LENGTH_MIN || !WORDS.test(value);
+}
+
+export function resemblesApiKey(value: string): boolean {
+  return RANDOM_WORD.test(value);
 }
 
 export function isWords(value: string): boolean {
@@ -180,7 +184,7 @@ function forgetOlderHalf(): void {
 }
 
 /**
- * Replaces each known secret by its placeholder, and also the beginning of one that ends in `…`.
+ * Replaces each known secret by its placeholder, and also the beginning of one at which a text was cut.
  *
  * @param hides is asked for each secret in the text
  */
@@ -211,8 +215,10 @@ function findAt(text: string, start: number): (Form & { readonly length: number 
     if (mayBeWithinWord || isWholeWord(text, start, start + length)) return { ...form, length };
   }
   const rest = text.slice(start, start + candidates.lengths[0]);
-  const beginning = rest.slice(0, Math.max(0, rest.indexOf(CUT)));
-  if (!isDistinctive(beginning)) return undefined;
+  const beginning = rest.slice(0, rest.search(/…|\\?"|$/));
+  // Without the dots, only a random word shows that the text was cut, and is not another value that begins alike.
+  if (!(rest[beginning.length] === '…' ? isDistinctive(beginning) : resemblesApiKey(beginning)))
+    return undefined;
   const form = forms.get(candidates.texts.find((whole) => whole.startsWith(beginning)) ?? '');
   return form && { secret: form.secret, encoding: 'cut', length: beginning.length };
 }

@@ -12,7 +12,7 @@ import assert from 'node:assert/strict';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatList } from '../../base/words.ts';
-import { hideText, hideValues } from '../../base/secrets/hide.ts';
+import { hideText } from '../../base/secrets/hide.ts';
 import {
   RACES,
   type UnknownReason,
@@ -113,8 +113,7 @@ export function assertKeepable(scenario: Scenario): void {
         "a test for --record '<command>', and keep that run",
     );
   for (const [flag, command = ''] of Object.entries({ record, tests, migrate }))
-    // A regression can have a placeholder, but a password such as `test` gets none.
-    if (hideText(command) !== hideValues(command))
+    if (hideText(command) !== command)
       throw new UsageError(
         `the command of --${flag} has a secret, which the regression would publish; ` +
           'put the secret into the environment, and keep a run of the command without it',

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand } from '../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../support/programs.ts';
+import { listFiles } from '../../../harness/store/list.ts';
 
 const STORED = join(ROOT, 'test/fixtures/stored/races');
 const [PAID, LOST] = ['races: duplicate row [payment]', 'races: lost update [stock.count]'];
@@ -52,9 +53,8 @@ describe('splitbrain races', () => {
     );
     assert.match(stderr, /^::error file=shop\/target.ts,line=\d+,.*title=payments%2C races::pay and pay/m);
     assert.deepEqual(JSON.parse(read('store/latest/repro.json')).findings, { [PAID]: ['pay', 'pay'] });
-    assert.match(read('store/latest/history.jsonl'), new RegExp(`"payer":"${COOKIE}"`));
-    const files = ['results.json', 'report.html', 'summary.md', 'junit.xml', 'repro.json', 'harness.log'];
-    for (const file of files) assert.ok(!read('store/latest', file).includes(COOKIE), file);
+    assert.match(read('store/latest/history.jsonl'), /"payer":"hidden\(/);
+    for (const file of listFiles(join(cwd, 'store'))) assert.ok(!read('store', file).includes(COOKIE), file);
     assert.ok(!(stdout + stderr).includes(COOKIE));
   });
 

@@ -83,6 +83,7 @@ describe('hiding by value', () => {
   it('should hide the beginning of a secret that was cut, but no word that merely begins like it', () => {
     learnVariables({ CUT_TOKEN: 'c7Hn4Rb8Lq2Vd6' });
     assert.equal(hideValues('got c7Hn4Rb8… and c7Hn4Rb8x'), 'got hidden-cut(CUT_TOKEN)… and c7Hn4Rb8x');
+    assert.equal(hideInJson('["got c7Hn4Rb8Lq2","c7Hn4Rb8"]'), '["got hidden-cut(CUT_TOKEN)","c7Hn4Rb8"]');
   });
 
   it('should hide a short secret only as a whole word', () => {
