@@ -98,7 +98,13 @@ describe('the scenarios of 200 seeds', () => {
         for (let seed = 1; seed <= 200; seed++)
           digest.update(
             JSON.stringify(
-              { ...createScenario(String(seed)), target: '', followsLeader: undefined, audit: undefined },
+              {
+                ...createScenario(String(seed)),
+                target: '',
+                environment: undefined,
+                followsLeader: undefined,
+                audit: undefined,
+              },
               roundFractions,
             ),
           );
