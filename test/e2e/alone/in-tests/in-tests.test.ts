@@ -8,6 +8,7 @@ import { ROOT, splitbrain } from '../../../support/e2e/cli.ts';
 import { RUNNERS, copyProject } from '../../../support/e2e/in-tests.ts';
 import { OTHER_NODES, requireLibraries } from '../../../support/libraries.ts';
 import { requirePrograms } from '../../../support/programs.ts';
+import { findInFiles } from '../../../support/secrets.ts';
 
 const MIGRATE = ['--migrate', 'node migrate.js'];
 const PAY = 'POST /orders/:id/pay';
@@ -164,7 +165,7 @@ describe('races inside tests', () => {
       /Test: pay\.test\.js > payments/,
     );
     assert.match(read('store/latest/report.html'), /pays &lt;once&gt;/);
-    assert.match(read('store/latest/history.jsonl'), /"secret":\["Zx81kQ9pLm22Tt70"/);
+    assert.deepEqual(findInFiles(join(project.path, 'store'), { cookie: 'Zx81kQ9pLm22Tt70' }), []);
     const failure = Object.keys(JSON.parse(read('store/latest/repro.json')).findings);
     const kept = await run(['keep', 'store/latest', '--finding', failure[0]], 0);
     assert.match(await run(['replay', 'store/latest', '--finding', failure[0]], 1), /reproduced/);

@@ -97,7 +97,7 @@ describe('runners of tests', () => {
     assert.equal(code, 2);
     assert.match(
       output.replaceAll(/\s+/g, ' '),
-      /first error is "Error: no access to amqp:\/\/ann:\*\*\*@queue"/,
+      /first error is "Error: no access to amqp:\/\/ann:hidden\(\w+\)@queue"/,
     );
     assert.doesNotMatch(output, /Zx81kQ9p/);
   });
