@@ -110,7 +110,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
 
   // The disks help to debug a failure, but only take up space after a pass.
   if (judged.valid === true) discardDisks(directory, plan.nodes);
-  const results = await clearSecrets(secrets, { history, results: judged }, log);
+  const results = await clearSecrets(secrets, { history, logs, results: judged }, log);
   await log.attempt('The repro could not be written', () =>
     request.driver?.writeRepro?.(directory, plan, history),
   );
@@ -182,13 +182,13 @@ async function addEvidence(
 /** Clears the run's files of all secrets that are known by now. Returns the results with what that has to report. */
 async function clearSecrets(
   secrets: RunSecrets,
-  { history, results }: Pick<RunRecord, 'history' | 'results'>,
+  { results, ...recorded }: Pick<RunRecord, 'history' | 'logs' | 'results'>,
   log: RunLog,
 ): Promise<RunRecord['results']> {
   const notes = [...(results.notes ?? [])];
   const isDone = await log.attempt(
     'Secrets could not be hidden',
-    () => void notes.push(...secrets.finish(history)),
+    () => void notes.push(...secrets.finish(recorded)),
   );
   const harnessProblems = [...results.harnessProblems, ...(isDone ? [] : log.problems.slice(-1))];
   return { ...results, harnessProblems, ...(notes.length > 0 && { notes }) };

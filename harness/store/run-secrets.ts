@@ -8,18 +8,18 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hideInFile, hideInLines } from '../base/secrets/hide.ts';
+import { hideInFile, hideInLines, mayHaveSecret, noteClean } from '../base/secrets/hide.ts';
 import { noteOperation } from '../base/secrets/operations.ts';
 import { keepVisible, listConfiguredTexts, readRevision } from '../base/secrets/registry.ts';
 import { learnCommand, learnVariables } from '../base/secrets/variables.ts';
 import { listFew } from '../base/words.ts';
-import { mayNameSecret } from '../base/passwords.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import { hideInEntry } from '../history/recorder.ts';
 import { withFile } from '../platform/process/with-file.ts';
 import { RUN_FILES } from './directory.ts';
 import { listFiles } from './list.ts';
+import type { RunRecord } from './reporter.ts';
 import type { TestPlan } from './results.ts';
 import { isDataWanted } from './stored-disks.ts';
 
@@ -46,15 +46,17 @@ export class RunSecrets {
   }
 
   /** Call when nothing writes to the run's files any more. Returns notes for the user. */
-  finish(history: History): string[] {
+  finish({ history, logs }: Pick<RunRecord, 'history' | 'logs'>): string[] {
+    const revision = readRevision();
     // A log may name a secret that the history has without a name, and the history tells whose value that is.
-    for (const name of listTextFiles(this.#directory).filter((text) => text.endsWith('.log')))
-      for (const chunk of readChunks(join(this.#directory, name))) {
-        const text = chunk.toString();
-        if (mayNameSecret(text)) hideInLines(text);
-      }
+    const logFiles = listTextFiles(this.#directory).filter((name) => name.endsWith('.log'));
+    const withoutFinds = logFiles.filter((name) => !learnFromLog(join(this.#directory, name)));
     if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
-    return hideInRunFiles(this.#directory, [RUN_FILES.history]);
+    // Logs can be the largest part of a run, so those without a secret are searched only once.
+    const cleanLogs = readRevision() === revision ? withoutFinds : [];
+    for (const [node, log] of Object.entries(logs))
+      if (cleanLogs.includes(`nodes/${node}/node.log`)) noteClean(log);
+    return hideInRunFiles(this.#directory, [RUN_FILES.history, ...cleanLogs]);
   }
 
   #rewriteHistory(history: History): void {
@@ -93,6 +95,18 @@ export function removeSecretData(directory: string): string[] {
   if (removed.length === 0) return [];
   const verb = removed.length === 1 ? 'has a secret, and was' : 'have secrets, and were';
   return [`${listFew(removed)} ${verb} not stored. SPLITBRAIN_KEEP_DATA=1 keeps such files.`];
+}
+
+/** Returns whether the log may have a secret. */
+function learnFromLog(path: string): boolean {
+  let hasFinds = false;
+  for (const chunk of readChunks(path)) {
+    const text = chunk.toString();
+    if (!mayHaveSecret(text)) continue;
+    hasFinds = true;
+    hideInLines(text);
+  }
+  return hasFinds;
 }
 
 function listTextFiles(directory: string): string[] {

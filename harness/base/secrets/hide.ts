@@ -13,6 +13,8 @@ import { type Secret, readRevision, replaceKnown } from './registry.ts';
 
 const JSON_STRING = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/g;
 
+/** The revision of the registry at which the data had no secret. */
+const cleanData = new WeakMap<object, number>();
 const hiddenStreams = new WeakSet<NodeJS.WritableStream>();
 
 /** A replay must send the workload's own values again (operations.ts), so only reports hide those. */
@@ -77,6 +79,7 @@ export function hideInData<T>(data: T): T {
  * @param fields whose data it is. A user's field such as `password` has a secret, even if that is a number.
  */
 export function hideInReport<T>(data: T, fields: 'user' | 'harness'): T {
+  if (cleanData.get(data as object) === readRevision()) return data;
   return hideStrings(data, (text) => hideText(text, inReports), fields === 'user');
 }
 
@@ -118,8 +121,14 @@ export function hideInFile(name: string, text: string): string {
   return /\.jsonl?$/.test(name) ? hideInJson(text) : hideValues(text);
 }
 
-function mayHaveSecret(text: string): boolean {
-  return mayNameSecret(text) || hideValues(text) !== text;
+/** False if not even a report would hide anything in the text. */
+export function mayHaveSecret(text: string): boolean {
+  return mayNameSecret(text) || replaceKnown(text, inReports) !== text;
+}
+
+/** Says that the file from which this data was read has no secret, which saves the reports a walk through it. */
+export function noteClean(data: object): void {
+  cleanData.set(data, readRevision());
 }
 
 /** Hides the secrets in all text that this stream gets from now on, also from the user's own modules. */

@@ -39,9 +39,9 @@ const NO_WORD = /^[^a-zA-Z]*(?:T[\d:.+-]+Z?)?$/;
 const RANDOM_WORD = /(?=[a-zA-Z]*\d)(?=\d*[a-zA-Z])[a-zA-Z\d]{10}/;
 /** Limits the memory of a long search. Beyond it, the older half of the values without a label is forgotten. */
 const SECRETS_MAX = 200_000;
-/** Characters in the hash, and its bits for each of them. */
-const HASHED = { length: LENGTH_MIN, bits: 3 };
-const HASH_MASK = 2 ** (HASHED.length * HASHED.bits) - 1;
+/** For each character. The hash has room for the last `LENGTH_MIN` of them. */
+const HASH_BITS = 3;
+const HASH_MASK = (1 << (LENGTH_MIN * HASH_BITS)) - 1;
 /** A target may make up a password for each start. */
 const LABEL_USES_MAX = 100;
 const DIGEST_LENGTH = 10;
@@ -173,7 +173,7 @@ function index(secret: Secret): void {
 }
 
 function addToHash(hash: number, code: number): number {
-  return ((hash << HASHED.bits) ^ code) & HASH_MASK;
+  return ((hash << HASH_BITS) ^ code) & HASH_MASK;
 }
 
 function forgetOlderHalf(): void {
