@@ -4,7 +4,6 @@
  * not need them, so a statement that fails is reported and the rest goes on.
  */
 import { messageOf } from '../base/errors.ts';
-import { hidePasswords } from '../base/passwords.ts';
 import { fromHere } from '../base/shell.ts';
 import type { InitScriptRun } from '../databases/project-support.ts';
 import { readSetupFile } from '../databases/setup-file.ts';
@@ -31,7 +30,7 @@ export async function runInitScripts(
     } catch (error) {
       errors.push(`was not run: ${messageOf(error)}`);
     }
-    if (errors.length > 0) problems.push(`The init script ${name} ${hidePasswords(errors[0])}.`);
+    if (errors.length > 0) problems.push(`The init script ${name} ${errors[0]}.`);
   }
   return problems;
 }

@@ -11,7 +11,6 @@ import { fileURLToPath } from 'node:url';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { quoted } from '../../base/shell.ts';
-import { learnCredential } from '../../base/secrets/learn.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import {
   RACES,
@@ -86,7 +85,6 @@ export class SearchRun {
       directory: run.clusterPlan.directory,
       signal: run.signal,
       say,
-      onCredentials: (secrets) => secrets.forEach(learnCredential),
       onBegin: (createReport) => (this.#createInterruptedReport = createReport),
       onFinding: (finding) => this.#addFinding(finding),
     };

@@ -47,8 +47,6 @@ export interface RaceSearchOptions {
   readonly signal: AbortSignal;
   /** Prints a line for the user. A `routine` line shows progress, and the next line replaces it. */
   readonly say: (line: string, kind?: 'routine') => void;
-  /** Gets the tokens and passwords from recordings and from fresh clusters, so that reports can hide them. */
-  readonly onCredentials: (secrets: readonly string[]) => void;
   /** Gets a function that builds a report at once. The caller needs it if the search hangs after an interruption. */
   readonly onBegin?: (reportInterrupted: () => RaceReport) => void;
   /** Called as soon as a finding is confirmed. */

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { findProcess } from '../../../harness/platform/process-table.ts';
 import { ROOT, splitbrain } from '../../support/e2e/cli.ts';
 import { Project } from '../../support/e2e/gate-project.ts';
 import { requirePrograms } from '../../support/programs.ts';
@@ -53,6 +54,7 @@ describe('a race that is kept', () => {
       started: (child) => void until(() => existsSync(join(project.path, 'pid'))).finally(() => child.kill()),
     });
     assert.equal(code, 2, stderr);
-    assert.throws(() => process.kill(Number(project.read('pid')), 0), { code: 'ESRCH' });
+    // The instance dies with its parent, the barrier, so the system may not have reaped it yet.
+    assert.equal(findProcess(Number(project.read('pid')))?.state ?? 'down', 'down');
   });
 });

@@ -50,8 +50,6 @@ export class TestRecording {
   readonly #segmentEnds: string[] = [];
   /** The number of requests that had been recorded at the last call of `finishSegment`. */
   #finishedRequestCount = 0;
-  /** How many of the recorder's secrets `reportSecrets` has passed on. */
-  #reportedSecretCount = 0;
 
   constructor(session: AppSession, statements: TestStatements, options: RecordingOptions) {
     const { search, isRevisit, coverage } = options;
@@ -132,13 +130,6 @@ export class TestRecording {
    */
   takeSegmentEnds(): string[] {
     return this.#segmentEnds.splice(0);
-  }
-
-  /** Passes on the credentials that were recorded since the last call, so that the reports hide them. */
-  reportSecrets(): void {
-    const newSecrets = [...this.recorder.secrets].slice(this.#reportedSecretCount);
-    this.#reportedSecretCount += newSecrets.length;
-    if (newSecrets.length > 0) this.#options.search.options.onCredentials(newSecrets);
   }
 
   #writesInOpenTransaction({ mayWrite, tables }: RecordedRequest, wasLogRead: boolean): boolean {

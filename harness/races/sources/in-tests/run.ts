@@ -143,7 +143,6 @@ export class TestRun {
     } finally {
       this.#queue.stop();
       await polling;
-      this.#recording.reportSecrets();
       this.#session.fileWriters.use(undefined);
       this.#command.close();
       // Closes the proxies in front of the databases, because the next run may need the same port.
@@ -241,7 +240,6 @@ export class TestRun {
     for (const round of this.#options.planRounds(ended, this.#session)) {
       if (round.length === 0) continue;
       this.#progress.hasRaced = true;
-      this.#recording.reportSecrets();
       const runRaces = (): Promise<void> => withRedo(this.#session, round, (race) => race.run());
       await this.#command.whileRacing(() => this.#session.fileWriters.guard(runRaces));
     }

@@ -64,7 +64,7 @@ export async function searchRecorded(search: SearchContext, command: string | tr
 /** Records without pauses, and then races the last segment. Returns the `SegmentId.end` of each lost segment. */
 async function recordAndRace(run: RecordingRun, command: string | true): Promise<Set<string>> {
   const { search, coverage, session } = run;
-  const { directory, say, signal, onCredentials } = search.options;
+  const { directory, say, signal } = search.options;
   const isManual = command === true;
   await session.background.watchIdle();
   const begunMs = performance.now();
@@ -79,7 +79,6 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
     say,
     signal: isManual ? signal : search.createTimeLimit(),
   });
-  onCredentials([...recorder.secrets]);
   // The time that a person takes does not count against the budget.
   if (isManual) search.deadlineMs += performance.now() - begunMs;
   for (const reason of unknownReasons) search.tally.markUnknown([], reason);
@@ -106,7 +105,7 @@ async function rerunWithPauses(
   remainingEnds: Set<string>,
 ): Promise<void> {
   const { search, coverage, session } = run;
-  const { directory, say, onCredentials } = search.options;
+  const { directory, say } = search.options;
   say('running the tests again, to race their requests before they change the schema');
   await session.background.awaitStartupWork();
   const recorder = createRecorder(run, { isRerun: true });
@@ -122,7 +121,6 @@ async function rerunWithPauses(
     async afterRequest(processes) {
       const endsWantedSegment = remainingEnds.delete(recorder.end);
       if (!endsWantedSegment) return;
-      onCredentials([...recorder.secrets]);
       await whilePaused(processes, async () => {
         await session.background.settle(TIMESTAMP_GAP_MS);
         const selections = coverage.planSegment(await recorder.finishSegment());
