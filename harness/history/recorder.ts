@@ -154,7 +154,7 @@ export function hideInEntry(entry: Operation, options: NoteOptions): Operation {
   return mayHaveSecret ? hideInStored(entry) : hideInMessages(entry);
 }
 
-/** Checkers shorten messages and drop their digits, and nobody would recognize a secret after that. */
+/** Checkers shorten messages and drop their digits, after which the registry would not find a secret. */
 function hideInMessages(entry: Operation): Operation {
   if (entry.process === 'nemesis' && WITH_MESSAGES.includes(entry.f)) return hideInTexts(entry);
   if (entry.error === undefined) return entry;

@@ -33,7 +33,7 @@ import { learnEnvFiles, learnVariables } from './variables.ts';
 const VARIABLE = /^(?![a-z]{10}$)\w+$/;
 
 const KNOWN_AT_START = /^(?:env|args|files|secrets|login)\./;
-/** A user may have to supply so many values for a replay. */
+/** The most values that a user must supply for a replay. */
 const CONSTANTS_MAX = 5;
 const TOKEN_LENGTH_MIN = 16;
 

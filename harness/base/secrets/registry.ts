@@ -86,7 +86,7 @@ export function readRevision(): number {
 }
 
 /**
- * Returns the key of the placeholders' digests. No file gets it, so nobody can test a guess against a placeholder. The
+ * Returns the key of the placeholders' digests. No file gets it, so a placeholder cannot confirm a guess. The
  * processes that start from now on inherit it, and so agree on the placeholders.
  */
 export function shareDigestKey(): string {

@@ -23,6 +23,7 @@ import type { EnclosedCommand } from './protocol.ts';
 
 const POLL_MS = 100;
 const HOOK = 'a function of the target';
+const CHILD_OF_HOOK = `a program that ${HOOK} has started`;
 
 const addressesByProject = new Map<string, readonly NamedAddress[]>();
 
@@ -121,7 +122,7 @@ class ApplicationBarrier implements Barrier {
       throw this.#exposure;
     }
     const directory = (this.#hookMarks ??= new RunMarks(`hooks-${randomUUID()}`)).privateDirectory();
-    this.#callers.set(directory, `a program that ${HOOK} has started`);
+    this.#callers.set(directory, CHILD_OF_HOOK);
     const own = this.#site.listAddresses().map(hostAndPort);
     const settings = {
       directory,
@@ -151,7 +152,7 @@ class ApplicationBarrier implements Barrier {
       ({ to, isHint }) => !isHint && port !== undefined && to?.endpoint === port,
     )?.source;
     const origin = source === undefined ? '' : `That address is ${source}. `;
-    const remedy = caller.includes(HOOK)
+    const remedy = [HOOK, CHILD_OF_HOOK].includes(caller)
       ? 'Move that work into `migrate`, which gets the addresses of the services in `uses`'
       : "In the target's `env`, set the variable to the address of a service in `uses`";
     return `${origin}${remedy}.\nOr set ${BARRIER_VARIABLE}=off, if the data of that server may be lost.`;

@@ -15,7 +15,7 @@ import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 /** A request of the trial may not change files, so the trial shows nothing about the application. */
 export class StoppedCopy extends Error {}
 
-/** A search of the project takes milliseconds, so each route gets only so many. */
+/** A search of the project takes milliseconds, so their number is limited for each route. */
 const SEARCHES_PER_ROUTE_MAX = 3;
 const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
 /** Each reason continues the sentence "POST /orders was not raced: …". */

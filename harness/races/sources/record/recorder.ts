@@ -57,7 +57,7 @@ export class Recorder {
   file = '';
   /** The `SegmentId.end` of the current segment so far. Empty while that segment has no request. */
   end = '';
-  /** The cookies, tokens and passwords that the recorder has seen. Reports must hide them. */
+  /** The cookies, tokens and passwords that the recorder has seen. The names of routes leave them out. */
   readonly secrets = new Set<string>();
   readonly #options: RecorderOptions;
   /** How many requests of each name the segments of the current test file have. */
