@@ -47,7 +47,10 @@ async function assertRedirectsRecorded(output, store) {
   );
   assert.deepEqual([...new Set(routes)].sort(), ['n1 200', 'n2 307,n1 200', 'n3 307,n1 200']);
   // The server repeats the token in its response.
-  assert.match(readLatest(store, 'exchanges.jsonl'), /"headers":\["authorization"\].*seen.{5}Bearer \*\*\*/);
+  assert.match(
+    readLatest(store, 'exchanges.jsonl'),
+    /"headers":\["authorization"\].*seen.{5}Bearer hidden\(\w+\)/,
+  );
   for (const file of readdirSync(join(store, 'latest'), { withFileTypes: true }).filter((each) =>
     each.isFile(),
   ))
