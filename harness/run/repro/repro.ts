@@ -230,9 +230,8 @@ export function formatRepro(
   command = formatReplayCommand(repro.scenario, repro.runtime),
 ): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
-  const isSimulated = (runtime ?? 'sim') === 'sim';
-  for (const operation of scenario.operations ?? [])
-    noteOperation(operation, { isSimulated, isListed: true });
+  // Only a run knows whether its tokens are simulated. The repro of a real run may lack `runtime` too.
+  for (const operation of scenario.operations ?? []) noteOperation(operation, { isListed: true });
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));

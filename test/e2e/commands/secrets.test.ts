@@ -86,13 +86,15 @@ describe('the secrets of a run', () => {
     await run(['replay', regression], 1, env);
   });
 
-  it('should be in no file of a search, which shrinks a failure with them', async () => {
-    plant(1);
-    const explore = 'explore ./target.ts --nemesis none --time-limit 1s --budget 20s --param source=constant';
-    const output = await run([...explore.split(' '), ...withMirror()], 1);
-    assert.deepEqual([...findInText(output, planted), ...findInFiles(inProject('store'), planted)], []);
-    assert.match(output, /Shrunk to 2 operations/);
-  });
+  for (const first of ['book', 'echo'])
+    it(`should be in no file of a search that shrinks a failure, after a first ${first}`, async () => {
+      plant(1);
+      const explore =
+        'explore ./target.ts --nemesis none --time-limit 1s --budget 20s --param source=constant';
+      const output = await run([...explore.split(' '), '--param', `first=${first}`, ...withMirror()], 1);
+      assert.deepEqual([...findInText(output, planted), ...findInFiles(inProject('store'), planted)], []);
+      assert.match(output, /Shrunk to 2 operations/);
+    });
 
   it('should be asked for if the target has read them from a file', async () => {
     plant(1);
