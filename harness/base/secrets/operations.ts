@@ -86,7 +86,7 @@ function noteOrigin(secret: Secret, isInvocation: boolean, options: NoteOptions)
   } else if (isFirst) {
     const label = findLabel(secret.value);
     if (label !== undefined) addSecret(secret.value, secret.name, label);
-    else setOrigin(secret, isListed || secret.name === '' ? 'workload' : guessOrigin(secret));
+    else setOrigin(secret, isListed ? 'workload' : guessOrigin(secret));
   } else if (isSimulated && secret.origin === 'system') setOrigin(secret, 'workload');
 }
 

@@ -96,6 +96,13 @@ describe('the secrets of a run', () => {
       assert.match(output, /Shrunk to 2 operations/);
     });
 
+  it("should include a header's key that an operation also has", async () => {
+    plant(1);
+    await run([...TEST, ...withMirror(), '--param', 'source=header'], 1);
+    assert.deepEqual(findInFiles(inProject('store'), planted), []);
+    assert.match(readFileSync(inProject('store/latest/history.jsonl'), 'utf8'), /"badge":"hidden\(/);
+  });
+
   it('should be asked for if the target has read them from a file', async () => {
     plant(1);
     await run([...TEST, '--param', 'source=constant'], 1);
