@@ -230,7 +230,6 @@ export interface InstanceSettings {
   readonly ports: readonly number[];
 }
 
-/** The part of a cluster that clients of an outside system use (external/clients/client.ts). */
 /** A local program of an application whose changes of files can be stopped (project/files). */
 export interface GuardedProgram {
   readonly node: NodeId;
@@ -241,6 +240,7 @@ export interface GuardedProgram {
   readonly listPids: () => number[];
 }
 
+/** The part of a cluster that clients of an outside system use (external/clients/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
   readonly entries: readonly NodeId[];

@@ -174,13 +174,7 @@ export class InvariantWatch {
       ? []
       : operations.filter((entry) => entry.type === 'ok' && isClient(entry));
     const timeoutMs = phase === 'during' ? TIMEOUT_MS.during : TIMEOUT_MS.atEnds;
-    const look = await this.#reader.look({
-      succeeded,
-      wantsDigest: !this.#tally.hasChanged,
-      phase,
-      timeoutMs,
-    });
-    return hasResult(look) ? look : { ...look, why: look.why };
+    return await this.#reader.look({ succeeded, wantsDigest: !this.#tally.hasChanged, phase, timeoutMs });
   }
 
   /** Records the invariant's outcome, unless that has been done. */
