@@ -102,9 +102,9 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   };
   const command = (seed?: string): string =>
     withVariables(fixed, formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed }));
-  // A single run says how often the leader changed. Only the runs of a suite's entry together must have attacked it.
-  const requirements = [...listRunRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
-  return { ...plan, ...planned, fixed, createScenario, command, requirements };
+  const { requested } = withRequirements(planned, attacks ? [FAILOVER] : []);
+  const requirements = listRunRequirements(requested);
+  return { ...plan, ...planned, requested, fixed, createScenario, command, requirements };
 }
 
 /** The attack on the leader with which the default faults begin. Undefined if the run has none. */

@@ -138,6 +138,7 @@ export default defineTarget({
     transfer: (call: Transfer) => transfer(call, 'REPEATABLE READ'),
     txn: (call: Txn) => txn(call, 'SERIALIZABLE'),
   },
+  hasNoElections: true,
   workloads: [bank, listAppend.with({ consistency: 'serializable' })],
   claims: [
     { property: 'every node shows the same total', checker: 'bank' },

@@ -37,8 +37,10 @@ export function listRequirements(
   };
   const workloads = strategy.hasFewRuns ? space.workloads.map(requireWorkload) : [];
 
+  // A user who chooses the faults asks for a failover only if the system is known to have a leader.
+  const expectsFailover = nemesis === undefined || space.attacks?.namesLeader === true;
   // A strategy that attacks the leader does so in its first run.
-  const needsFailover = nemesis === undefined && attacksLeader(strategy.draw('1'));
+  const needsFailover = expectsFailover && attacksLeader(strategy.draw('1'));
   return [
     ...new Set([...faults, ...listLongFaults(space)]),
     ...(needsFailover ? [FAILOVER] : []),

@@ -7,6 +7,7 @@ import { capitalized } from '../../base/words.ts';
 import {
   COMPLETE_RUN,
   FAILOVER,
+  NO_TAKEOVER,
   READ_BACK,
   UNCONFIRMED,
   SKIPPED_WITHOUT_LEADER,
@@ -27,7 +28,7 @@ const DESCRIBE_UNMET: Readonly<Partial<Record<string, (name: string, obstacle?: 
   check: (name) => `the check "${name}" returned unknown`,
   variable: (name) => `the failure was found with ${name}, but these runs lack that`,
   workload: (name) => `no passing run used the workload ${name}`,
-  [FAILOVER]: () => 'no run attacked the leader until another node took over',
+  [FAILOVER]: () => 'no failover was tested',
   [COMPLETE_RUN]: () => 'no run was checked completely',
 };
 /** The remedies for the subjects that more or longer runs would not meet. */
@@ -37,6 +38,8 @@ const REMEDY_BY_SUBJECT: Readonly<Partial<Record<string, string>>> = {
     'restore the variable, or remove it from `environment` in the file if the bug does not depend on it',
   service: 'make the application use that address, or remove the service',
 };
+const FAILOVER_REMEDY =
+  "see the other nodes' logs. If the system is not meant to fail over, set `hasNoElections: true` in the target";
 const LEADER_HINT = "A leader needs role: 'leader' in its status, or `leads` in an external system. ";
 /** Further missing requirements are only counted, to keep the message short. */
 const DESCRIBED_MAX = 3;
@@ -58,7 +61,10 @@ export function describeMissing(missing: readonly MissingRequirement[], defaultR
   });
   if (missing.length > DESCRIBED_MAX) clauses.push(`and ${missing.length - DESCRIBED_MAX} more`);
   const hint = first.obstacle === SKIPPED_WITHOUT_LEADER ? LEADER_HINT : '';
-  const remedy = REMEDY_BY_SUBJECT[parseRequirement(first.requirement).subject] ?? defaultRemedy;
+  const hasWaitedInVain = first.requirement === FAILOVER && first.obstacle?.startsWith(NO_TAKEOVER) === true;
+  const remedy = hasWaitedInVain
+    ? FAILOVER_REMEDY
+    : (REMEDY_BY_SUBJECT[parseRequirement(first.requirement).subject] ?? defaultRemedy);
   return `${clauses.join('; ')}. ${hint}${capitalized(remedy)}`;
 }
 

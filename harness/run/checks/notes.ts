@@ -5,7 +5,7 @@
  * `listNotes` derives them from the record of one run, for verdicts.ts. It reads no files, so a simulation in memory
  * has the same notes. note-tally.ts sums up the notes of many runs. Each `describe…` function returns one note or none.
  */
-import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
+import { formatDuration } from '../../base/time.ts';
 import { formatCount, plural } from '../../base/words.ts';
 import { isTimeout } from '../../history/errors.ts';
 import {
@@ -40,7 +40,6 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
     // A node program's timeouts say nothing, because the simulator loses its messages even without a fault.
     ...(isExternal ? describeTimeouts(run) : []),
     ...(serviceUse === undefined ? [] : describeSimulatedDatabase(run, valid)),
-    ...describeMissedFailover(run),
     ...(isExternal ? describeUnobservedFailover(run) : []),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
@@ -107,23 +106,6 @@ function describeTimeouts(run: NotedRun): string[] {
     `Most operations ${names.join(', ')} timed out without a fault: raise --operation-timeout, or operationTimeout ` +
       `in a suite. ${formatCount(calls.filter(isTimeout).length)} of ${formatCount(calls.length)} took more than ` +
       `${formatDuration(plan.operationTimeoutMs)}.`,
-  ];
-}
-
-/**
- * A fault of the leader can be held until another node takes over, and its `hold` says how that wait ended. Returns a
- * note if the run's first fault has waited in vain.
- */
-function describeMissedFailover({ faults }: NotedRun): string[] {
-  const firstFault = faults.at(0);
-  if (firstFault?.hold?.leader === undefined || firstFault.hold.isReached) return [];
-  const { leader, successor, waitedMs } = firstFault.hold;
-  // A second fault during the wait may have taken the quorum away, so that no failover was possible.
-  const secondFaultNs = faults.at(1)?.start ?? Infinity;
-  if (secondFaultNs < firstFault.start + waitedMs * NANOS_PER_MS) return [];
-  const outcome = successor === undefined ? 'no other node led' : `its successor ${successor} did not serve`;
-  return [
-    `No failover happened: ${formatDuration(waitedMs)} after a fault of the leader ${leader}, ${outcome}.`,
   ];
 }
 

@@ -33,7 +33,7 @@ export type Requirement = string;
 export const ANY_FAULT = 'fault';
 /** Some run has gone to its end, and nothing made its verdict `unknown`, such as a check without a verdict. */
 export const COMPLETE_RUN = 'run';
-/** A fault has hit the leader, and has stayed until another node took over or its limit ran out. */
+/** A fault has hit the leader, and has stayed until another node took over (failovers.ts). */
 export const FAILOVER = 'failover';
 /**
  * All acknowledged writes were read back. No plan lists this requirement: it applies to each run by itself, because no
@@ -43,6 +43,8 @@ export const READ_BACK = 'read-back';
 
 /** The beginning of the obstacle for a fault that was injected, but that no probe confirmed. */
 export const UNCONFIRMED = 'not confirmed: ';
+/** The beginning of the obstacle for a failover that a run has waited for in vain. */
+export const NO_TAKEOVER = 'no node took over';
 /** The obstacle for a fault that was skipped, because no node was the leader. */
 export const SKIPPED_WITHOUT_LEADER = SKIPPED + NO_LEADER;
 
@@ -141,19 +143,6 @@ export function listRequirementsMetByFault({ family, kind, aim }: FaultName): Re
 /** Like `listRequirementsMetByFault`, for a fault that is only planned so far. */
 export function listRequirementsMetByPlan(plan: FaultPlan): Requirement[] {
   return listRequirementsMetByFault({ ...plan, aim: plannedAim(plan) });
-}
-
-/**
- * Whether these faults meet the requirement `FAILOVER`. Only *held* faults count: those that stayed active while the
- * run waited for a failover, and whose `hold` says how the wait ended. One of them must have hit a known leader, or
- * have observed a failover. It is also enough if each node was hit in turn, because one of the nodes was the leader.
- */
-export function hasTestedFailover(faults: readonly FaultRecord[], nodes: readonly string[]): boolean {
-  const held = faults.filter(({ confirmed, hold }) => confirmed && hold?.event === FAILOVER);
-  // Without `victims`, the fault's kind may be the name of its node, as in `kill:n2`.
-  const victims = held.flatMap(({ kind, hold }) => hold?.victims ?? kind);
-  const hasHitEach = held.length > 0 && nodes.every((node) => victims.includes(node));
-  return hasHitEach || held.some(({ hold }) => hold?.leader !== undefined || hold?.isObserved === true);
 }
 
 /** Given `workload register`, returns the stricter requirement that a run of that workload also had a fault. */

@@ -6,20 +6,17 @@
  * verdicts.ts stores the result with the run as `shown`. It has everything that happened, whatever the plan requires,
  * so that any `Checklist` can judge it later.
  */
-import { NO_LEADER } from '../../cluster/fault.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import { SKIPPED, listRequestedFaults } from '../../history/faults.ts';
 import { type History, countOutcomes } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { type RunResults, type Shown, type TestPlan, decides } from '../../store/results.ts';
+import { collectFailoverEvidence } from './failovers.ts';
 import {
   COMPLETE_RUN,
-  FAILOVER,
   READ_BACK,
   type Requirement,
-  SKIPPED_WITHOUT_LEADER,
   UNCONFIRMED,
-  hasTestedFailover,
   listRequirementsMetByFault,
   listRequirementsMetByPlan,
   underFaultRequirement,
@@ -83,12 +80,6 @@ function collectFaultEvidence({ history, faults }: CheckedRun): Shown {
     }
   const remainingObstacles = Object.entries(obstacles).filter(([requirement]) => !met.has(requirement));
   return { met: [...met], obstacles: Object.fromEntries(remainingObstacles) };
-}
-
-function collectFailoverEvidence({ plan, history, faults }: CheckedRun): Shown {
-  if (hasTestedFailover(faults, plan.nodes)) return { met: [FAILOVER] };
-  const lackedLeader = listRequestedFaults(history).some(({ whySkipped }) => whySkipped === NO_LEADER);
-  return { met: [], obstacles: lackedLeader ? { [FAILOVER]: SKIPPED_WITHOUT_LEADER } : {} };
 }
 
 interface Completeness {

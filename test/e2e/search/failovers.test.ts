@@ -33,10 +33,15 @@ describe('the first run of a search', () => {
       exit: 1,
       says: /failures: 1 linearizable(?!; \d+ change)/,
     },
-    'should pass, and say so, if no other node takes over': {
+    'should be unknown if no other node takes over': {
       command: `${FIRST_RUN} --param ${NEVER}`,
-      exit: 0,
-      says: /no change of leader.*No failover happened: 1 m .* after a fault of the leader n3, no other node led/,
+      exit: 2,
+      says: /no failover was tested \(no node took over from the leader n3 within 1 m .* `hasNoElections: true`/,
+    },
+    'should be unknown then even if the user names the fault type @full': {
+      command: `${FIRST_RUN} --nemesis partition --param ${NEVER}`,
+      exit: 2,
+      says: /no node took over from the leader n3/,
     },
     'should not speak of failovers if the target has no elections @full': {
       command: `${FIRST_RUN} --time-limit 4s --param ${NEVER}`,
@@ -47,7 +52,7 @@ describe('the first run of a search', () => {
     'should be unknown if it could not attack the leader': {
       command: `${SEARCH} --runs 4 --param ${NEVER},leads=denies`,
       exit: 2,
-      says: /no run attacked the leader until another node took over \(skipped: no node says that it leads\)/,
+      says: /no failover was tested \(skipped: no node says that it leads\)/,
     },
     'should pass, and say so, if the user names other faults @full': {
       command: `${FIRST_RUN} --time-limit 4s --nemesis partition:n2`,
@@ -94,6 +99,11 @@ describe('a test', () => {
         );
       },
     },
+    'should be unknown if no other node takes over @full': {
+      command: `${TEST} --param ${NEVER}`,
+      exit: 2,
+      says: /no node took over from the leader n3/,
+    },
     'should keep the times of faults that the user names': {
       command: `${TEST} --nemesis partition:leader`,
       exit: 0,
@@ -122,17 +132,17 @@ describe('a suite entry', () => {
       exit: 1,
       says: /1 entry: 1 failed.* Failovers 1 change of leader/,
     },
-    'should say that the leader never changed': {
+    'should be unknown if the leader never changed': {
       command: 'suite --seed 1',
       config: suiteOf(NEVER),
-      exit: 0,
-      says: /no change of leader/i,
+      exit: 2,
+      says: /no node took over from the leader n3/,
     },
     'should be unknown if it could not attack the leader': {
       command: 'suite --seed 1',
       config: { tests: [{ ...suiteOf(`${NEVER},leads=denies`).tests[0], runs: 4 }] },
       exit: 2,
-      says: /No run attacked the leader/,
+      says: /No failover was tested \(skipped/,
     },
   });
 });

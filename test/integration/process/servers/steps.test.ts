@@ -16,11 +16,11 @@ describe('a search of a sharded server without `leads`', () => {
       exit: 1,
       says: /failures: 1 linearizable/,
     },
-    'should attack each node, pass, and say so, if no copy ever takes over @full': {
+    'should attack each node, and be unknown if no copy ever takes over @full': {
       command: `${SEARCH} --time-limit 2s`,
       edits: [['server.ts', '> 4000', '> Infinity']],
-      exit: 0,
-      says: /No failover was observed: in 4 attacks/,
+      exit: 2,
+      says: /no failover was tested \(no node took over from n\d within/,
     },
   });
 });
@@ -40,7 +40,7 @@ describe('a search of a server with a leader', () => {
     'should audit a run that the budget ends, and not pass without a whole attack': {
       command: `${SEARCH} --param failoverMs=1000000 --budget 1s`,
       exit: 2,
-      says: /no run attacked the leader until another node took over/i,
+      says: /no failover was tested/i,
       check: (_, store) =>
         assert.match(readFileSync(join(store, 'latest/history.jsonl'), 'utf8'), /"f":"audit"/),
     },

@@ -27,6 +27,7 @@ const command = (node, ...words) => open(node).then((db) => db.call(...words).fi
 export default defineTarget({
   name: 'valkey',
   nodesMin: 2,
+  hasNoElections: true,
   system: service({
     command: 'valkey-server',
     ports: ['db'],

@@ -7,7 +7,7 @@
 import type { Random } from '../../../../base/random.ts';
 import type { NodeId } from '../../../../node/program.ts';
 import type { FaultRecord } from '../../../../store/results.ts';
-import { hasTestedFailover } from '../../../checks/requirements.ts';
+import { hasAttackedLeader } from '../../../checks/failovers.ts';
 import { FAILOVER_LIMIT_MS, type PlannedWait } from '../../../faults/pace.ts';
 import type { LiveRun } from '../../live-run.ts';
 
@@ -77,8 +77,8 @@ export class AttackPlanner {
   }
 
   /** Whether the run's faults so far satisfy the requirement that a failover was tested. */
-  get hasTestedFailover(): boolean {
-    return hasTestedFailover(this.#run.nemesis.records, this.#run.cluster.nodes);
+  get hasAttackedLeader(): boolean {
+    return hasAttackedLeader(this.#run.nemesis.records, this.#run.cluster.nodes);
   }
 
   /** Picks the leader. With several leaders, or with no known leader, picks the candidate that was spared longest. */

@@ -121,7 +121,7 @@ export class RealStepLoop {
     const hasTime = this.#run.time.now() <= this.#run.request.plan.timeLimitMs * NANOS_PER_MS;
     // If the nodes did not become ready in time, each further step would wait just as long.
     const lacksSteps = stepsTaken < (this.#settings.stepsMin ?? 0) && this.#waits.wereNodesReady;
-    const lacksFailover = this.#hasAttacks && !this.#attackPlanner.hasTestedFailover;
+    const lacksFailover = this.#hasAttacks && !this.#attackPlanner.hasAttackedLeader;
     return hasTime || lacksSteps || lacksFailover;
   }
 

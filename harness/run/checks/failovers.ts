@@ -1,0 +1,61 @@
+/**
+ * Decides whether a run has met the requirement `FAILOVER` (requirements.ts). Most bugs of a replicated system show only
+ * after another node has taken over, so a system that never fails over has passed nothing.
+ *
+ * Only *held* faults count: those that stayed active while the run waited for a failover, and whose `hold` says how the
+ * wait ended.
+ */
+import { formatDuration } from '../../base/time.ts';
+import { NO_LEADER } from '../../cluster/fault.ts';
+import { listRequestedFaults } from '../../history/faults.ts';
+import type { History } from '../../history/operation.ts';
+import type { FaultRecord, Hold, Shown } from '../../store/results.ts';
+import { FAILOVER, NO_TAKEOVER, SKIPPED_WITHOUT_LEADER } from './requirements.ts';
+
+interface AttackedRun {
+  readonly plan: { readonly nodes: readonly string[] };
+  readonly history: History;
+  readonly faults: readonly FaultRecord[];
+}
+
+type Attack = Hold & { readonly victims: readonly string[] };
+
+export function collectFailoverEvidence({ plan, history, faults }: AttackedRun): Shown {
+  const attacks = listAttacks(faults);
+  // If the leader is unknown, it is enough that the system has served without each node, since one of them led.
+  const survived = attacks.filter(({ isReached }) => isReached);
+  if (attacks.some(showsFailover) || haveHitEach(survived, plan.nodes)) return { met: [FAILOVER] };
+  const inVain = attacks.find(({ isReached }) => !isReached);
+  if (inVain !== undefined) return { met: [], obstacles: { [FAILOVER]: describeVainAttack(inVain) } };
+  const lackedLeader = listRequestedFaults(history).some(({ whySkipped }) => whySkipped === NO_LEADER);
+  return { met: [], obstacles: lackedLeader ? { [FAILOVER]: SKIPPED_WITHOUT_LEADER } : {} };
+}
+
+/** Whether the leader was attacked, with whatever outcome. Further attacks would then add no evidence. */
+export function hasAttackedLeader(faults: readonly FaultRecord[], nodes: readonly string[]): boolean {
+  const attacks = listAttacks(faults);
+  const hasHitLeader = attacks.some(({ leader, isObserved }) => leader !== undefined || isObserved === true);
+  return hasHitLeader || haveHitEach(attacks, nodes);
+}
+
+function listAttacks(faults: readonly FaultRecord[]): Attack[] {
+  return faults.flatMap(({ confirmed, hold, kind }) =>
+    // Without `victims`, the fault's kind may be the name of its node, as in `kill:n2`.
+    confirmed && hold?.event === FAILOVER ? { ...hold, victims: hold.victims ?? [kind] } : [],
+  );
+}
+
+/** A successor counts even if it serves only after the healing, because the checkers then see its data. */
+function showsFailover({ leader, successor, isReached, isObserved }: Attack): boolean {
+  return isObserved === true || (leader !== undefined && (isReached || successor !== undefined));
+}
+
+function haveHitEach(attacks: readonly Attack[], nodes: readonly string[]): boolean {
+  const victims = attacks.flatMap((attack) => attack.victims);
+  return victims.length > 0 && nodes.every((node) => victims.includes(node));
+}
+
+function describeVainAttack({ leader, victims, waitedMs }: Attack): string {
+  const victim = leader === undefined ? victims.join(' ') : `the leader ${leader}`;
+  return `${NO_TAKEOVER} from ${victim} within ${formatDuration(waitedMs)}`;
+}
