@@ -250,6 +250,11 @@ export interface Cluster extends Partial<Parts> {
   readonly followsCallers?: boolean;
   /** Internal: present if the simulator's record takes the place of probes in this run. */
   readonly record?: ClusterRecord | undefined;
+  /**
+   * Internal: call at the end of a run. A probe shows that a fault was in force, but not that the system depends on
+   * what it disturbed. Tells why a fault with these abilities has missed the system on these nodes, if it has.
+   */
+  findMiss?(abilities: readonly Ability[], nodes: readonly NodeId[]): Promise<Miss | undefined>;
   /** Starts all nodes. Resolves when every node responds on its client port. */
   start(): Promise<void>;
   /**
@@ -290,6 +295,14 @@ export interface Cluster extends Partial<Parts> {
   collect(options: { readonly disks: boolean; readonly except?: readonly NodeId[] }): Promise<void>;
   /** Removes everything that belongs to this cluster. */
   stop(): Promise<void>;
+}
+
+/** Why a fault has touched nothing of the system. */
+export interface Miss {
+  /** With the remedy. */
+  readonly why: string;
+  /** Whether the system was seen to get around the fault. Otherwise it may have had nothing to disturb. */
+  readonly isBypassed?: boolean;
 }
 
 /**

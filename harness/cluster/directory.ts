@@ -71,6 +71,10 @@ export class Directory {
     return this.#damage((files) => swapBlocks(usedParts(files), pairs));
   }
 
+  hasFiles(): boolean {
+    return this.#names('').length > 0;
+  }
+
   /** Undefined if the file is missing or too short. */
   byte(name: string, offset: number): number | undefined {
     const file = ifReachable(() => new OpenFile(join(this.path, name)));

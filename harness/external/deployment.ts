@@ -3,7 +3,7 @@
  * there. Pods, local processes and running clusters implement it. A deployment knows nothing of the system's protocol.
  * `OutsideCluster` (cluster/) adds that, and the two together are a cluster like any other.
  */
-import type { Cluster, Parts } from '../cluster/cluster.ts';
+import type { Cluster, Miss, Parts } from '../cluster/cluster.ts';
 import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, GuardedProgram, NodeAddresses } from '../cluster/access.ts';
@@ -72,6 +72,10 @@ export interface Deployment
   readonly guardedPrograms?: readonly GuardedProgram[];
   /** The time as the node's program reads it. Without this method, the user's `clock` confirms clock faults. */
   readClock?(node: NodeId): number;
+  /** Why faults of the links cannot have reached the nodes' traffic. Absent where no traffic can get around them. */
+  findLinkMiss?(): Miss | undefined | Promise<Miss | undefined>;
+  /** Whether the node's data directory has a file. */
+  hasFiles?(node: NodeId): boolean | Promise<boolean>;
   /** Starts all programs. Does not wait until they serve. */
   start(): Promise<void>;
   /** Waits for programs that are still setting things up after the nodes are ready. Rejects if one has failed. */

@@ -40,7 +40,6 @@ export class Power {
   readonly #site: Pick<Site, 'kill'>;
   readonly #supplies = new Map<NodeId, Supply>();
   readonly #fileCalls: Parts['fileCalls'] | string;
-  #whyNotHeld: string | undefined;
 
   /** @param fileCalls holds back syncs, or says why this machine cannot */
   constructor(disks: Disks, site: Pick<Site, 'kill'>, fileCalls: Parts['fileCalls'] | string) {
@@ -57,13 +56,6 @@ export class Power {
       save: (node) => this.inTurn(node, () => disks.save(node)),
       ...(disks.break && { break: (node, trouble) => this.inTurn(node, () => this.#break(node, trouble)) }),
     };
-  }
-
-  get notes(): string[] {
-    if (this.#whyNotHeld === undefined) return [];
-    const cost =
-      'No syncs were held back before a power failure, so an early acknowledgement may go unnoticed';
-    return [`${cost}: ${this.#whyNotHeld}.`];
   }
 
   /** Makes the node's disk, and returns the path of its empty data directory. Removing the marks removes the disk. */
@@ -105,9 +97,10 @@ export class Power {
           // The files need room to go back.
           if (isFull) await this.#inner.break?.(node, {});
         });
-        supply.seen = { isLost, hadFiles, heldSyncs: (await hold?.met())?.count ?? 0 };
+        const heldSyncs = typeof hold === 'string' ? hold : (await hold.met()).count;
+        supply.seen = { isLost, hadFiles, heldSyncs };
       } finally {
-        await hold?.end();
+        if (typeof hold !== 'string') await hold.end();
         if (isFull) await this.#inner.break?.(node, trouble);
       }
     });
@@ -128,15 +121,12 @@ export class Power {
     for (const node of this.#supplies.keys()) await this.inTurn(node, () => Promise.resolve());
   }
 
-  async #holdSyncs(node: NodeId): Promise<Interception | undefined> {
+  /** Returns the reason if the syncs cannot be held back. */
+  async #holdSyncs(node: NodeId): Promise<Interception | string> {
     const calls = this.#fileCalls;
     const hold =
       typeof calls === 'string' ? calls : await calls.intercept(node, { effect: 'hold' }).catch(messageOf);
-    if (typeof hold === 'string') {
-      this.#whyNotHeld = hold;
-      return undefined;
-    }
-    await sleep(HOLD_MS);
+    if (typeof hold !== 'string') await sleep(HOLD_MS);
     return hold;
   }
 

@@ -16,7 +16,8 @@ import { joint, maskedBecause } from '../common/confirm.ts';
 import { ALIVE } from '../common/outage.ts';
 
 const ANSWER_MS = 2000;
-const REAL = z.object({ hadFiles: z.boolean(), isLost: z.boolean(), heldSyncs: z.int() });
+/** `heldSyncs` is a count, or the reason why none could be held back. */
+const REAL = z.object({ hadFiles: z.boolean(), isLost: z.boolean(), heldSyncs: z.int().or(z.string()) });
 const SIMULATED = z.object({ hadFiles: z.boolean(), lost: z.array(z.string()) });
 const SEEN = z.object({ body: z.union([REAL, SIMULATED]) });
 
@@ -30,6 +31,10 @@ async function confirmLoss(node: NodeId, cluster: Cluster): Promise<Confirmation
     return { confirmed: true, evidence: `${node} ${what}` };
   }
   if (!seen.isLost) return maskedBecause(`the kernel flushed the disk of ${node} during the power failure`);
+  if (typeof seen.heldSyncs === 'string')
+    return maskedBecause(
+      `the syncs of ${node} were not held back, so an early acknowledgement would go unnoticed: ${seen.heldSyncs}`,
+    );
   const held = seen.heldSyncs === 0 ? '' : `, with ${plural(seen.heldSyncs, 'sync')} held back`;
   return { confirmed: true, evidence: `${node} lost an unsynced write and kept a synced one${held}` };
 }

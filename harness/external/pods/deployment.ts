@@ -6,8 +6,15 @@ import { join } from 'node:path';
 import { forEachEnd, requireNode } from '../../cluster/node-group.ts';
 import type { Remote } from '../../platform/agents/agent.ts';
 import { bundleScript } from '../../platform/bundle.ts';
-import type { Ability } from '../../cluster/abilities.ts';
-import { linkName, type ClusterPlan, type Link, type NodeState, type Parts } from '../../cluster/cluster.ts';
+import { type Ability, listAbilities } from '../../cluster/abilities.ts';
+import {
+  linkName,
+  type ClusterPlan,
+  type Link,
+  type Miss,
+  type NodeState,
+  type Parts,
+} from '../../cluster/cluster.ts';
 import { EngineRun, type EngineOptions, type Infrastructure } from '../../platform/engine-run.ts';
 import { nodeAddress } from '../../platform/docker/network.ts';
 import { createVolumeAt } from '../../platform/docker/volumes.ts';
@@ -71,6 +78,8 @@ export class Pods implements Deployment {
   #marks: RunMarks | undefined;
   /** The ports of the host and the subnet that this test cannot share. */
   readonly #exclusive: readonly string[];
+  /** True from the start of a test with faults of the links, until a packet between two nodes was seen. */
+  #isCountingTraffic = false;
   #baseImage: string | undefined;
   #endTurn: (() => void) | undefined;
 
@@ -148,7 +157,7 @@ export class Pods implements Deployment {
   }
 
   get notes(): readonly string[] {
-    return [...this.#notes, ...this.power.notes];
+    return this.#notes;
   }
 
   get lacks(): Deployment['lacks'] {
@@ -180,6 +189,7 @@ export class Pods implements Deployment {
     await this.#makePods(infra, images);
     await this.#proxyStatements();
     await this.#closePorts();
+    await this.#countTraffic();
     await launchInOrder([...images.keys()], (id) => this.#pod(id), this.#launchOptions);
     // A power failure first holds back the node's syncs. The tracers start while the nodes get ready.
     if (this.#marks !== undefined)
@@ -197,6 +207,25 @@ export class Pods implements Deployment {
         for (const port of await holder.listRefusedPorts()) this.#site.findBarrier()?.refusePort(node, port);
       }),
     );
+  }
+
+  /** Nodes that send nothing at all are independent, and a cut between them is as real as any other. */
+  async findLinkMiss(): Promise<Miss | undefined> {
+    if (!this.#isCountingTraffic) return undefined;
+    const { nodes } = this.#plan;
+    const traffic = await Promise.all(nodes.map((node) => requireNode(this.#holders, node).readTraffic()));
+    if (traffic.some(({ toPeers }) => toPeers)) this.#isCountingTraffic = false;
+    const caller = nodes.find((_, index) => traffic[index].elsewhere);
+    if (!this.#isCountingTraffic || caller === undefined) return undefined;
+    return {
+      why:
+        `no node sent a packet to another, and ${caller} connected to something that is not a node, so the fault ` +
+        'met no traffic; make the service through which the nodes talk a node too',
+    };
+  }
+
+  hasFiles(node: NodeId): Promise<boolean> {
+    return this.#resources.disks.of(node)('hasFiles');
   }
 
   statements(database: NodeId): Remote<StatementProxy> {
@@ -396,6 +425,15 @@ export class Pods implements Deployment {
         this.#closedHolders.set(id, holder);
       }),
     );
+  }
+
+  async #countTraffic(): Promise<void> {
+    const { nodes, abilities } = this.#plan;
+    this.#isCountingTraffic = listAbilities('link').some((ability) => abilities?.has(ability));
+    if (!this.#isCountingTraffic) return;
+    const holders = nodes.map((node) => requireNode(this.#holders, node));
+    const ips = holders.map(({ ip }) => ip);
+    await settleAll(holders.map((holder) => holder.countTraffic(ips, this.#findFreePort(AGENT_PORT))));
   }
 
   /** The highest port up to this one that no pod declares. */

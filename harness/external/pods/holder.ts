@@ -27,6 +27,7 @@ import { dataVolumeOf } from './mounts.ts';
 import type { HostPort, PodSpec } from './spec.ts';
 
 const CHAIN = 'SPLITBRAIN';
+const TRAFFIC_CHAIN = 'SPLITBRAIN-TRAFFIC';
 const BARRIER_CHAIN = 'SPLITBRAIN-BARRIER';
 
 export interface HolderPlan {
@@ -174,6 +175,25 @@ export class Holder {
   async listRefusedPorts(): Promise<number[]> {
     const lines = await this.#run(`iptables -w 5 -vxnL ${BARRIER_CHAIN}`);
     return lines.flatMap((line) => /^\s*[1-9].* dpt:(\d+)/.exec(line)?.[1] ?? []).map(Number);
+  }
+
+  /** Counts the program's packets to these peers, and the connections that it opens to anything else. */
+  async countTraffic(peers: readonly string[], agentPort: number): Promise<void> {
+    const rules = [
+      ...['tcp', 'udp'].map((protocol) => `-p ${protocol} -m multiport --ports ${agentPort} -j RETURN`),
+      ...peers.map((ip) => `-d ${ip} ! -p icmp -j RETURN`),
+      '-p tcp --syn -j RETURN',
+    ].map((rule) => `-A ${TRAFFIC_CHAIN} ${rule}`);
+    const lines = ['*filter', `:${TRAFFIC_CHAIN} - [0:0]`, `-I OUTPUT ! -o lo -j ${TRAFFIC_CHAIN}`, ...rules];
+    await this.#run([`${RESTORE} <<'END'`, ...lines, 'COMMIT', 'END'].join('\n'));
+  }
+
+  /** Where the program has sent something, by the counters of `countTraffic`. */
+  async readTraffic(): Promise<{ toPeers: boolean; elsewhere: boolean }> {
+    const lines = await this.#run(`iptables -w 5 -vxnL ${TRAFFIC_CHAIN}`);
+    const used = lines.filter((line) => /^\s*[1-9]/.test(line) && !line.includes('multiport'));
+    const isElsewhere = (line: string): boolean => line.includes('flags:');
+    return { toPeers: !used.every(isElsewhere), elsewhere: used.some(isElsewhere) };
   }
 
   get agent(): Agent<PodAgent> {

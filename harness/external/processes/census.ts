@@ -12,6 +12,8 @@ export interface Census {
   readonly holders: ReadonlyMap<string, { readonly node: NodeId | undefined }>;
   /** Connections from one node straight to a port of another, which pass no proxy. */
   readonly direct: readonly (Link & { readonly port: number })[];
+  /** The ports at which nodes receive UDP. */
+  readonly udp: readonly { readonly node: NodeId; readonly port: number }[];
 }
 
 export function connectionName(from: number | undefined, to: number | undefined): string {
@@ -25,8 +27,9 @@ export async function takeCensus(
 ): Promise<Census> {
   const table = listProcesses();
   const nodeOf = new Map(nodes.flatMap((node) => node.pids(table).map((pid) => [pid, node.id] as const)));
-  const sockets = await socketsOf(everywhere ? table.map(({ pid }) => pid) : [process.pid, ...nodeOf.keys()]);
-  const held = sockets.map((socket) => ({ ...socket, node: nodeOf.get(socket.pid) }));
+  const pids = everywhere ? table.map(({ pid }) => pid) : [process.pid, ...nodeOf.keys()];
+  const held = (await socketsOf(pids)).map((socket) => ({ ...socket, node: nodeOf.get(socket.pid) }));
+  const udpSockets = await socketsOf([...nodeOf.keys()], false, 'udp');
   const listeners = new Map(
     held.filter(({ peerPort }) => peerPort === undefined).map(({ port, node }) => [port, node]),
   );
@@ -35,6 +38,10 @@ export async function takeCensus(
     direct: held.flatMap(({ node: from, peerPort: port = 0 }) => {
       const to = listeners.get(port);
       return from === undefined || to === undefined || from === to ? [] : [{ from, to, port }];
+    }),
+    udp: udpSockets.flatMap(({ pid, port, peerPort }) => {
+      const node = nodeOf.get(pid);
+      return node === undefined || peerPort !== undefined ? [] : { node, port };
     }),
   };
 }

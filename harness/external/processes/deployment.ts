@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { type ClusterPlan, type Parts, linkName } from '../../cluster/cluster.ts';
+import { type ClusterPlan, type Miss, type Parts, linkName } from '../../cluster/cluster.ts';
 import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
 import { LOOPBACK, type ReservedPort, reservePort } from '../../cluster/ports.ts';
 import { type Remote, invoke } from '../../platform/agents/agent.ts';
@@ -109,8 +109,15 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   get notes(): readonly string[] {
-    const ofNodes = this.#all.flatMap((node) => (node instanceof TestcontainerNode ? [...node.notes] : []));
-    return [...this.links.notes, ...this.power.notes, ...ofNodes];
+    return this.#all.flatMap((node) => (node instanceof TestcontainerNode ? [...node.notes] : []));
+  }
+
+  findLinkMiss(): Miss | undefined {
+    return this.links.findMiss();
+  }
+
+  hasFiles(node: NodeId): boolean {
+    return this.#local(node).disk.hasFiles();
   }
 
   async start(): Promise<void> {

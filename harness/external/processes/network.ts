@@ -5,7 +5,7 @@
  * A connection passes the gates of all nodes that may have opened it, until a census (census.ts) finds the one that
  * did. A census takes milliseconds, so it is taken only around faults. Without a fault, all gates are alike.
  */
-import { allLinks, linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
+import { allLinks, linkName, type Link, type LinkShape, type Miss } from '../../cluster/cluster.ts';
 import { Gate } from '../../cluster/links/gate.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { HarnessError } from '../../base/errors.ts';
@@ -15,7 +15,9 @@ import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
 
 /** The members of a replica set tell a driver their own addresses, and it leaves the one that it was given. */
-const MONGODB = 'MongoDB needs `directConnection=true`.';
+const MONGODB = 'MongoDB needs `directConnection=true`';
+const USE_OTHER_RUNTIME = 'use --runtime docker or sim';
+const USE_REACH = `list every port in \`ports\` and give peers only \`reach\`, or ${USE_OTHER_RUNTIME}`;
 
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
@@ -25,10 +27,13 @@ export class ProxyNetwork {
   readonly #unknown = new Map<Relay, { readonly name: string; readonly to: NodeId; wasSought: boolean }>();
   /** For each link, a connection that was seen to bypass the proxies. */
   readonly #bypasses = new Map<string, Census['direct'][number]>();
+  readonly #proxyPorts = new Set<number>();
   #lastLookup = Promise.resolve();
   #nextLookup: Promise<void> | undefined;
-  #wasDialled = false;
-  #wasStruck = false;
+  /** Whether a connection has passed a link. One that closed before a census found its dialler counts too. */
+  #hasCarried = false;
+  /** A node that has bound a UDP socket to the port of a proxy. */
+  #udpUser: NodeId | undefined;
 
   constructor(nodes: readonly NodeId[], seed: string, takeCensus: (everywhere: boolean) => Promise<Census>) {
     this.#takeCensus = takeCensus;
@@ -36,22 +41,21 @@ export class ProxyNetwork {
     this.#gates = new Map(names.map((name) => [name, new Gate(createRandom(seed).fork(`link ${name}`))]));
   }
 
-  /** Warnings about faults that cannot have reached the system. */
-  get notes(): string[] {
-    const remedy =
-      'List every port in `ports`, and advertise and connect to `reach`, never `listen`; ' +
-      'or use --runtime docker.';
+  /** Why the faults of the links cannot have reached the nodes' traffic, if that is so. */
+  findMiss(): Miss | undefined {
     const bypass = [...this.#bypasses.values()].at(0);
-    if (bypass !== undefined)
-      return [
-        `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy that ` +
-          `injects network faults. ${remedy} ${MONGODB}`,
-      ];
-    if (!this.#wasStruck || this.#wasDialled) return [];
-    return [
-      "No node connected to a `reach` address (splitbrain's proxy) over TCP, so network faults affected no " +
-        `traffic. ${remedy}`,
-    ];
+    if (bypass !== undefined) {
+      const seen = `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy`;
+      return { why: `${seen} that injects network faults; ${USE_REACH} (${MONGODB})`, isBypassed: true };
+    }
+    if (this.#udpUser !== undefined) {
+      const seen = `${this.#udpUser} receives UDP at its \`reach\` address, and the proxies carry only TCP`;
+      return { why: `${seen}; ${USE_OTHER_RUNTIME}`, isBypassed: true };
+    }
+    if (this.#hasCarried || [...this.#unknown.keys()].some(({ gates }) => gates.length > 0)) return undefined;
+    return {
+      why: `no node connected to the \`reach\` address of another over TCP, so the fault met no traffic; ${USE_REACH}`,
+    };
   }
 
   /**
@@ -60,18 +64,19 @@ export class ProxyNetwork {
    * @param diallers the nodes that are given this address
    * @param port where the node listens; undefined while it is down
    */
-  proxy(diallers: readonly NodeId[], to: NodeId, port: () => number | undefined): Promise<number> {
+  async proxy(diallers: readonly NodeId[], to: NodeId, port: () => number | undefined): Promise<number> {
     const route = this.#route(diallers, to);
-    return this.#proxy.listen((inbound) => {
+    const proxyPort = await this.#proxy.listen((inbound) => {
       const relay = new Relay(inbound, route);
       const name = connectionName(inbound.remotePort, inbound.localPort);
-      this.#wasDialled = true;
       this.#unknown.set(relay, { name, to, wasSought: false });
-      void relay.closed.then(() => this.#unknown.delete(relay));
+      void relay.closed.then(() => this.#settle(relay));
       if (relay.gates.some(({ hasFault }) => hasFault)) void this.#identify().then(() => relay.open(port()));
       else relay.open(port());
       return relay;
     });
+    this.#proxyPorts.add(proxyPort);
+    return proxyPort;
   }
 
   /** For a proxy of another owner, which only `from` dials: puts its connections under the faults of their link. */
@@ -79,7 +84,7 @@ export class ProxyNetwork {
     return {
       route: this.#route([from], to),
       accepted: (relay) => {
-        this.#wasDialled = true;
+        this.#settle(relay);
         this.#proxy.track(relay);
       },
     };
@@ -113,7 +118,6 @@ export class ProxyNetwork {
   async reset(links: readonly Link[]): Promise<void> {
     const gates = new Set(links.map((link) => this.#gate(link)));
     const open = [...this.#proxy.connections];
-    this.#wasStruck ||= links.length > 0;
     await this.#identify();
     for (const relay of open) if (relay.gates.some((gate) => gates.has(gate))) relay.reset();
   }
@@ -127,7 +131,6 @@ export class ProxyNetwork {
     const gates = links.map((link) => this.#gate(link));
     await this.#identify();
     for (const gate of gates) Object.assign(gate, change);
-    this.#wasStruck ||= gates.some(({ hasFault }) => hasFault);
     for (const relay of this.#proxy.connections) relay.proceed();
     // Connections may have arrived during the census.
     if (this.#unknown.size > 0) await this.#identify();
@@ -153,12 +156,20 @@ export class ProxyNetwork {
     for (const [relay, { name, to }] of sought) {
       const holder = census?.holders.get(name);
       if (holder === undefined) continue;
-      this.#unknown.delete(relay);
       relay.route = this.#route(holder.node === undefined ? [] : [holder.node], to);
+      this.#settle(relay);
       relay.proceed();
     }
     for (const direct of census?.direct ?? [])
-      for (const link of allLinks([direct.from, direct.to])) this.#bypasses.set(linkName(link), direct);
+      for (const name of allLinks([direct.from, direct.to]).map(linkName))
+        if (this.#gates.has(name)) this.#bypasses.set(name, direct);
+    this.#udpUser ??= census?.udp.find(({ port }) => this.#proxyPorts.has(port))?.node;
+  }
+
+  /** Call when the connection's route is final. That of a client, or of a node to itself, has no gates. */
+  #settle(relay: Relay): void {
+    this.#unknown.delete(relay);
+    this.#hasCarried ||= relay.gates.length > 0;
   }
 
   #route(diallers: readonly NodeId[], node: NodeId): Route {

@@ -169,6 +169,10 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     return this.member(node).program.readClock();
   }
 
+  hasFiles(node: NodeId): boolean {
+    return this.member(node).instance.disk.wasUsed;
+  }
+
   probe(node: NodeId, name: string, body: JsonObject): JsonObject {
     const member = this.member(node);
     if (name === 'power') return member.lastPowerCut;

@@ -95,6 +95,7 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
     activity = ACTIVITY.audit;
     if (mayContinue() && hasFinalPhases) await runAudit(run);
     if (run.targetError !== undefined) throw run.targetError;
+    if (run.cluster.findMiss !== undefined && !run.stopped.aborted) await run.nemesis.withdrawMisses();
     clientWarnings = concludeClientResults(run);
   } catch (error) {
     // Some faults recur until they are healed, so heal them before the cluster stops.

@@ -5,10 +5,12 @@
  * A *probe* checks from the nodes' side that a fault has its effect. The fault is then in one of three states:
  *
  * - *Confirmed*: a probe has seen the effect.
- * - *Masked*: no node could notice the fault, as with a cut between two dead nodes. The verdict ignores such a fault.
+ * - *Masked*: no node could notice the fault, as with a cut between two dead nodes, or between nodes that never
+ *   talk. Such a fault meets no requirement, and is otherwise ignored.
  * - Neither: the fault should have shown, but did not. That makes the verdict `unknown`.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Miss } from '../../cluster/cluster.ts';
 import type { Confirmation, Fault, FaultPlan } from '../../cluster/fault.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import type { FaultRecord, Hold } from '../../store/results.ts';
@@ -176,11 +178,11 @@ export class LoggedFault {
   }
 
   /** Withdraws any confirmation, because the fault has turned out not to reach the system. */
-  mask(reason: string): void {
+  withdraw({ why, isBypassed = false }: Miss): void {
     const record = this.#record;
     record.confirmed = false;
-    record.masked = true;
-    record.evidence = reason;
+    if (!isBypassed) record.masked = true;
+    record.evidence = why;
     this.publish();
   }
 }

@@ -14,7 +14,7 @@
  */
 import { defined, type Json } from '../../base/json.ts';
 import { type Abilities, listAbilities } from '../../cluster/abilities.ts';
-import type { Cluster } from '../../cluster/cluster.ts';
+import type { Cluster, Miss } from '../../cluster/cluster.ts';
 import {
   needsPeers,
   plannedAim,
@@ -216,7 +216,22 @@ export class Nemesis {
     for (const logged of this.#log.faults) {
       const { family, kind } = logged.record;
       const lack = findLack(this.#findRequirements(family), kind, this.#options.lacks?.());
-      if (lack !== undefined) logged.mask(lack);
+      if (lack !== undefined) logged.withdraw({ why: lack });
+    }
+  }
+
+  /** Call at the end of the run. Withdraws the confirmation of each fault that has touched nothing of the system. */
+  async withdrawMisses(): Promise<void> {
+    const { cluster } = this.#options.ledger;
+    for (const logged of this.#log.faults) {
+      const { family, kind, nodes, confirmed, masked } = logged.record;
+      if (masked === true || family === PROGRESS) continue;
+      const abilities = requiredAbilities(this.#findRequirements(family), kind);
+      const miss = await cluster
+        .findMiss?.(abilities, nodes)
+        .catch((error: unknown): Miss => ({ why: `what it met is unknown: ${messageOf(error)}` }));
+      // A bypass also explains why a probe has failed.
+      if (miss !== undefined && (confirmed || miss.isBypassed === true)) logged.withdraw(miss);
     }
   }
 

@@ -107,7 +107,7 @@ describe('power loss of local processes', () => {
     assert.deepEqual([run(list), fs.readdirSync(outside)], [synced, []]);
   });
 
-  it('should cut the power without strace, and say what that costs', async () => {
+  it('should cut the power without strace, but not count that cut', async () => {
     const { PATH } = process.env;
     process.env.PATH = import.meta.dirname;
     await using idler = await Promise.try(() => new Idler({ command: '/bin/sleep' })).finally(
@@ -115,8 +115,9 @@ describe('power loss of local processes', () => {
     );
     await idler.cluster.start();
     fs.writeFileSync(idler.at('log'), 'x');
-    assert.equal((await idler.cut()).confirmed, true);
-    assert.match(idler.cluster.notes.join(), /No syncs were held back .* install the package strace/);
+    const { confirmed, masked, evidence } = await idler.cut();
+    assert.deepEqual([confirmed, masked], [false, true]);
+    assert.match(evidence, /were not held back.* install the package strace/);
   });
 
   it('should not count a cut of a node that keeps nothing in its data directory', async () => {

@@ -1,7 +1,8 @@
 /** Connections through the proxies of local processes behave as TCP would, also when their dialler is unknown. */
 import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { isPortFree, listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
 import { takeCensus } from '../../../harness/external/processes/census.ts';
 import { ProxyNetwork } from '../../../harness/external/processes/network.ts';
@@ -80,11 +81,35 @@ describe('the proxies of local processes', () => {
 
   it('should connect a node past the cut of another', async () => {
     await network.cut(CB);
-    assert.match(network.notes.join(), /No node connected/);
+    assert.match(String(network.findMiss()?.why), /no node connected/);
     const [a, b] = await pair();
     a.write('!');
     await until(() => b.bytesRead === 1);
-    assert.deepEqual(network.notes, []);
+    assert.equal(network.findMiss(), undefined);
+  });
+
+  it('should count traffic that ended before the fault, but not that of a node to itself', async () => {
+    const port = (server.address() as AddressInfo).port;
+    keep(connect({ host: '127.0.0.1', port: await network.proxy(NODES, 'a', () => port) }));
+    await once(server, 'connection');
+    await network.cut(AB);
+    await network.heal(AB);
+    assert.match(String(network.findMiss()?.why), /no node connected/);
+    const [a, b] = await pair();
+    a.resetAndDestroy();
+    await until(() => b.destroyed);
+    await network.cut(AB);
+    assert.equal(network.findMiss(), undefined);
+  });
+
+  it('should see UDP at the address of a proxy as a bypass, and no other UDP', async () => {
+    await pair();
+    for (const port of [0, proxyPort]) {
+      await using udp = createSocket('udp4').bind(port, '127.0.0.1');
+      await once(udp, 'listening');
+      await network.cut(AB);
+      assert.equal(network.findMiss()?.isBypassed, port === 0 ? undefined : true);
+    }
   });
 
   it('should keep an unknown dialler behind every cut', async () => {

@@ -173,7 +173,9 @@ describe('a service as local processes', () => {
     await nodes.hears('n1', 'n2');
     const fault = await nodes.inject(partition, 'n1');
     assert.deepEqual(await fault.confirm(), { confirmed: false, evidence: '2 of 4 cut links silent' });
-    assert.match(nodes.cluster.notes.join(), /n1 connected to port \d+ of n2 directly.*connect to `reach`/);
+    const { why, isBypassed } = await nodes.cluster.findMiss(['cut'], fault.nodes);
+    assert.match(why, /n1 connected to port \d+ of n2 directly.*give peers only `reach`/);
+    assert.ok(isBypassed);
     await fault.heal();
   });
 

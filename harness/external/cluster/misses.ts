@@ -1,0 +1,30 @@
+/**
+ * Finds the faults that have touched nothing of an external system. The harness responds to probes in the nodes' place,
+ * so a probe confirms a cut even if the nodes talk by another way, and a full disk even if they keep their data
+ * elsewhere.
+ *
+ * The evidence is that of the whole run. So a fault counts although the nodes happened to be idle while it lasted.
+ */
+import { formatList } from '../../base/words.ts';
+import { type Ability, listAbilities } from '../../cluster/abilities.ts';
+import type { Miss } from '../../cluster/cluster.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Deployment } from '../deployment.ts';
+
+const OF_LINKS = listAbilities('link');
+/** The other faults of a disk are confirmed by the files or system calls that they meet. */
+const OF_FILES: readonly Ability[] = ['disk-full', 'disk-failing', 'disk-slow', 'rollback'];
+
+/** See `Cluster.findMiss`. */
+export async function findMiss(
+  deployment: Pick<Deployment, 'findLinkMiss' | 'hasFiles'>,
+  abilities: readonly Ability[],
+  nodes: readonly NodeId[],
+): Promise<Miss | undefined> {
+  if (abilities.some((ability) => OF_LINKS.includes(ability))) return deployment.findLinkMiss?.();
+  if (!abilities.some((ability) => OF_FILES.includes(ability))) return undefined;
+  for (const node of nodes) if ((await deployment.hasFiles?.(node)) !== false) return undefined;
+  return {
+    why: `the data directory of ${formatList(nodes)} has no file, so the fault met none; keep the data in \`data\``,
+  };
+}
