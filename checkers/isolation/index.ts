@@ -19,7 +19,7 @@ import { findCycles } from './cycle-kinds.ts';
 import { doubtOf, examinedIn } from './doubts.ts';
 import { Explainer } from './explain.ts';
 import { Footprints } from './graph/footprints.ts';
-import { levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
+import { COMPLETIONS, levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
 import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
@@ -42,6 +42,11 @@ export interface IsolationOptions {
    * each client's transactions take effect in the order in which the client ran them.
    */
   readonly isTimed?: boolean;
+  /**
+   * Set to true if nobody recorded when the transactions began. The levels that need real time cannot be checked then.
+   * Unlike `isTimed: false`, this does not change what the other levels require.
+   */
+  readonly lacksStarts?: boolean;
   /** The time after which the verdict is `unknown`. Default: 60,000. */
   readonly timeoutMs?: number;
   /**
@@ -116,7 +121,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const { transactions, kind, contents } = recorded;
   const begun = performance.now();
   const { timeoutMs = DEFAULT_TIMEOUT_MS, isTimed = true, assume = {}, othersMs } = options;
-  const scale = isTimed ? TIMED : TIMELESS;
+  const scale = !isTimed ? TIMELESS : options.lacksStarts === true ? COMPLETIONS : TIMED;
   const question = questionOf(options, scale);
   const versions = contents.versions();
   const footprints = new Footprints(versions, transactions.length);

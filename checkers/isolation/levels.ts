@@ -187,8 +187,16 @@ export const TIMED: Scale = {
   nameOf: (level) => level,
 };
 
+/** The scale for histories without invocations. Each level means what it always does, but real time is unknown. */
+export const COMPLETIONS: Scale = {
+  ...TIMED,
+  levels: usual.filter((level) => LEVELS[level].order !== 'real-time'),
+  strongest: 'strong-session-serializable',
+  nameOf: (level) => (LEVELS[level].order === 'real-time' ? undefined : level),
+};
+
 /**
- * The scale for histories without times or invocations. The tools for such histories (Plume, PolySI, AWDIT) include
+ * The scale for formats without times. The tools for such histories (Plume, PolySI, AWDIT) include
  * session order at every level. What they call read committed is monotonic atomic view here.
  */
 export const TIMELESS: Scale = {

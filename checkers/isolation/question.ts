@@ -2,8 +2,9 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import { worst, type Validity } from '../../harness/history/checker.ts';
 import { impliedBy, isCycle, levelWithout, orderIn, WRONG_RESPONSE } from './anomalies.ts';
+import type { Assumptions } from './graph/assumptions.ts';
 import { requireLevel } from './level-names.ts';
-import { weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
+import { TIMED, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import type { Anomaly } from './report.ts';
 
 export interface Question {
@@ -26,10 +27,20 @@ const latest = (orders: readonly KnownOrder[]): KnownOrder =>
   orders.reduce((one, other) => (ORDERS.indexOf(other) > ORDERS.indexOf(one) ? other : one), 'none');
 
 export function questionOf(
-  options: { readonly consistency?: readonly Level[]; readonly anomalies?: readonly string[] },
+  options: {
+    readonly consistency?: readonly Level[];
+    readonly anomalies?: readonly string[];
+    readonly assume?: Assumptions;
+  },
   scale: Scale,
 ): Question {
   const { consistency = [scale.strongest], anomalies } = options;
+  if (scale !== TIMED) {
+    const timed = anomalies?.find((name) => orderIn(name) === 'real-time');
+    if (timed !== undefined) throw needsRealTime(timed, 'choose an anomaly that ignores real time');
+    if (options.assume?.linearizableKeys === true)
+      throw needsRealTime('the assumption of linearizable keys', 'leave it out, or assume sequential keys');
+  }
   if (anomalies === undefined) return ofLevels(consistency, scale);
   const forbids = ({ name }: Anomaly): boolean =>
     name === WRONG_RESPONSE || anomalies.some((asked) => impliedBy(name).has(asked));
@@ -48,13 +59,17 @@ export function questionOf(
   };
 }
 
+function needsRealTime(what: string, remedy: string): UsageError {
+  return new UsageError(
+    `${what} needs real time, but the history does not say when transactions began; ${remedy}`,
+  );
+}
+
 function ofLevels(consistency: readonly Level[], { nameOf, definitionOf }: Scale): Question {
   const asked = consistency.map((level) => {
     const name = nameOf(requireLevel(level, 'consistency'));
     if (name !== undefined) return name;
-    throw new UsageError(
-      `${level} cannot be checked, because the history has no timestamps; choose a level that ignores real time`,
-    );
+    throw needsRealTime(level, 'choose a level that ignores real time');
   });
   const all = new Set(asked.flatMap(weakerThan));
   return {

@@ -2,15 +2,15 @@
  * A bank: `transfer` moves money between accounts, and `read` returns all balances. Transfers keep the total. So each
  * read must show the same total, whatever transfers crashed or failed. A read that shows half of a transfer violates
  * snapshot isolation. No balance may be negative, unless the bank gives credit. Balances are a map, or a list in which
- * the accounts count from 0.
+ * the accounts count from 0. An account may come and go with the transfers that name it, but not without them.
  *
  * The model `bank` also compares the balances with the transfers. It needs the balances at first, and more time.
  */
 import { compare, isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
-import type { Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Examined, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
-import type { Call } from '../../harness/history/operation.ts';
+import { earliestIndex, type Call } from '../../harness/history/operation.ts';
 import { isJsonObject, setElements, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
@@ -175,11 +175,72 @@ function likelyTotal(statements: readonly Statement[], transfers: readonly Call[
   return voters[votes.indexOf(Math.max(...votes))];
 }
 
+/** An account with money that only one of two reads has. */
+interface Stray extends Flaw {
+  readonly other: Answered;
+}
+
+/** The accounts of a transfer. Undefined unless it has Jepsen's fields `from` and `to`. */
+function listAccounts({ invoke: { value } }: Call): string[] | undefined {
+  const names = isJsonObject(value) ? [value['from'], value['to']] : [null];
+  return names.every((name) => typeof name === 'string' || typeof name === 'number')
+    ? names.map(String)
+    : undefined;
+}
+
+/**
+ * Compares the accounts of each read with those of the read before, because a history does not say which accounts the
+ * bank has. Only transfers that had begun count, so that no later operation can clear a violation.
+ */
+function findStrayAccounts(statements: readonly Statement[], transfers: readonly Call[]): Stray[] {
+  const reads = statements.map(({ read }) => read).sort((a, b) => returnOf(a) - returnOf(b));
+  const explained = new Set<string>();
+  const strays: Stray[] = [];
+  const addStrays = (read: Answered, other: Answered): void => {
+    for (const [value, balance] of Object.entries(read.completion.value as Record<string, Decimal>)) {
+      if (explained.has(value) || Object.hasOwn(other.completion.value as JsonObject, value)) continue;
+      if (compare(balance, 0) === 0) continue;
+      strays.push({ read, other, value });
+      explained.add(value);
+    }
+  };
+  for (let at = 1, next = 0; at < reads.length; at++) {
+    for (; next < transfers.length && earliestIndex(transfers[next].invoke) <= returnOf(reads[at]); next++) {
+      const accounts = listAccounts(transfers[next]);
+      if (accounts === undefined) return strays;
+      for (const account of accounts) explained.add(account);
+    }
+    addStrays(reads[at], reads[at - 1]);
+    addStrays(reads[at - 1], reads[at]);
+  }
+  return strays;
+}
+
+function strayAccount({ read, other, value }: Stray): Problem {
+  return {
+    title: `Unexpected account ${value}`,
+    explanation:
+      `The read at operation ${read.invoke.index} found money in account ${value}. The read at operation ` +
+      `${other.invoke.index} has no such account, and no transfer had named it.`,
+    operations: entriesOf([other, read]),
+    ...blame('unexpected account', read, `found money in account ${value}, which another read lacks`),
+  };
+}
+
+/** Without a given total, a single read is compared only with itself. */
+function countEvidence(statements: readonly Statement[], isTotalGiven: boolean): Examined {
+  const reads = statements.filter(({ isEmpty }) => !isEmpty).length;
+  if (isTotalGiven || reads !== 1) return readsExamined(reads);
+  const remedy =
+    'Only one read succeeded. Give the total of the bank (--total in splitbrain check), or read more often.';
+  return { judged: 0, what: 'reads with a known total', remedy };
+}
+
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
   const statements = answered(calls, 'read').map(statementOf);
   const whole = statements.filter(({ blank }) => blank === undefined);
-  const expected =
-    given === undefined ? likelyTotal(whole, callsOf(calls, 'transfer')) : { total: given, rounding: 0 };
+  const transfers = callsOf(calls, 'transfer');
+  const expected = given === undefined ? likelyTotal(whole, transfers) : { total: given, rounding: 0 };
   const { total } = expected;
   const { wrong = [], right = [] } = Object.groupBy(whole, (each) =>
     agree(each, expected) ? 'right' : 'wrong',
@@ -205,9 +266,10 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
           `found account ${value} overdrawn, but negative balances are not allowed`,
         ),
       })),
+      finding('with an unexpected account', findStrayAccounts(right, transfers), strayAccount),
     ],
     { reads: statements.length, total },
-    readsExamined(statements.filter(({ isEmpty }) => !isEmpty).length),
+    countEvidence(statements, given !== undefined),
   );
 }
 

@@ -3,80 +3,128 @@
  * the value of a `send` or `poll` is a list of steps: `[send, log, message]`, answered with `[offset, message]` in the
  * message's place, and `[poll]`, answered with `[poll, { log: [[offset, message], …] }]`.
  *
- * Such a poll does not say where it began. A consumer goes on behind the last message that it got. Its position is
- * unknown after an `assign` or a poll without an answer, and always under `subscribe`, where the broker may move it.
+ * Such a poll does not say where it began. A consumer goes on behind the last message that it got, for as long as the
+ * log stays assigned to it. Its position is unknown after a poll with an unknown outcome, and always under `subscribe`,
+ * where the broker may move it.
  *
  * A `txn` promises more than these rules check, so it makes the verdict `unknown`.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { UsageError } from '../../harness/base/errors.ts';
-import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
-import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
+import { canonical, equal, isJsonObject, setElements, type Json } from '../../harness/base/json.ts';
+import type { Call, Operation, OperationType, ProcessId } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { workloadChecker } from '../common/known-functions.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
-import { arePairs, FINAL_POLLS, FUNCTIONS, judgeEnded } from './kafka.ts';
+import { arePairs, FINAL_POLLS, FUNCTIONS, isPair, judgeEnded, logName, type Pair } from './kafka.ts';
 
 type Step = readonly [f: 'send' | 'poll', logOrMessages?: Json, message?: Json];
 
-/** The next offset of a consumer in each log, as far as it is known. */
-type Positions = Map<string, number>;
+/** Where a consumer goes on in one log. */
+interface Position {
+  /** The offset behind the last message of a successful poll. */
+  readonly next: number | undefined;
+  /** The offset behind a later poll that failed. Some clients go back after such a poll, and others go on. */
+  readonly behindFailed?: number;
+}
 
-function stepsOf({ value }: Operation): readonly Step[] | undefined {
+class Consumer {
+  readonly #positions = new Map<string, Position>();
+  #isSubscribed = false;
+
+  /** Follows an `assign` or a `subscribe`. */
+  choose({ invoke: { f, value }, completion }: Call): void {
+    if (completion?.type === 'fail') return;
+    this.#isSubscribed = f === 'subscribe' || (this.#isSubscribed && completion?.type !== 'ok');
+    const logs = isJsonObject(value) ? setElements(value) : value;
+    const kept = new Set(f === 'assign' && Array.isArray(logs) ? logs.map(logName) : []);
+    for (const log of this.#positions.keys()) if (!kept.has(log)) this.#positions.delete(log);
+  }
+
+  /** Moves behind the polled messages. Returns the offsets at which the poll had to begin in their logs. */
+  poll(polled: Json, outcome: OperationType): Json {
+    const begins: [string, number][] = [];
+    for (const [log, pairs] of listPolled(polled)) {
+      const { next, behindFailed = Infinity } = this.#positions.get(log) ?? {};
+      if (next !== undefined) begins.push([log, pairs[0][0] < behindFailed ? next : behindFailed]);
+      const behind = pairs[pairs.length - 1][0] + 1;
+      this.#positions.set(log, outcome === 'ok' ? { next: behind } : { next, behindFailed: behind });
+    }
+    if (outcome === 'info') this.#positions.clear();
+    return Object.fromEntries(begins);
+  }
+
+  /** The broker may move a subscriber between two calls, but not within one. */
+  beginCall(): void {
+    if (this.#isSubscribed) this.#positions.clear();
+  }
+}
+
+/** The logs in which a poll found messages. */
+function listPolled(polled: Json = null): (readonly [log: string, pairs: readonly Pair[]])[] {
+  return Object.entries(isJsonObject(polled) ? polled : {}).flatMap(([log, pairs]) =>
+    arePairs(pairs) && pairs.length > 0 ? [[log, pairs] as const] : [],
+  );
+}
+
+function stepsOf(entry: Operation | undefined): readonly Step[] | undefined {
   const isStep = (step: Json): boolean => Array.isArray(step) && (step[0] === 'send' || step[0] === 'poll');
-  return Array.isArray(value) && value.every(isStep) ? (value as readonly Step[]) : undefined;
+  return Array.isArray(entry?.value) && entry.value.every(isStep)
+    ? (entry.value as readonly Step[])
+    : undefined;
+}
+
+/**
+ * The calls with an unknown outcome that took effect, because a successful poll returned one of their messages. An
+ * offset alone does not show that: a transaction gets its offsets before it commits.
+ */
+function findCommitted(calls: readonly Call[]): Set<Call> {
+  const senders = new Map<string, Call>();
+  for (const call of calls.filter(({ completion }) => completion?.type === 'info'))
+    for (const [f, log = null, message = null] of stepsOf(call.invoke) ?? [])
+      if (f === 'send') senders.set(canonical([logName(log), message]), call);
+  if (senders.size === 0) return new Set();
+  const polled = calls
+    .flatMap(({ completion }) => (completion?.type === 'ok' ? (stepsOf(completion) ?? []) : []))
+    .flatMap(([f, messages]) => (f === 'poll' ? listPolled(messages) : []))
+    .flatMap(([log, pairs]) => pairs.map(([, message]) => canonical([log, message])));
+  return new Set(polled.flatMap((message) => senders.get(message) ?? []));
 }
 
 /** Gives each step a call of its own, in the form of kafka.ts. */
 function withoutSteps(calls: readonly Call[]): Call[] {
-  const consumers = new Map<ProcessId, Positions>();
-  const subscribers = new Set<ProcessId>();
+  const consumers = new Map<ProcessId, Consumer>();
+  const committed = findCommitted(calls);
   return calls.flatMap((call) => {
     const { process, f, key } = call.invoke;
-    if (f === 'subscribe') subscribers.add(process);
-    if (f === 'assign') subscribers.delete(process);
-    if (f === 'assign' || subscribers.has(process)) consumers.delete(process);
+    const consumer = getOrInsert(consumers, process, () => new Consumer());
+    if (f === 'assign' || f === 'subscribe') consumer.choose(call);
     const steps = (f === 'send' || f === 'poll') && key === undefined ? stepsOf(call.invoke) : undefined;
-    if (steps === undefined) return [call];
-    const positions = consumers.get(process) ?? new Map<string, number>();
-    consumers.set(process, positions);
-    return callsOfSteps(call, steps, positions);
+    return steps === undefined ? [call] : splitCall(call, steps, consumer, committed.has(call));
   });
 }
 
-function callsOfSteps({ invoke, completion }: Call, steps: readonly Step[], positions: Positions): Call[] {
-  const answers = completion?.type === 'ok' ? stepsOf(completion) : steps;
-  if (answers?.length !== steps.length) {
-    const got = show(completion?.value);
+function splitCall(call: Call, steps: readonly Step[], consumer: Consumer, hasCommitted: boolean): Call[] {
+  const { invoke, completion } = call;
+  const recorded = stepsOf(completion);
+  const isWhole = recorded?.length === steps.length;
+  if (completion?.type === 'ok' && !isWhole) {
+    const got = show(completion.value);
     throw new UsageError(`operation ${invoke.index}: expected a result for each of its steps, got ${got}`);
   }
+  const outcome = completion?.type ?? 'info';
+  consumer.beginCall();
   return steps.map(([f, key = null, message = null], place) => {
-    const answer = answers[place][f === 'send' ? 2 : 1] ?? {};
-    if (f === 'poll' && completion?.type !== 'ok') positions.clear();
+    const value = (isWhole ? recorded : steps)[place][f === 'send' ? 2 : 1] ?? {};
+    const isStored = f === 'send' && hasCommitted && isPair(value) && equal(value[1], message);
     return {
       invoke:
         f === 'send'
           ? { ...invoke, f, key, value: message }
-          : { ...invoke, f, value: advance(positions, answer) },
-      completion: completion && { ...completion, f, value: answer },
+          : { ...invoke, f, value: consumer.poll(value, outcome) },
+      completion: completion && { ...completion, f, value, type: isStored ? 'ok' : outcome },
     };
   });
-}
-
-/** Moves the consumer behind the polled messages. Returns where it was in their logs. */
-function advance(positions: Positions, polled: Json): Json {
-  const before: [string, number][] = [];
-  for (const [log, pairs] of Object.entries(isJsonObject(polled) ? polled : {})) {
-    const [from, last] = [positions.get(log), arePairs(pairs) ? pairs.at(-1) : undefined];
-    if (from !== undefined) before.push([log, from]);
-    if (last !== undefined) positions.set(log, last[0] + 1);
-  }
-  return Object.fromEntries(before);
-}
-
-/** Maelstrom's histories have their final polls as successful, but without the messages. */
-function lacksFinalPolls(calls: readonly Call[]): boolean {
-  const last = calls.findLast(({ completion }) => completion?.type === 'ok' && completion.f !== 'assign');
-  return equal(last?.completion?.value ?? null, [['poll']]);
 }
 
 /** Fails if a log breaks a rule. `unknown` if the polls did not get as far as an acknowledged message. */
@@ -84,8 +132,5 @@ export const recordedKafka = workloadChecker({
   name: 'kafka',
   functions: [...FUNCTIONS, 'assign', 'subscribe'],
   harmless: ['crash', 'debug-topic-partitions'],
-  judge: (calls) =>
-    judgeWithBlankReads(withoutSteps(calls), FINAL_POLLS, (variant) =>
-      judgeEnded(variant, lacksFinalPolls(calls)),
-    ),
+  judge: (calls) => judgeWithBlankReads(withoutSteps(calls), FINAL_POLLS, judgeEnded),
 });

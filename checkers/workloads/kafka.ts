@@ -48,13 +48,16 @@ export const FINAL_POLLS = { f: FINAL_POLL, empty: {} };
 const POLLS = ['poll', FINAL_POLL];
 export const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
 
-type Pair = readonly [offset: number, message: Json];
+export type Pair = readonly [offset: number, message: Json];
 
 const isOffset = (value: Json): value is number => Number.isSafeInteger(value);
-const isPair = (value: Json): value is Pair =>
+export const isPair = (value: Json): value is Pair =>
   Array.isArray(value) && value.length === 2 && isOffset(value[0] as Json);
 export const arePairs = (value: Json): value is readonly Pair[] =>
   Array.isArray(value) && value.every(isPair);
+
+/** A poll names logs in the keys of a map, and these are always text. */
+export const logName = (key: Json): string => (typeof key === 'string' ? key : JSON.stringify(key));
 
 /** The rule that each kind of violation breaks. Causes come before their usual consequences. */
 const RULES = {
@@ -128,12 +131,14 @@ class Log {
   poll(call: Answered, pairs: readonly Pair[]): void {
     for (const [offset, value] of pairs) {
       const message = this.messages.of(value);
-      message.isPolled = true;
-      message.isKept ||= call.invoke.f === FINAL_POLL;
       this.#place({ offset, message, call });
-      if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
+      if (call.completion.type === 'ok') {
+        message.isPolled = true;
+        message.isKept ||= call.invoke.f === FINAL_POLL;
+        if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
+      }
       if (message.begun !== undefined && !precedes(call.completion, message.begun.invoke)) continue;
-      const why = message.whyAbsent(returnOf(call));
+      const why = message.whyAbsent(call.completion.index);
       if (why === undefined) continue;
       const did = `returned ${show(value)} at ${this.#at(offset)}, but ${why}`;
       this.#report('unexpected message', offset, call, did, message.failed ?? message.begun);
@@ -222,10 +227,17 @@ function unreadable({ index, f, type, value }: Operation): UsageError {
   return new UsageError(`operation ${index}: expected ${expected} in a ${f}, got ${show(value)}`);
 }
 
+/** A poll that did not succeed has delivered nothing, but the messages that it shows must still be those of the log. */
+function showsMessages(call: Call): call is Answered {
+  const polled = call.completion?.value;
+  const parts = isJsonObject(polled) ? Object.values(polled) : [];
+  return parts.length > 0 && parts.every(arePairs);
+}
+
 function judgeLogs(calls: readonly Call[]): Log[] {
   const logs = new Map<string, Log>();
   const logOf = (key: Json = null): Log => {
-    const name = typeof key === 'string' ? key : JSON.stringify(key);
+    const name = logName(key);
     return getOrInsert(logs, name, () => new Log(name));
   };
   const byLog = <T extends Json>(entry: Operation, fits: (part: Json) => part is T): Map<Log, T> => {
@@ -236,7 +248,7 @@ function judgeLogs(calls: readonly Call[]): Log[] {
   for (const call of callsOf(calls, 'send')) logOf(call.invoke.key).send(call);
   const polls = calls
     .filter(({ invoke }) => POLLS.includes(invoke.f))
-    .filter(hasAnswer)
+    .filter((call) => hasAnswer(call) || showsMessages(call))
     .map((call) => ({ call, polled: byLog(call.completion, arePairs) }));
   for (const { call, polled } of polls) for (const [log, pairs] of polled) log.poll(call, pairs);
   for (const { call, polled } of polls) {
@@ -245,7 +257,7 @@ function judgeLogs(calls: readonly Call[]): Log[] {
       const offsets = pairs.map(([offset]) => offset);
       log.judgePoll(call, asked.get(log) ?? offsets[0], offsets);
     }
-    if (call.invoke.f !== FINAL_POLL) continue;
+    if (call.invoke.f !== FINAL_POLL || call.completion.type !== 'ok') continue;
     for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.end = call;
   }
   const commits = callsOf(calls, 'commit').map(({ invoke }) => ({
@@ -270,11 +282,6 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
   };
 }
 
-function countUnpolled(logs: readonly Log[]): number {
-  const messages = logs.flatMap((log) => log.messages.all());
-  return messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
-}
-
 function verdictOnLogs(logs: readonly Log[]): Verdict {
   const found = Map.groupBy(
     logs.flatMap(({ anomalies }) => [...anomalies.values()]),
@@ -282,7 +289,7 @@ function verdictOnLogs(logs: readonly Log[]): Verdict {
   );
   const messages = logs.flatMap((log) => log.messages.all());
   const polled = messages.filter(({ isPolled }) => isPolled).length;
-  const unpolled = countUnpolled(logs);
+  const unpolled = messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;
   const rest = unpolled === 0 ? '' : `, and ${unpolled} that no poll returned`;
   return verdictOn(
     `${plural(polled, 'polled message')} in ${plural(logs.length, 'log')}${rest}`,
@@ -347,22 +354,14 @@ function judgeKept(logs: readonly Log[]): Verdict {
   return { ...undecided(title, remedy, verdict.details), examined };
 }
 
-/**
- * The rules of `kafka` and `kafka-kept` together, for a history that has ended. If it lacks the results of its final
- * polls, the last messages of each log cannot be checked. They are left out, provided that most messages were polled.
- */
-export function judgeEnded(calls: readonly Call[], lacksFinalPolls: boolean): Verdict {
+/** The rules of `kafka` and `kafka-kept` together, for a history that has ended. */
+export function judgeEnded(calls: readonly Call[]): Verdict {
   const logs = judgeLogs(calls);
   for (const log of logs) log.judgeUnpolled();
   const verdict = verdictOnLogs(logs);
   if (verdict.valid === false) return verdict;
   const kept = judgeKept(logs);
-  if (kept.valid === true) return verdict;
-  const { examined } = verdict;
-  const count = countUnpolled(logs);
-  if (kept.valid === false || !lacksFinalPolls || examined === undefined || count >= examined.judged)
-    return kept;
-  return { ...verdict, examined: { ...examined, leftOut: [{ f: 'send', count, matters: false }] } };
+  return kept.valid === true ? verdict : kept;
 }
 
 /** Fails if the final polls lack an acknowledged message. `unknown` if they ended too early. */

@@ -20,6 +20,17 @@ const LEVELS: Readonly<Record<string, string>> = {
 };
 
 /**
+ * C4 includes the order of each session in every level. We do so only in its text format, so for its EDN files the test
+ * asks for that order. No level is prefix consistency with sessions, which implies both of these.
+ */
+const SESSION_LEVELS: Readonly<Record<string, string>> = {
+  ...LEVELS,
+  PC: 'prefix,causal',
+  SI: 'strong-session-snapshot-isolation',
+  SER: 'strong-session-serializable',
+};
+
+/**
  * Histories in which a transaction reads a value that no transaction wrote. Elle passes such reads. Here they are an
  * anomaly, which comes on top of the recorded ones. In one of them, two dependencies follow without the assumption
  * `wfr-keys`.
@@ -104,7 +115,7 @@ describe('splitbrain check of transactions', () => {
       },
       'should give the verdicts on weak and strong levels': async (directory) => {
         const questions = expectedRows(join(folder, 'transactions')).flatMap(({ file = '', ...row }) =>
-          Object.entries(LEVELS)
+          Object.entries(/^c4-.*\.edn$/.test(file) ? SESSION_LEVELS : LEVELS)
             .filter(([column]) => row[column] !== '?')
             .map(([column, level]) => ({ file, level, code: EXIT_CODES[row[column] ?? ''] })),
         );

@@ -13,6 +13,8 @@ const EXIT_CODES: Readonly<Record<string, number>> = { true: 0, false: 1, unknow
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'elle-cli/bank.json': ['--total', '100'],
   'elle-cli/bank-tidb.json': ['--total', '100'],
+  // Its only read shows nothing without the total.
+  'elle-cli/bank-neg.json': ['--total', '30'],
   // The entries name no process. One client reads while another one writes.
   'elle-cli/comments.json': ['--field', 'process=f,f=f'],
   // The file's adds have values [key, element], and Jepsen's checker took these pairs for elements.

@@ -325,9 +325,6 @@ export class HistoryBuilder {
       const remedy = 'remove the completions at the start of the file that have no invocation';
       throw this.source.malformed(line, `expected completions only, as in the earlier entries; or ${remedy}`);
     }
-    this.note(
-      'the history records no start (invoke entry) for any transaction, so only the order within each process was used',
-    );
     this.#take({ ...completion, type: 'invoke', value: withoutAnswers(completion.value) }, line);
     completion.index += 1;
   }

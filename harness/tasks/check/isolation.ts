@@ -43,12 +43,16 @@ export const isolationProperty: Property = {
     const result = judgeTransactions(recorded, {
       ...(levels !== undefined && { consistency: levels, othersMs }),
       ...defined({ anomalies, assume }),
+      isTimed: format !== 'plume',
       // Known only after the first operation was read.
-      isTimed: !source.info.timeless,
+      lacksStarts: source.info.timeless,
       init: init ?? null,
       timeoutMs,
     });
-    return { valid: result.valid, examined: result.examined, result, notes: suggestInit(result, init) };
+    const { valid, examined, asked } = result;
+    // The default level depends on what the history says about time.
+    const chosen = (levels ?? anomalies) === undefined && { consistency: asked.join() };
+    return { valid, examined, result, ...chosen, notes: suggestInit(result, init) };
   },
   async listProblems({ result }: Judgement<IsolationResult>, history) {
     return (await import('../../../checkers/isolation/checker.ts')).problemsOf(result, history);

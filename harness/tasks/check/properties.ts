@@ -304,7 +304,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
       path,
       format,
       notes: all,
-      ...describeRequest(name, options, source.info.timeless),
+      ...describeRequest(name, options),
       ...judgement,
       ...(options.report !== undefined && { shown: { history, isTimed: source.info.isTimed, explain } }),
     };
@@ -327,17 +327,13 @@ export function createTimeoutResult(
   options: CheckOptions,
 ): Checked & TimedJudgement {
   const summary = `The check was stopped because ${TIME_UP}.`;
-  const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options, false);
+  const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options);
   return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
 }
 
-function describeRequest(
-  name: PropertyName,
-  { checker, levels, anomalies }: CheckOptions,
-  isTimeless: boolean,
-): Requested {
+function describeRequest(name: PropertyName, { checker, levels, anomalies }: CheckOptions): Requested {
   if (checker !== undefined) return { checker };
   if (name !== 'isolation') return { consistency: name };
   if (anomalies !== undefined) return { anomalies: anomalies.join() };
-  return { consistency: levels?.join() ?? (isTimeless ? 'serializable' : 'strict-serializable') };
+  return { consistency: levels?.join() ?? 'strict-serializable' };
 }

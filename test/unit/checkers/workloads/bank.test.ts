@@ -39,11 +39,33 @@ describe('bank', () => {
 
   it('should reject a negative balance, unless the bank gives credit', () => {
     const overdrawn = { a: 11, b: -1 };
-    assert.deepEqual([valid({}, overdrawn), valid({ negativeBalances: true }, overdrawn)], [false, true]);
+    assert.deepEqual(
+      [valid({}, overdrawn), valid({ negativeBalances: true, total: 10 }, overdrawn)],
+      [false, true],
+    );
   });
 
   it('should reject an account without a balance', () => {
-    assert.deepEqual([valid({}, { a: 10, b: null }), valid({}, { a: 10, b: 0 })], [false, true]);
+    assert.deepEqual([valid({}, { a: 10, b: null }), valid({ total: 10 }, { a: 10, b: 0 })], [false, true]);
+  });
+
+  it('should reject money in an account that comes or goes, unless a transfer had named it', () => {
+    const [few, more] = [{ a: 10 }, { a: 5, z: 5 }].map((balances) => alone(0, 'read', null, balances));
+    const to = (account: string): Entry[] => alone(1, 'transfer', { from: 'a', to: account, amount: 5 });
+    const kinds = (...calls: Entry[][]) => judged(bank(), ...calls.flat()).problems.map(({ kind }) => kind);
+    for (const calls of [
+      [few, to('b'), more],
+      [more, to('b'), few],
+      [few, more, to('z')],
+    ])
+      assert.deepEqual(kinds(...calls), ['unexpected account']);
+    assert.deepEqual(kinds(few, to('z'), more), []);
+    assert.deepEqual(kinds(few, alone(1, 'transfer', ['a', 'z', 5]), more), []);
+    assert.equal(valid({}, { a: 10 }, { a: 10, z: 0 }), true);
+  });
+
+  it('should not compare a single read with itself', () => {
+    assert.deepEqual([valid({}, { a: 10 }), valid({ total: 10 }, { a: 10 })], ['unknown', true]);
   });
 
   it('should not mistake rounding for a lost cent', () => {

@@ -35,7 +35,7 @@ const WORKLOADS = {
   'pn-counter': [counter, 3, 4],
   broadcast: [set('broadcast'), '[1 1]', 'nil'],
   'g-set': [set('add'), '[1]', '[1 2]'],
-  kafka: [kafka, '[[0 0] [1 1]]', '[[0 0] [2 2]]'],
+  kafka: [kafka, '[[0 0] [1 1] [2 2]]', '[[0 0] [2 2]]'],
   echo: [(text) => [call(0, 'echo', '"a"', `{:echo "${text}"}`)], 'a', 'b'],
   'unique-ids': [(id) => [call(0, 'generate', 'nil', 1), call(1, 'generate', 'nil', id)], 2, 1],
   'lin-kv': [linKv, '[0 1]', '[0 2]'],
@@ -104,7 +104,7 @@ describe('a run of Maelstrom', () => {
       ['g-counter', counter(3).filter((entry) => entry !== PAUSE)],
       ['g-counter', counter('nil', 'fail')],
       ['g-counter', [call(0, 'add', 3, 3, 'info'), PAUSE, read(1, 0)]],
-      ['kafka', kafka('[[0 0]]')],
+      ['kafka', kafka('[[0 0] [1 1]]')],
       ['kafka', kafka('[[0 0] [1 1]]').slice(0, -1)],
       ['lin-kv', [...linKv('[0 1]'), call(0, 'cas', '[0 [1 2]]', undefined, 'fail')]],
     ])

@@ -107,6 +107,29 @@ describe('files of other tools', () => {
     assert.equal((await check(lost.replaceAll(':process', ':client'), options)).valid, false);
   });
 
+  it('should use the order of a process only for the levels that ask for it, also without invocations', async () => {
+    const txn = (process: number, step: string): string =>
+      `{:process ${process} :type :ok :f :txn :value [${step}]}\n`;
+    const stale = txn(0, '[:append :a 5]') + txn(0, '[:r :a []]') + txn(1, '[:r :a [5]]');
+    const levels = {
+      serializable: true,
+      'read-atomic': true,
+      causal: false,
+      'strong-session-serializable': false,
+    };
+    for (const [level, valid] of Object.entries(levels))
+      assert.equal((await check(stale, { levels: [level] })).valid, valid, level);
+    const { valid, consistency } = await check(stale, {});
+    assert.deepEqual([valid, consistency], [false, 'strong-session-serializable']);
+    assert.equal((await check(stale.replace(':process 0', ':process 2'), {})).valid, true);
+    for (const options of [
+      { levels: ['strict-serializable'] },
+      { anomalies: ['G-single-realtime'] },
+      { assume: { linearizableKeys: true } },
+    ])
+      await assert.rejects(check(stale, options), /needs real time, but the history does not say when/);
+  });
+
   it('should take balances as a list', async () => {
     const bank = (last: string): string =>
       call('read', 'nil', '[5 5]') +
@@ -118,26 +141,4 @@ describe('files of other tools', () => {
     }
     assert.equal((await check(call('read', 'nil', '[]'), { checker: 'bank' })).valid, 'unknown');
   });
-
-  const sends = [0, 1, 2]
-    .map((at) => call('send', `[[:send "a" ${at}]]`, `[[:send "a" [${at} ${at}]]]`))
-    .join('');
-  const poll = (...offsets: number[]): string =>
-    call('poll', '[[:poll]]', `[[:poll {"a" [${offsets.map((at) => `[${at} ${at}]`).join(' ')}]}]]`);
-  const assign = call('assign', '["a"]');
-  const polls = {
-    'that go on': [poll(0) + poll() + poll(1, 2), true],
-    'that go back': [poll(0, 1) + poll(1, 2), false],
-    'that go back after an assign': [poll(0, 1) + assign + poll(1, 2), true],
-    'that go back under subscribe': [call('subscribe', '["a"]') + poll(0, 1) + poll(1, 2), true],
-    'that skip a message': [poll(0) + poll(2) + assign + poll(1), false],
-    'that begin behind a lost message': [poll(1, 2), false],
-    'that end early': [poll(0, 1), 'unknown'],
-    'beside transactions': [poll(0, 1, 2) + call('txn', '[[:poll]]'), 'unknown'],
-  };
-  for (const [name, [text, valid]] of Object.entries(polls)) {
-    it(`should judge Kafka's polls ${name} as ${valid}`, async () => {
-      assert.equal((await check(sends + text, { checker: 'kafka' })).valid, valid);
-    });
-  }
 });
