@@ -8,10 +8,11 @@ import {
   brokenIn,
   brokenInClient,
   brokenTitle,
+  UNREADABLE,
   type AssertionEntry,
   type Broken,
 } from '../../harness/history/assertions.ts';
-import type { Checker, Problem } from '../../harness/history/checker.ts';
+import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { problemKind } from '../../harness/history/problem-kind.ts';
 import type { Marked } from '../../harness/history/recovery.ts';
@@ -87,17 +88,30 @@ function ofClients(history: History): Problem[] {
   return [...problems.values()];
 }
 
+/** A record that cannot be read may have been a violation. */
+function findUnreadable(logs: CheckContext['logs']): Problem[] {
+  return Object.entries(logs).flatMap(([node, log]) => {
+    const entry = log.find(({ event }) => event === UNREADABLE);
+    if (entry === undefined) return [];
+    const sentence = `${node} wrote an assertion record that cannot be read, so a violation may be missing.`;
+    const explanation =
+      `The record is ${canonical(entry['message'] ?? null)}. Pass a boolean as the condition, let only one process ` +
+      'of a node use the SDK at a time, and in C++ call fflush(nullptr) after an assertion.';
+    return [{ title: 'Unreadable assertion record', sentence, explanation, nodes: [node] }];
+  });
+}
+
 /** A search and a repro show the summary without a code frame, so it names the line itself. */
 function summaryOf({ sentence, stack }: Partial<Problem> = {}): string | undefined {
   return stack === undefined ? sentence : sentence?.replace(/\.$/, () => `, at ${stack}.`);
 }
 
-/** Fails if an `always` or an invariant of the target was broken. Applies only if the run tested one. */
+/** Fails if an `always` or an invariant of the target was broken. Applies only if the run may have tested one. */
 export const assertions: Checker = {
   name: ASSERTIONS,
   prefixClosed: true,
   applies: (history, logs = {}, watched = []) =>
-    [assertionsIn(logs, 'always'), watched, brokenIn(history), ofClients(history)].some(
+    [assertionsIn(logs, 'always'), watched, brokenIn(history), ofClients(history), findUnreadable(logs)].some(
       ({ length }) => length > 0,
     ),
   check(history, { logs, startedMs, watched = [] }) {
@@ -114,11 +128,11 @@ export const assertions: Checker = {
       ...failed.map(({ node, entry }) => ofLog(node, entry, startedMs)),
       ...ofClients(history),
     ];
-    const problems = broken.length > 0 ? broken : doubted.map(ofHistory);
+    const problems = broken.length > 0 ? broken : [...doubted.map(ofHistory), ...findUnreadable(logs)];
     const names = [...logged.map(({ entry }) => entry.name), ...seen.map(({ value }) => value.broken)];
     const tested = new Set([...names, ...watched]).size;
     return {
-      valid: broken.length === 0 && (doubted.length === 0 || 'unknown'),
+      valid: broken.length === 0 && (problems.length === 0 || 'unknown'),
       summary: summaryOf(problems.at(0)) ?? `${plural(tested, 'invariant')} held.`,
       problems,
       examined: {

@@ -118,7 +118,7 @@ export class OutputLog {
   output(text: string, time = Date.now(), since?: number): void {
     const lines = text
       .split(/\r?\n/)
-      .filter((line) => !this.assertions.takeLine(line, since))
+      .map((line) => this.assertions.takeLine(line, since))
       .map((line) => hideText(this.#takeEvent(line)))
       .filter((line) => line !== '');
     const all = [...this.#shown, ...lines];

@@ -55,6 +55,9 @@ export function isDeclaration(entry: LogEntry): entry is Declaration {
   return event === DECLARED && (kind === 'always' || kind === 'sometimes') && typeof name === 'string';
 }
 
+/** The event of a record of an SDK that could not be read. Its `message` has the text. */
+export const UNREADABLE = 'unknown-sdk-line';
+
 /** The entries of `always` or of `sometimes` in all logs, each with its node. */
 export function assertionsIn(
   logs: CheckContext['logs'],

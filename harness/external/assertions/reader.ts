@@ -2,11 +2,16 @@
  * Puts the assertions of a program that uses an Antithesis SDK into its node's log. They come from the SDK's file, or
  * from the program's output where splitbrain cannot choose that file. They have no times, so the file is polled.
  */
-import { type SdkEntry, translateSdkLine } from './format.ts';
+import { UNREADABLE } from '../../history/assertions.ts';
+import { isWhole } from './file.ts';
+import { describeUnreadable, type SdkEntry, SdkTranslator } from './format.ts';
 
 const POLL_MS = 100;
 
-/** Returns the new lines of the SDK's file. `hasExited`: no further lines will come. */
+/**
+ * Returns the new lines of the SDK's file. The last item is the text behind the last line break, which may come again.
+ * `hasExited`: no further lines will come.
+ */
 export type AssertionSource = (hasExited: boolean) => readonly string[] | Promise<readonly string[]>;
 
 export class AssertionReader {
@@ -14,6 +19,7 @@ export class AssertionReader {
   readonly #fail: (error: unknown) => void;
   /** What the current process has logged. A program may write the format itself, and repeat its lines. */
   readonly #logged = new Set<string>();
+  #translator = new SdkTranslator();
   #source: AssertionSource | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** When the source was last read, or else the program was started. */
@@ -28,24 +34,19 @@ export class AssertionReader {
   /** Call at each start of the program. */
   reset(): void {
     this.#logged.clear();
+    this.#translator = new SdkTranslator();
     this.#readAt = Date.now();
   }
 
   /**
-   * Logs the assertion in this line, if it has one. Returns false unless an SDK has written the line.
+   * Logs the assertions in a line of the program's output. Returns the text that is not from an SDK.
    *
    * @param since the earliest time at which the line may have been written, unless that is now
    */
-  takeLine(line: string, since?: number): boolean {
-    const entries = translateSdkLine(line);
-    for (const entry of entries ?? []) {
-      const { name, held } = entry.fields;
-      const key = JSON.stringify([entry.event, name, held]);
-      const fields = held === false && since !== undefined ? { ...entry.fields, since } : entry.fields;
-      if (!this.#logged.has(key)) this.#log({ ...entry, fields });
-      this.#logged.add(key);
-    }
-    return entries !== undefined;
+  takeLine(line: string, since?: number): string {
+    const { entries, rest } = this.#translator.translate(line);
+    for (const entry of entries) this.#logOnce(entry, since);
+    return rest;
   }
 
   /** Reads from the source until `read(true)`. Without `isPolled`, only each call of `read` does. */
@@ -53,26 +54,48 @@ export class AssertionReader {
     this.#source = source;
     clearTimeout(this.#timer);
     const poll = async (): Promise<void> => {
-      await this.read(false);
+      await this.#read({ hasExited: false, isFinal: false });
       if (this.#source === source) this.#timer?.refresh();
     };
     this.#timer = isPolled ? setTimeout(() => void poll(), POLL_MS).unref() : undefined;
   }
 
-  /** If the source is synchronous, its lines are in the log before this method returns. Never rejects. */
-  async read(hasExited: boolean): Promise<void> {
+  /**
+   * Reads at an exit or at the end of a run, when each record must be whole. If the source is synchronous, its lines
+   * are in the log before this method returns. Never rejects.
+   */
+  read(hasExited: boolean): Promise<void> {
+    return this.#read({ hasExited, isFinal: true });
+  }
+
+  async #read({ hasExited, isFinal }: Readonly<Record<'hasExited' | 'isFinal', boolean>>): Promise<void> {
     const source = this.#source;
     if (source === undefined) return;
     const since = this.#readAt;
     this.#readAt = Date.now();
     if (hasExited) this.#stop();
     try {
-      const lines = source(hasExited);
-      for (const line of lines instanceof Promise ? await lines : lines) this.takeLine(line, since);
+      const result = source(hasExited);
+      const lines = result instanceof Promise ? await result : result;
+      for (const [place, line] of lines.entries()) {
+        const { entries, rest } = this.#translator.translate(line);
+        // Only an SDK writes to this file, so any other text is what is left of a record.
+        if (!isWhole(line) || !isWhole(rest)) entries.push(describeUnreadable(line));
+        const mayGrow = !isFinal && place === lines.length - 1;
+        for (const entry of entries) if (!mayGrow || entry.event !== UNREADABLE) this.#logOnce(entry, since);
+      }
     } catch (error) {
       this.#stop();
       this.#fail(error);
     }
+  }
+
+  #logOnce(entry: SdkEntry, since: number | undefined): void {
+    const { name, held } = entry.fields;
+    const key = JSON.stringify([entry.event, name, held]);
+    const fields = held === false && since !== undefined ? { ...entry.fields, since } : entry.fields;
+    if (!this.#logged.has(key)) this.#log({ ...entry, fields });
+    this.#logged.add(key);
   }
 
   #stop(): void {

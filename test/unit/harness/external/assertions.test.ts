@@ -7,6 +7,7 @@ import { CoverageTally, findReachedAssertions } from '../../../../harness/explor
 import { AssertionFile } from '../../../../harness/external/assertions/file.ts';
 import { OutputLog } from '../../../../harness/external/output-log.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { until } from '../../../support/until.ts';
 import { formatAssertion, listBroken } from '../../../fixtures/external/sdk-lines.ts';
 
 function logLines(...lines: string[]) {
@@ -78,10 +79,63 @@ describe("the lines of Antithesis's SDKs", () => {
     assert.equal((await check(logPatterns(), message)).valid, false);
   });
 
-  it('should fail for an assertion in an unknown form, and drop the other lines of an SDK', async () => {
-    assert.equal((await check(logPatterns(), formatAssertion({ assert_type: 'eventually' }))).valid, false);
+  const HELD = formatAssertion({ condition: true });
+  const header = (name: string): string => JSON.stringify({ antithesis_sdk: { language: { name } } });
+
+  it('should not pass with a record that cannot be read, and keep a violation beside it', async () => {
+    for (const line of [formatAssertion({ assert_type: 'eventually' }), HELD.slice(0, 40)]) {
+      const { valid, summary } = await check(assertions, HELD, line);
+      assert.deepEqual(
+        [valid, /n1 wrote an assertion record that cannot be read/.test(summary)],
+        ['unknown', true],
+      );
+      assert.equal(assertions.applies([], { n1: logLines(line) }), true);
+      assert.equal((await check(assertions, line + formatAssertion())).valid, false);
+    }
+  });
+
+  it('should drop the other lines of an SDK, and keep the output around a record', () => {
     assert.deepEqual(logLines('{"antithesis_sdk":{}}', '{"antithesis_guidance":{}}'), []);
-    assert.equal(logLines('{"antithesis_assert": unfinished')[0].event, 'output');
+    assert.deepEqual(
+      logLines(`loading…${formatAssertion()}`).map(({ event, text }) => text ?? event),
+      ['always', 'loading…'],
+    );
+  });
+
+  it('should read a condition as the language of the SDK does', async () => {
+    const conditions = [1, 0, null, 'no', '', [0], [], {}, undefined];
+    const [yes, no, open] = [true, false, 'unknown'];
+    const expected = {
+      Python: [yes, no, no, yes, no, yes, no, no, open],
+      JavaScript: [yes, no, no, yes, no, yes, yes, yes, no],
+      Bash: [yes, no, no, open, open, open, open, open, open],
+    };
+    for (const [language, verdicts] of Object.entries(expected)) {
+      const checks = conditions.map((condition) =>
+        check(assertions, header(language), formatAssertion({ condition })),
+      );
+      assert.deepEqual(
+        (await Promise.all(checks)).map(({ valid }) => valid),
+        verdicts,
+        language,
+      );
+    }
+  });
+
+  it('should read each record of a line', async () => {
+    const event = '{"elected":{"text":"}{"}}';
+    for (const [condition, valid] of [
+      [true, true],
+      [false, false],
+    ]) {
+      const record = formatAssertion({ condition, message: 'a } and a "{"' });
+      for (const line of [HELD + record, record + HELD, event + record + event])
+        assert.equal((await check(assertions, line)).valid, valid, line);
+    }
+  });
+
+  it('should name no line if the SDK has only a placeholder', () => {
+    assert.equal(logLines(formatAssertion({ location: { file: 'file', begin_line: 0 } }))[0].at, undefined);
   });
 
   it("should read Python's spaces, a missing location, and a line behind zero bytes", () => {
@@ -91,8 +145,11 @@ describe("the lines of Antithesis's SDKs", () => {
   });
 
   it('should read details with numbers that JSON lacks', () => {
-    const line = formatAssertion({ details: { rates: [1] } }).replace('[1]', '[NaN, -Infinity,inf]');
-    assert.deepEqual(logLines(line)[0].details, { rates: ['NaN', '-Infinity', 'inf'] });
+    const line = formatAssertion({ details: { rates: [1], text: 'a, inf]' } }).replace(
+      '[1]',
+      '[NaN, -Infinity,inf]',
+    );
+    assert.deepEqual(logLines(line)[0].details, { rates: ['NaN', '-Infinity', 'inf'], text: 'a, inf]' });
   });
 
   it('should log a repeated line once for each process, without passwords', () => {
@@ -126,27 +183,60 @@ describe('the file of an SDK', () => {
   });
   afterEach(() => directory.remove());
 
-  it('should give each whole line once', () => {
+  it('should give each whole line once, and then the unfinished one', () => {
     assert.deepEqual(file.take(false), []);
-    writeFileSync(file.path, `{"antithesis_sdk":{}}\n${first}\n${second.slice(0, 30)}`);
-    assert.deepEqual(file.take(false), [first]);
+    writeFileSync(file.path, `{"antithesis_guidance":{}}\n${first}\n${second.slice(0, 30)}`);
+    assert.deepEqual(file.take(false), [first, second.slice(0, 30)]);
     appendFileSync(file.path, `${second.slice(30)}\n`);
-    assert.deepEqual([file.take(false), file.take(false)], [[second], []]);
+    assert.deepEqual([file.take(false), file.take(false)], [[second, ''], []]);
   });
 
   it('should begin again after an exit, and after another process has emptied it', () => {
     writeFileSync(file.path, `${first}\n`);
-    assert.deepEqual([file.take(true), existsSync(file.path)], [[first], false]);
-    writeFileSync(file.path, `${second}\n${first}\n`);
-    assert.deepEqual(file.take(false), [second, first]);
-    writeFileSync(file.path, `${second}\n`);
-    assert.deepEqual(file.take(false), [second]);
+    assert.deepEqual([file.take(true), existsSync(file.path)], [[first, ''], false]);
+    for (const lines of [[second, first], [second], [first, second]]) {
+      writeFileSync(file.path, `${lines.join('\n')}\n`);
+      assert.deepEqual(file.take(false), [...lines, '']);
+    }
   });
 
   it('should read a line of any length', () => {
     const long = formatAssertion({ details: { text: 'é'.repeat(2e6) } });
     writeFileSync(file.path, `${first}\n${long}\n${second}\n`);
-    assert.deepEqual(file.take(false), [first, long, second]);
+    assert.deepEqual(file.take(false), [first, long, second, '']);
+  });
+
+  it('should read a last record without its line break, and not pass what is left of a record', async () => {
+    const held = formatAssertion({ condition: true });
+    const endings = [
+      [held, true],
+      ['{"elected":{}}\n\n', true],
+      [first, false],
+      [first.slice(0, 9), 'unknown'],
+      [first.slice(0, -1), 'unknown'],
+      ['{"antithesis_guidance":{"max', 'unknown'],
+      [`${first.slice(9)}\n`, 'unknown'],
+    ];
+    for (const [ending, valid] of endings) {
+      // Errors do not count before a node is ready, but assertions do.
+      const log = new OutputLog('', 'n1', () => false);
+      writeFileSync(file.path, `${held}\n${ending}`);
+      log.assertions.follow((hasExited) => file.take(hasExited), false);
+      await log.assertions.read(true);
+      assert.equal((await assertions.check([], { logs: { n1: log.entries } })).valid, valid, ending);
+    }
+  });
+
+  it('should wait for the rest of a record while the program runs', async () => {
+    const log = new OutputLog('', 'n1');
+    const polls = [[first.slice(0, 40)], [first, '']];
+    log.assertions.follow(() => polls.shift() ?? []);
+    await until(() => log.entries.length > 0);
+    await log.assertions.read(true);
+    assert.deepEqual(
+      log.entries.map(({ event }) => event),
+      ['always'],
+    );
   });
 
   it('should leave anything but a file alone', () => {
