@@ -129,7 +129,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
     [BANK, '--checker bank', 0],
     [BANK, '--checker bank --total 100', 1, /Total of 110 instead of 100/],
     [CREDIT, '--checker bank', 1, /Negative balance of account b/],
-    [CREDIT, '--checker bank --negative-balances', 0],
+    [CREDIT, '--checker bank --negative-balances --total 55', 0],
   ],
   'long forks': [
     [FORK + FORK, '--checker long-fork --group 2', 0],
