@@ -2,6 +2,9 @@
  * One end of a TCP connection. The faults stay within what TCP can show: a cut holds back bytes, SYN, FIN and RST until
  * it heals, a lost segment is sent again later, a doubled one is not seen, and no delay reorders a connection. Only
  * a kernel that still has the connection sends again, so what is held back dies with a reset, a timeout or the machine.
+ *
+ * ACKs and the repeats of a segment that has arrived are not events. An end only remembers which response it awaits,
+ * and works out what a repeat would bring whenever a fault begins or ends.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Endpoint } from '../builtins/network/endpoint.ts';
@@ -56,6 +59,8 @@ export class TcpEnd implements SocketEnd {
   peer: TcpEnd = this;
   tap: EndTap | undefined;
   hasDialled = false;
+  /** Gives a dialling end a new peer. A SYN needs no connection, so it also reaches a machine that has lost its own. */
+  renewPeer: (() => void) | undefined;
   isUnreachable = false;
   hasTimedOut = false;
   /** Whether a node's program reads this end, and not the harness or a database server. */
@@ -76,7 +81,9 @@ export class TcpEnd implements SocketEnd {
   #isClosed = false;
   #hasVanished = false;
   #keepAlive: KeepAlive | undefined;
-  /** Present while the oldest packet does not get through. */
+  /** What must still come back: the reply to a SYN, an ACK that a fault has stopped, or the RST of `breakOff`. */
+  #awaited: 'handshake' | 'ack' | 'reset' | undefined;
+  /** Present while the oldest packet or the awaited response does not get through. */
   #timeout: SimEvent | undefined;
 
   constructor(world: World, direction: Direction, local: Endpoint) {
@@ -98,6 +105,16 @@ export class TcpEnd implements SocketEnd {
     return this.hasDialled && this.#packets.at(0)?.segment === 'open';
   }
 
+  /** Whether nothing gets from this end to its peer. */
+  get #isBlocked(): boolean {
+    return this.#direction.isCut() || this.#direction.shape().loss === 1;
+  }
+
+  /** A listener gets no connection before its reply has got through, so a SYN needs both directions. */
+  get #isCut(): boolean {
+    return this.#direction.isCut() || (this.#awaited === 'handshake' && this.peer.#direction.isCut());
+  }
+
   get #pieces(): Pieces | undefined {
     return this.peer.isOfProgram ? this.#direction.pieces : undefined;
   }
@@ -113,6 +130,7 @@ export class TcpEnd implements SocketEnd {
     const label = this.tap?.sent(segment);
     if (typeof segment === 'string') {
       if (segment !== 'open') this.#sending = segment === 'end' ? 'ended' : 'reset';
+      else if (this.hasDialled) this.#await('handshake');
       this.#enqueue(segment, label);
       return;
     }
@@ -145,6 +163,7 @@ export class TcpEnd implements SocketEnd {
 
   close(): void {
     this.#isClosed = true;
+    this.#awaited = undefined;
     this.drained = undefined;
     this.tap?.closed();
     if (this.#timeout !== undefined && !this.#hasVanished) {
@@ -183,10 +202,24 @@ export class TcpEnd implements SocketEnd {
 
   /** Call when a fault has changed either direction. */
   watch(): void {
-    if (this.#direction.isLenient || this.#keepAlive === undefined) return;
-    const isDisturbed = (direction: Direction): boolean => direction.isCut() || direction.shape().loss === 1;
-    if (this.peer.#hasVanished || [this.#direction, this.peer.#direction].some(isDisturbed))
-      this.#keepAlive.watch();
+    if (this.#direction.isLenient) return;
+    if (this.peer.#hasVanished || this.#isBlocked || this.peer.#isBlocked) this.#keepAlive?.watch();
+    this.repeat();
+  }
+
+  /** Linux repeats a segment until it has a response or gives up. A kernel without the connection responds with RST. */
+  repeat(): void {
+    const { peer } = this;
+    if (this.#awaited === undefined) return;
+    if (this.#isBlocked || peer.#isBlocked) {
+      // A packet that has yet to arrive starts the timeout by itself.
+      if (this.#packets.length === 0) this.#startTimeout();
+    } else if (this.#awaited !== 'handshake') {
+      if (peer.#hasVanished) peer.#transmit('reset');
+      if (this.#awaited === 'ack') this.#stopAwaiting();
+    } else if (this.#isDialling) {
+      if (!this.#isWaiting) this.retransmit();
+    } else if (peer.#hasVanished && peer.#packets.length === 0) this.#enqueue('open', undefined);
   }
 
   /** Takes the connection from its owner, who sees an error. The peer gets a FIN, or nothing. */
@@ -207,10 +240,21 @@ export class TcpEnd implements SocketEnd {
     for (const packet of this.#packets) Object.assign(packet, { segment: 'reset', fate: 0 });
     this.#bytes = 0;
     this.#transmit('reset');
+    this.#await('reset');
+  }
+
+  #await(response: 'handshake' | 'ack' | 'reset'): void {
+    if (!this.#direction.isLenient && !this.#isClosed) this.#awaited = response;
+  }
+
+  #stopAwaiting(): void {
+    if (this.#awaited === undefined) return;
+    this.#awaited = undefined;
+    if (this.#packets.length === 0) this.#cancelTimeout();
   }
 
   #probe(): 'done' | 'silent' | 'busy' {
-    if (this.#packets.length > 0) return 'busy';
+    if (this.#packets.length > 0 || this.#awaited !== undefined) return 'busy';
     for (const direction of [this.#direction, this.peer.#direction])
       if (direction.isCut() || direction.happens(direction.shape().loss)) return 'silent';
     if (this.peer.#hasVanished) this.peer.#transmit('reset');
@@ -220,10 +264,10 @@ export class TcpEnd implements SocketEnd {
   #startTimeout(): void {
     // An RST that waits stands for the responses to all that the peer sends again.
     if (this.#direction.isLenient || this.#packets.at(0)?.segment === 'reset') return;
-    const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#isDialling ? 'dialling' : 'open'];
+    const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#awaited === 'handshake' ? 'dialling' : 'open'];
     this.#timeout ??= this.#after(ms, () => {
       this.#timeout = undefined;
-      if (this.#isWaiting || this.#direction.isCut()) this.#timeOut();
+      if (this.#isWaiting || this.#direction.isCut() || this.#awaited !== undefined) this.#timeOut();
     });
   }
 
@@ -262,6 +306,7 @@ export class TcpEnd implements SocketEnd {
     this.#cancelTimeout();
     this.retransmit();
     this.#forgetIfDone();
+    this.peer.repeat();
   }
 
   #enqueue(segment: Segment, label: PacketLabel | undefined, mayWait = false): void {
@@ -289,11 +334,15 @@ export class TcpEnd implements SocketEnd {
   }
 
   readonly #arrive = (): void => {
-    const { peer } = this;
     // The packet of this event may have been dropped.
     if (this.#packets.length === 0) return;
+    if (this.#awaited === 'handshake' && this.peer.#hasVanished) {
+      this.renewPeer?.();
+      this.tap?.sent('open');
+    }
+    const { peer } = this;
     const { fate, segment: oldest, isAbandoned } = this.#packets[0];
-    const isCut = this.#direction.isCut();
+    const isCut = this.#isCut;
     const hasRoom =
       peer.#isReading || oldest === 'reset' || (this.#direction.isLenient && this.#sending === 'reset');
     const isHeld = this.#isWaiting || isCut || !hasRoom;
@@ -316,9 +365,18 @@ export class TcpEnd implements SocketEnd {
       else this.#after(fate, () => this.#join());
       return;
     }
+    this.#handOverOldest();
+  };
+
+  #handOverOldest(): void {
+    const { peer } = this;
     const { segment } = this.#packets.shift() as Packet;
     if (typeof segment !== 'string') this.#bytes -= segment.length;
-    this.#cancelTimeout();
+    if (this.#awaited === undefined) {
+      this.#cancelTimeout();
+      if (segment !== 'reset' && peer.#isBlocked) this.#await('ack');
+    }
+    if (segment === 'reset' || peer.#awaited === 'handshake') peer.#stopAwaiting();
     peer.#keepAlive?.hear();
     if (this.#keepAlive !== undefined && !peer.#direction.isCut()) this.#keepAlive.hear();
     if (!this.isFull) this.drained?.();
@@ -330,7 +388,8 @@ export class TcpEnd implements SocketEnd {
       peer.#abandon();
       peer.#transmit('reset');
     }
-  };
+    this.repeat();
+  }
 
   /** A retransmission that gets through also repairs the later losses, as with selective ACKs. */
   #resendAfter(ms: number): void {

@@ -80,23 +80,30 @@ export class SimTcp {
     const to = remote.node;
     const local = this.#ports.describeSender(from, this.#ports.pick(), remote);
     const near = new TcpEnd(this.#routes.world, this.#findDirection({ from, to }), local);
-    const far = new TcpEnd(this.#routes.world, this.#findDirection({ from: to, to: from }), remote);
-    Object.assign(near, { peer: far, hasDialled: true, isOfProgram: from !== HARNESS });
-    far.peer = near;
+    Object.assign(near, { hasDialled: true, isOfProgram: from !== HARNESS });
+    const createPeer = (): TcpEnd => {
+      const far = new TcpEnd(this.#routes.world, this.#findDirection({ from: to, to: from }), remote);
+      far.peer = near;
+      return (near.peer = far);
+    };
     if (this.isHidden(from, to)) {
       near.isUnreachable = true;
-      far.vanish();
+      createPeer().vanish();
       near.abort('vanish');
       return near;
     }
-    if (this.tap !== undefined) [near.tap, far.tap] = this.tap.dialled({ from, to });
-    far.receive = (segment) => {
-      const listener = segment === 'open' ? this.#ports.find(to, port) : undefined;
-      far.isOfProgram = listener?.host !== HARNESS;
-      far.send(listener === undefined ? 'refused' : 'open');
-      if (listener === undefined) far.close();
-      else listener.accept(far);
+    near.renewPeer = () => {
+      const far = createPeer();
+      if (this.tap !== undefined) [near.tap, far.tap] = this.tap.dialled({ from, to });
+      far.receive = (segment) => {
+        const listener = segment === 'open' ? this.#ports.find(to, port) : undefined;
+        far.isOfProgram = listener?.host !== HARNESS;
+        far.send(listener === undefined ? 'refused' : 'open');
+        if (listener === undefined) far.close();
+        else listener.accept(far);
+      };
     };
+    near.renewPeer();
     near.send('open');
     return near;
   }
@@ -104,24 +111,24 @@ export class SimTcp {
   /** Call just before a power cut ends the node's host. The machine sends nothing, not even an RST, until it boots. */
   vanish(node: NodeId): void {
     if (!this.isLenient) this.#routes.silent.add(node);
-    for (const { senders } of this.#directions.values())
-      for (const end of senders) if (end.local.node === node) end.vanish();
+    for (const end of this.#listEnds()) if (end.local.node === node) end.vanish();
   }
 
   boot(node: NodeId): void {
     if (!this.#routes.silent.delete(node)) return;
-    for (const { senders } of this.#directions.values())
-      for (const end of senders) if (end.peer.local.node === node) end.retransmit();
+    for (const end of this.#listEnds()) if (end.peer.local.node === node) end.retransmit();
+    for (const end of this.#listEnds()) end.repeat();
   }
 
   /** Call when links were cut or shaped. */
   watch(): void {
-    for (const { senders } of this.#directions.values()) for (const end of senders) end.watch();
+    for (const end of this.#listEnds()) end.watch();
   }
 
   /** Call when these links have healed. */
   retransmit(links: readonly Link[]): void {
     for (const link of links) for (const end of this.#findDirection(link).senders) end.retransmit();
+    for (const end of this.#listEnds()) end.repeat();
   }
 
   reset(links: readonly Link[]): void {
@@ -140,6 +147,10 @@ export class SimTcp {
   /** Closes the connections that the link's sender has dialled. */
   hangUp(link: Link): void {
     for (const end of this.#listDialled(link)) end.abort('close');
+  }
+
+  *#listEnds(): Iterable<TcpEnd> {
+    for (const { senders } of this.#directions.values()) yield* senders;
   }
 
   #listDialled(link: Link): TcpEnd[] {

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { createRandom } from '../../../../../harness/base/random.ts';
 import { Simulation } from '../../../../../harness/simulator/application/simulation.ts';
 import { HARNESS } from '../../../../../harness/simulator/application/tcp.ts';
+import { sized } from '../../../../support/size.ts';
 
 const FORTH = [{ from: 'a', to: 'b' }];
+const BACK = [{ from: 'b', to: 'a' }];
 
 describe('simulated TCP', () => {
   let simulation, links, near, far, got;
@@ -135,6 +138,79 @@ describe('simulated TCP', () => {
     near.send(Buffer.from('x'));
     await pass();
     assert.deepEqual(got, { a: ['y', 'reset'], b: [] });
+  });
+
+  it('should reset a broken connection again if the first RST dies with its machine', async () => {
+    await links.cut(BACK);
+    await links.reset(FORTH);
+    await pass();
+    simulation.tcp.vanish('b');
+    simulation.tcp.boot('b');
+    await pass();
+    assert.deepEqual(got.a, []);
+    await links.heal(BACK);
+    await pass();
+    assert.deepEqual(got.a, ['reset']);
+  });
+
+  it('should repeat a SYN whose reply has died with its machine', async () => {
+    await links.shape(BACK, { loss: 1 });
+    const dialled = simulation.tcp.connect('a', far.local.port);
+    dialled.receive = (segment) => got.a.push(segment);
+    await pass();
+    simulation.tcp.vanish('b');
+    simulation.tcp.boot('b');
+    await links.shape(BACK, {});
+    await pass(1000);
+    dialled.send(Buffer.from('x'));
+    await pass();
+    assert.deepEqual(got, { a: ['open'], b: ['x'] });
+  });
+
+  it('should end every dial, and deliver or refuse every write, once any mix of faults has healed', async () => {
+    for (let seed = 0; seed < sized({ quick: 40, full: 5000 }); seed++) {
+      await connect();
+      const random = createRandom(`faults/${seed}`);
+      const { tcp } = simulation;
+      const ends = new Set();
+      const own = (end, isOpen) => {
+        ends.add(Object.assign(end, { isOpen, last: undefined }));
+        end.receive = (segment) => {
+          end.last = String(segment);
+          if (segment === 'open') end.isOpen = true;
+          else if (typeof segment === 'string') close(end);
+        };
+      };
+      const close = (end) => ends.delete(end) && end.close();
+      const port = tcp.listen('b', 0, (end) => own(end, true));
+      const withEnd = (act) => () => ends.size > 0 && act(random.pick([...ends]));
+      const pickLinks = () => random.pick([FORTH, BACK, [...FORTH, ...BACK]]);
+      const steps = [
+        () => own(tcp.connect('a', port), false),
+        () => own(tcp.connect('a', port), false),
+        withEnd((end) => end.isOpen && end.send(Buffer.from('x'))),
+        withEnd((end) => (end.send('reset'), close(end))),
+        withEnd(close),
+        ...['cut', 'heal', 'reset', 'forget'].map((fault) => () => links[fault](pickLinks())),
+        () => links.shape(pickLinks(), random.pick([{}, { loss: 1 }, { loss: 0.5 }, { corrupt: 0.5 }])),
+        () => {
+          const node = random.pick(['a', 'b']);
+          tcp.vanish(node);
+          for (const end of ends) if (end.local.node === node) close(end);
+          return pass(random.pick([0, 500])).then(() => tcp.boot(node));
+        },
+      ];
+      for (let count = 0; count < 15; count++) {
+        await random.pick(steps)();
+        await pass(random.pick([0, 0.5, 1, 300, 300, 110_000]));
+      }
+      await links.heal([...FORTH, ...BACK]);
+      await links.shape([...FORTH, ...BACK], {});
+      await pass(10_000);
+      for (const end of ends) end.send(Buffer.from('last'));
+      await pass();
+      for (const end of ends) assert.deepEqual([end.isOpen, end.peer.last], [true, 'last'], `seed ${seed}`);
+    }
   });
 
   it('should split writes, also in their first bytes and before their last', async () => {

@@ -8,7 +8,7 @@ import { Bell } from '../../../../../../harness/base/time.ts';
 import { SimInstance } from '../../../../../../harness/simulator/application/instance.ts';
 import { Simulation } from '../../../../../../harness/simulator/application/simulation.ts';
 
-const PRELUDE = [
+export const PRELUDE = [
   ...['dgram', 'dns', 'fs', 'http', 'http2', 'https', 'net', 'os', 'tls'].map(
     (name) => `import ${name} from 'node:${name}';`,
   ),
@@ -54,6 +54,7 @@ export async function runNodes(sources, { settings = {}, drive } = {}) {
         execArgv: [],
         env: { DATA: '/data' },
         cwd,
+        stopSignal: 'SIGTERM',
         main: (modules) => modules.runMain(file, []),
       },
       data: '/data',
