@@ -22,7 +22,7 @@ import { type CoverageReport, assertionLines, coverageLines } from './coverage.t
 import type { FoundFailure, SearchFinding } from './findings/finding.ts';
 import { listFailures } from './findings/failure-lines.ts';
 import { listFindings } from './findings/list-lines.ts';
-import { cut, describeLeaderChanges, targetWords } from './words.ts';
+import { cut, describeLeaderChanges, describeUnder, targetWords } from './words.ts';
 
 export interface ExplorationState {
   /** The number of runs that the search has finished. */
@@ -68,8 +68,12 @@ export interface ExplorationReport extends ExplorationState {
   readonly operations: number;
   /** The number of leader changes in all runs together. Absent if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
-  /** Each claim of the target, with the number of runs that tested it. */
-  readonly claims?: readonly { readonly property: string; readonly runs: number }[];
+  /** Each claim of the target, with the number of runs that tested it, and the fault types that they confirmed. */
+  readonly claims?: readonly {
+    readonly property: string;
+    readonly runs: number;
+    readonly under?: readonly string[];
+  }[];
   /** Each `sometimes` and `always`, rarest first, with the number of passing or failing runs that reached it. */
   readonly assertions?: readonly AssertionCount[];
   /** The required `sometimes` assertions that were never true. */
@@ -136,9 +140,11 @@ export interface ExplorationReport extends ExplorationState {
   readonly keepGoing?: string;
 }
 
+const FAULTS_NAMED_MAX = 6;
 const LINES_MAX = {
   screen: 24,
   summary: 3,
+  tested: 6,
   reason: 2,
   reasons: 4,
   unknown: 6,
@@ -200,7 +206,6 @@ export function explorationSummary(
 /** A pass without `--verbose`: what was tested, what the user has asked for, and one line for its limits. */
 function passLines(report: ExplorationReport, room: number): string[] {
   const { claims = [], assertions = [], notJudged, notes, pairs, real, coverage } = report;
-  const tested = claims.filter(({ runs }) => runs > 0).map(({ property }) => `"${property}"`);
   const limits = {
     claims: claims.filter(({ runs }) => runs === 0).map(({ property }) => property),
     faults: real?.unconfirmed,
@@ -211,13 +216,29 @@ function passLines(report: ExplorationReport, room: number): string[] {
     notes,
   };
   return [
-    ...labelled('Tested', wrap(tested.join(', '), room, LINES_MAX.summary)),
+    ...labelled('Tested', testedLines(report, room)),
     ...labelled('Faults', wrap(real?.confirmed.join(', ') ?? '', room, LINES_MAX.summary)),
     ...labelled('Known', wrap(knownWords(report), room, LINES_MAX.reason)),
     ...labelled('Note', noteLines(listUnusualNotes(notes), room, LINES_MAX.notes)),
     ...(coverage === undefined ? [] : coverageLines(coverage, room, false)),
     ...labelled(NOT_COVERED, limitLines(limits, room)),
   ];
+}
+
+/** The tested claims, each with its faults. A search can have dozens of fault types, so many are only counted. */
+function testedLines({ claims = [] }: ExplorationReport, room: number): string[] {
+  const describe = (under: readonly string[] | undefined): string =>
+    under !== undefined && under.length > FAULTS_NAMED_MAX
+      ? `under ${plural(under.length, 'fault type')}`
+      : describeUnder(under);
+  const groups = Map.groupBy(
+    claims.filter(({ runs }) => runs > 0),
+    ({ under }) => describe(under),
+  );
+  const clauses = [...groups].map(([under, alike]) =>
+    `${alike.map(({ property }) => `"${property}"`).join(', ')} ${under}`.trimEnd(),
+  );
+  return wrap(clauses.join('; '), room, LINES_MAX.tested);
 }
 
 function headWords(report: ExplorationReport): string {

@@ -180,12 +180,19 @@ export interface ClaimWords {
   readonly note: string;
 }
 
-export function claimWords({ valid, claimed, untested, why }: ClaimResult): ClaimWords {
+export function claimWords({ valid, claimed, untested, why, under }: ClaimResult): ClaimWords {
   if (untested === true)
     return { word: 'NOT TESTED', decides: false, note: why ?? 'no client operation succeeded' };
-  if (claimed === 'yes') return { word: verdictWords(valid).word, decides: true, note: '' };
+  if (claimed === 'yes')
+    return { word: verdictWords(valid).word, decides: true, note: why ?? describeUnder(under) };
   const seen = { true: 'it held', false: 'it did not hold', unknown: 'its result is unknown' }[`${valid}`];
   return { word: 'NOT CLAIMED', decides: false, note: `not claimed under these faults; ${seen}` };
+}
+
+/** The faults under which a claim held. Empty if they are not known, as in old runs. */
+export function describeUnder(families: readonly string[] | undefined): string {
+  if (families === undefined) return '';
+  return families.length === 0 ? 'without faults' : `under ${families.join(', ')}`;
 }
 
 /** Claims in the order of the reports: broken, undecided, kept; after them the claims that do not decide. */

@@ -28,3 +28,11 @@ export function grown(array: Int32Array, length = 2 * array.length): Int32Array<
   larger.set(array);
   return larger;
 }
+
+/** The first item of each list, then the second item of each list, and so on. */
+export function interleave<T>(lists: readonly (readonly T[])[]): T[] {
+  const longest = Math.max(...lists.map(({ length }) => length));
+  return Array.from({ length: longest }, (_, row) =>
+    lists.flatMap((list) => list.slice(row, row + 1)),
+  ).flat();
+}

@@ -4,6 +4,7 @@
  */
 import { Command, Option } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
+import { mergeResults } from '../../reports/terminal/merged-runs.ts';
 import { plural, printable } from '../base/words.ts';
 import { type Assertion, findReachedAssertions, formatAssertionName } from '../explore/coverage/tally.ts';
 import type { WrittenRun } from '../run/write-run.ts';
@@ -16,12 +17,13 @@ import { annotate, createAnnotations } from '../tasks/common/annotations.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { adaptToSuite } from '../tasks/common/suite-run.ts';
 import { summaryOptions } from '../tasks/common/terminal.ts';
-import { findUnreached, runSeries } from '../tasks/test/run.ts';
+import { type Series, findUnreached, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
 import { type RunsOptions, parseRuns, runsAlias } from './common/runs.ts';
 import { verboseOption } from './common/verbose.ts';
+import type { RunResults } from '../store/results.ts';
 import { withoutSecrets } from '../store/secrets.ts';
 
 export interface TestOptions extends RunOptions, RunsOptions {
@@ -55,7 +57,10 @@ export function testCommand(): Command {
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',
     )
-    .option('--runs <number>', 'number of runs, with consecutive seeds. Alias: --test-count (default: 1)')
+    .option(
+      '--runs <number>',
+      'number of runs, with consecutive seeds. Alias: --test-count (default: 1, or as many as the claims need)',
+    )
     .addOption(runsAlias('--test-count'))
     .addOption(
       new Option(
@@ -78,18 +83,23 @@ export function testCommand(): Command {
 /** Runs the test once for each seed, and sets the exit code. */
 export async function runAndPrint(test: PlannedTest, options: TestOptions): Promise<void> {
   const { json = false, verbose, shrink } = options;
-  const count = parseRuns(options) ?? 1;
+  const { runsMin = 1 } = test;
+  const wantedRuns = parseRuns(options) ?? 1;
+  const count = Math.max(wantedRuns, runsMin);
+  const printer = createPrinter(runsMin, options);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', test);
   const settings = {
     seeds: listSeeds(test.values.seed, count),
     store: prepareOutDirectory(options.out),
     shrinkMs: typeof shrink === 'string' ? duration('--shrink', shrink) : shrink,
     failFast: options.failFast === true,
-    onRun: (run: WrittenRun) => printRun(run, options),
+    wantedRuns,
+    onRun: printer.add,
   };
   await withWatch({ json, brief: !verbose, runtime: test.runtime }, async (watch) => {
     const series = await runSeries(test, settings, watch);
     const { verdicts, harnessFailed, error } = series;
+    printer.end(series);
     if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
     // A single run is not expected to reach every rare state.
     if (verbose && !json && verdicts.includes(true) && !watch.signal.aborted)
@@ -97,6 +107,32 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     if (!json && count > 1) printTotal(verdicts, count);
     process.exitCode = toExitCode(verdicts, harnessFailed, watch.signal);
   });
+}
+
+/** If the claims need several runs, only failures are printed at once. The other runs get one summary at the end. */
+function createPrinter(
+  runsMin: number,
+  options: TestOptions,
+): { add: (run: WrittenRun) => void; end: (series: Series) => void } {
+  const heldResults: RunResults[] = [];
+  // Only one whole record is kept: the first unknown run, or else the first run.
+  let shown: WrittenRun | undefined;
+  return {
+    add(run) {
+      const { results } = run.record;
+      if (runsMin === 1 || options.json === true || results.valid === false) return printRun(run, options);
+      heldResults.push(results);
+      if (shown === undefined || (shown.record.results.valid === true && results.valid !== true)) shown = run;
+    },
+    end({ verdicts, harnessFailed }) {
+      if (shown === undefined || verdicts.includes(false)) return;
+      const { record } = shown;
+      const isIncomplete = harnessFailed || verdicts.length < runsMin;
+      if (isIncomplete && record.results.valid === true) return;
+      const results = mergeResults([record.results, ...heldResults.filter((one) => one !== record.results)]);
+      printRun({ ...shown, record: { ...record, results } }, options);
+    },
+  };
 }
 
 function printRun({ directory, record }: WrittenRun, { json, verbose }: TestOptions): void {

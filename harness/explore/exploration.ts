@@ -4,6 +4,7 @@
  * Failing runs are grouped by their kind of failure, and each group keeps one run as its example. A failure that the
  * user has listed as *known* is only counted, and forms no group.
  */
+import { getOrInsert } from '../base/collections.ts';
 import { fatalName } from '../history/failure-name.ts';
 import { isKnownFailure } from '../history/findings/finding.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
@@ -42,6 +43,8 @@ export interface Exploration {
   readonly found: readonly FailureGroup[];
   /** For each claim, the number of runs in which it held or was violated. */
   readonly tested?: ReadonlyMap<string, number>;
+  /** For each of those claims, the fault types that took effect in its runs. */
+  readonly testedUnder?: ReadonlyMap<string, ReadonlySet<string>>;
   /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
   readonly known?: ReadonlyMap<string, number>;
   /** The runs whose verdict is unknown. */
@@ -68,6 +71,7 @@ export class ExplorationTally {
   readonly #policy: FailurePolicy;
   readonly #groupsByKind = new Map<string, FailureGroup>();
   readonly #unknownRuns = new UnknownRunTally();
+  readonly #familiesByClaim = new Map<string, Set<string>>();
   readonly #runsByClaim = new Map<string, number>();
   readonly #runsByKnownFailure = new Map<string, number>();
   readonly #behaviourHashes = new Set<number>();
@@ -112,6 +116,10 @@ export class ExplorationTally {
       incrementEach(this.#runsByKnownFailure, listFailureNames(outcome));
     else if (outcome.failure !== undefined) this.#addFailure(scenario, outcome.failure, outcome);
     incrementEach(this.#runsByClaim, outcome.tested ?? []);
+    for (const property of outcome.tested ?? []) {
+      const families = getOrInsert(this.#familiesByClaim, property, () => new Set<string>());
+      for (const family of outcome.confirmed ?? []) families.add(family);
+    }
     this.#unknownRuns.add(scenario, outcome);
   }
 
@@ -129,6 +137,7 @@ export class ExplorationTally {
       behaviours: this.#behaviourHashes.size,
       found: this.failureGroups.sort(caughtFirst),
       tested: new Map(this.#runsByClaim),
+      testedUnder: new Map(this.#familiesByClaim),
       known: new Map(this.#runsByKnownFailure),
       unjudged: this.#unknownRuns.state,
       hasCutRuns: this.#hasCutRuns,

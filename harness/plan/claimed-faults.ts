@@ -1,96 +1,166 @@
 /**
- * The faults that a target's claims allow, for tests and searches in which the user names none. A run tests a claim
- * only if the claim covers all faults of the run, so one family too many leaves that claim untested.
+ * Works out which faults each claim of a target must meet, for tests and searches in which the user names none.
+ *
+ * A run tests a claim only if the claim covers all faults of the run. So claims that differ in their faults are in
+ * different *groups*, and each group gets runs of its own. A claim that lists its faults must meet each of them. A
+ * claim that holds under any fault, or under all except some, names none, and gets the default faults that it covers.
  */
+import { defined } from '../base/json.ts';
+import { requiredAbilities } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
-import { isClaimed } from '../run/checks/claims.ts';
+import { PROGRESS } from '../history/progress.ts';
 import { collectCheckers } from '../run/checks/checkers.ts';
+import { findListedFaults, isClaimed } from '../run/checks/claims.ts';
+import { type Requirement, claimRequirement } from '../run/checks/requirements.ts';
+import {
+  type FaultEnvironment,
+  explainImpossible,
+  findFamily,
+  listFamilyNames,
+  parseNemesis,
+} from '../run/faults/nemesis-spec.ts';
+import { hasLeader } from '../run/kind.ts';
 import type { Claim } from '../run/target/claim.ts';
-import { listUsableFamilies, listFamilyNames } from '../run/faults/nemesis-spec.ts';
 import type { Workload } from '../run/target/workload.ts';
 import { DEFAULT_NEMESIS } from './options.ts';
 import type { Plan } from './plan.ts';
 
-/**
- * Groups of families, so that each claim holds under a whole group. There is one group if the claims have any family in
- * common. Otherwise the first claims get the first group. A claim that covers none of the families gets no group.
- */
-export function groupByClaims(claims: readonly Claim[], families: readonly string[]): string[][] {
-  const groups: string[][] = [];
-  for (const claim of claims) {
-    const isCovered = (family: string): boolean => isClaimed(claim, [family]);
-    const shared = groups.findIndex((group) => group.some(isCovered));
-    if (shared !== -1) groups[shared] = groups[shared].filter(isCovered);
-    else if (families.some(isCovered)) groups.push(families.filter(isCovered));
-  }
-  return groups;
+/** Claims that can share their runs. */
+export interface ClaimGroup {
+  readonly claims: readonly Claim[];
+  /** The families that a test injects for them. */
+  readonly families: readonly string[];
+  /** Whether the claims list these families. A search gives other claims every fault that they cover. */
+  readonly isListed: boolean;
 }
+
+/** The families of a test overlap in time. With more of them, few operations succeed, and faults mask each other. */
+const FAMILIES_PER_RUN_MAX = 4;
 
 /** The claims about the checkers of this workload and of the target. A pass needs one of them, if there are any. */
 export function listMainClaims({ testbed: { target } }: Plan, workload: Workload): Claim[] {
   return selectClaims(target.claims, collectCheckers(target, workload));
 }
 
-/** The claims that this workload tests: the main ones, and then those about the standard checkers. */
-export function listTestableClaims(plan: Plan, workload: Workload): Claim[] {
+/** The claims that these workloads test: the main ones, and then those about the standard checkers. */
+export function listTestableClaims(plan: Plan, workloads: readonly Workload[] = plan.workloads): Claim[] {
   const { target, standardCheckers } = plan.testbed;
-  return [...new Set([...listMainClaims(plan, workload), ...selectClaims(target.claims, standardCheckers)])];
+  const standard = standardCheckers.filter(({ name }) => name !== PROGRESS || plan.fixed.progressLimitMs > 0);
+  const main = workloads.flatMap((workload) => listMainClaims(plan, workload));
+  return [...new Set([...main, ...selectClaims(target.claims, standard)])];
 }
 
 function selectClaims(claims: readonly Claim[], checkers: readonly Checker[]): Claim[] {
   return claims.filter(({ checker }) => checkers.some(({ name }) => name === checker));
 }
 
-/** The families that the claim lists. Undefined if it holds under any fault, or under all except some. */
-function findListed({ under }: Claim): readonly string[] | undefined {
-  return under === 'any' || 'except' in under ? undefined : under;
-}
-
 /** Whether all claims of this workload hold only without faults, so that a pass cannot ask for one. */
 export function claimsNoFault(plan: Plan, workload: Workload): boolean {
-  const claims = listTestableClaims(plan, workload);
-  const isCalm = (claim: Claim): boolean => findListed(claim)?.length === 0;
+  const claims = listTestableClaims(plan, [workload]);
+  const isCalm = (claim: Claim): boolean => findListedFaults(claim)?.length === 0;
   return plan.values.claims !== 'all' && claims.length > 0 && claims.every(isCalm);
 }
 
+export function toFaultEnvironment({
+  testbed: { target, families },
+  runtime,
+  nodes,
+}: Plan): FaultEnvironment {
+  return { target, families, runtime, nodes, hasLeader: hasLeader(target) };
+}
+
+function whyImpossible(plan: Plan, family: string): string | undefined {
+  const environment = toFaultEnvironment(plan);
+  return explainImpossible(findFamily('under', family, environment), environment);
+}
+
+/** The default families, whatever the claims are. */
+export function listUsualFamilies({ usualNemesis = DEFAULT_NEMESIS }: Plan): string[] {
+  return listFamilyNames(usualNemesis);
+}
+
+/** Whether the user wants a run with all default families, even if some claims do not cover them. */
+function keepsUsualFaults({ testbed, values }: Plan): boolean {
+  return testbed.target.nemesis !== undefined || values.claims === 'all';
+}
+
+/** The groups of the main claims come first. A claim that lists only faults which are impossible here has no group. */
+export function groupClaims(plan: Plan): ClaimGroup[] {
+  const usual = listUsualFamilies(plan);
+  const singles = listTestableClaims(plan).flatMap((claim): ClaimGroup[] => {
+    const listed = findListedFaults(claim);
+    const families =
+      listed?.filter((family) => whyImpossible(plan, family) === undefined) ??
+      usual.filter((family) => keepsUsualFaults(plan) || isClaimed(claim, [family]));
+    if (listed !== undefined && listed.length > 0 && families.length === 0) return [];
+    return [{ claims: [claim], families: [...new Set(families)], isListed: listed !== undefined }];
+  });
+  const alike = Map.groupBy(singles, ({ families, isListed }) => [isListed, ...families.toSorted()].join());
+  return [...alike.values()].map((groups) => ({
+    ...groups[0],
+    claims: groups.flatMap(({ claims }) => claims),
+  }));
+}
+
 /**
- * The faults to choose from, as the parts of a `--nemesis`. They are the default ones, unless the main claims cover
- * none of those. They are then the families that these claims list, as far as the runtime supports them.
+ * What the runs of a command must show for the claims: each claim has met each fault that it lists. If there are
+ * several groups, each other claim must have had a run too, or the runs of one group could pass for all.
  */
-export function listCandidateFaults(plan: Plan): string[] {
-  const { testbed, runtime, values, workloads, usualNemesis = DEFAULT_NEMESIS } = plan;
-  const usual = usualNemesis === 'none' ? [] : usualNemesis.split(',');
-  const main = workloads.flatMap((workload) => listMainClaims(plan, workload));
-  const claims = main.length > 0 ? main : workloads.flatMap((workload) => listTestableClaims(plan, workload));
-  const isCovered = groupByClaims(claims, listFamilyNames(usualNemesis)).length > 0;
-  if (isCovered || values.claims === 'all' || testbed.target.nemesis !== undefined) return usual;
-  const listed = listUsableFamilies(testbed.families, runtime, testbed.target)
-    .map(({ name }) => name)
-    .filter((name) => claims.some((claim) => findListed(claim)?.includes(name)));
-  return listed.length > 0 ? listed : usual;
+export function listClaimRequirements(plan: Plan): Requirement[] {
+  if ((plan.values.nemesis ?? plan.values.schedule) !== undefined) return [];
+  const hasSeveralGroups = groupClaims(plan).length > 1;
+  const usual = listUsualFamilies(plan);
+  return listTestableClaims(plan).flatMap((claim) => {
+    const { property } = claim;
+    const listed = findListedFaults(claim) ?? [];
+    const isPlanned =
+      !keepsUsualFaults(plan) || listed === claim.under || isClaimed(claim, usual, plan.values.claims);
+    if (listed.length === 0) return hasSeveralGroups && isPlanned ? claimRequirement({ property }) : [];
+    return listed.map((family) =>
+      claimRequirement({ property, family, ...defined({ whyImpossible: whyImpossible(plan, family) }) }),
+    );
+  });
 }
 
-/** The default `--nemesis` of a test. The target's own `nemesis` is its author's choice, and stays as it is. */
-export function chooseTestFaults(plan: Plan): string {
-  const { testbed, values, workloads, usualNemesis = DEFAULT_NEMESIS } = plan;
-  const [workload] = workloads;
-  if (values.claims === 'all' || testbed.target.nemesis !== undefined) return usualNemesis;
-  if (claimsNoFault(plan, workload)) return 'none';
-  const candidates = listCandidateFaults(plan);
-  const group = groupByClaims(listTestableClaims(plan, workload), candidates.flatMap(listFamilyNames)).at(0);
-  // Claims about faults that cannot be injected here must not pass without any fault. The run says why it is unknown.
-  if (group === undefined) return usualNemesis;
-  return candidates.filter((part) => group.includes(listFamilyNames(part)[0])).join(',');
+/** The `--nemesis` of each run that a default test needs. There is at least one. */
+export function chooseTestFaults(plan: Plan): string[] {
+  const usual = listUsualFamilies(plan);
+  const groups = groupClaims(plan);
+  const coversUsual = (claim: Claim): boolean =>
+    keepsUsualFaults(plan) && isClaimed(claim, usual, plan.values.claims);
+  const hasUsualRun = groups.some(({ claims }) => claims.some(coversUsual));
+  const ownRuns = groups.flatMap(({ claims, families, isListed }): (readonly string[])[] => {
+    if (!isListed)
+      return keepsUsualFaults(plan) || (families.length === 0 && usual.length > 0) ? [] : [families];
+    if (claims.every(coversUsual)) return divide(families.filter((family) => !usual.includes(family)));
+    return families.length === 0 ? [[]] : divide(families);
+  });
+  // If no claim covers any fault here, the run gets the default faults, and says why it is unknown.
+  const runs = hasUsualRun || ownRuns.length === 0 ? [usual, ...ownRuns] : ownRuns;
+  return [...new Set(runs.map((families) => formatNemesis(plan, families)))];
 }
 
-/** Adds the default families that the claims have ruled out to each run of the plan, whose notes then name them. */
-export function noteLeftOut(plan: Plan, used: readonly string[]): Plan {
-  const { values, fixed, usualNemesis = DEFAULT_NEMESIS } = plan;
-  if ((values.nemesis ?? values.schedule ?? values.claims) !== undefined) return plan;
-  const isUnclaimed = (family: string): boolean =>
-    plan.testbed.target.claims.some((claim) => !isClaimed(claim, [family]));
-  const leftOut = listFamilyNames(usualNemesis).filter(
-    (family) => !used.includes(family) && isUnclaimed(family),
-  );
-  return leftOut.length === 0 ? plan : { ...plan, fixed: { ...fixed, leftOut } };
+/** Divides the families evenly among as few runs as possible. */
+function divide(families: readonly string[]): string[][] {
+  const count = Math.ceil(families.length / FAMILIES_PER_RUN_MAX);
+  return Array.from({ length: count }, (_, run) => families.filter((_, index) => index % count === run));
+}
+
+/** The families as a `--nemesis`. The default ones come first, with their kinds. */
+export function formatNemesis(plan: Plan, families: readonly string[]): string {
+  const { usualNemesis = DEFAULT_NEMESIS } = plan;
+  const usualParts = usualNemesis.split(',').filter((part) => families.includes(listFamilyNames(part)[0]));
+  const others = families.filter((family) => !listUsualFamilies(plan).includes(family)).sort();
+  return [...usualParts, ...others.map((family) => formatPart(plan, family))].join(',') || 'none';
+}
+
+/** Some kinds of a family cut the power. They are left out if a claim lists the family, but not `power`. */
+function formatPart(plan: Plan, name: string): string {
+  const excludesPower = (claim: Claim): boolean => isClaimed(claim, [name]) && !isClaimed(claim, ['power']);
+  if (!listTestableClaims(plan).some(excludesPower)) return name;
+  const [{ family, kinds }] = parseNemesis(name, toFaultEnvironment(plan));
+  const safeKinds = kinds.filter((kind) => !requiredAbilities(family, kind).includes('power'));
+  return safeKinds.length === 0 || safeKinds.length === kinds.length
+    ? name
+    : `${name}:${safeKinds.join('+')}`;
 }

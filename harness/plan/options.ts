@@ -78,7 +78,7 @@ export const RUN_OPTIONS = {
     commands: ['test', 'explore', 'cap'],
     help:
       'fault types to inject, such as kill,pause or partition:halves+ring, or none ' +
-      `(default: set by the target, or else ${DEFAULT_NEMESIS} where supported and claimed)`,
+      `(default: those that the claims list, and the target's own; otherwise ${DEFAULT_NEMESIS})`,
     helpIn: {
       explore: 'fault types to pick from at random, such as kill,pause or partition:halves+ring',
       cap: 'fault types to measure, such as partition,kill (default: all)',

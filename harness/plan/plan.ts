@@ -71,6 +71,8 @@ export interface Runs extends Plan {
   readonly createScenario: (seed: string) => Scenario;
   /** What the runs must show together for a pass. */
   readonly requirements: readonly Requirement[];
+  /** How many consecutive seeds it takes to give each claim a run. Default: 1. */
+  readonly runsMin?: number;
 }
 
 /** The default progress limit in the simulator. Testing progress is almost free there, so every run does it. */

@@ -4,7 +4,7 @@
  */
 import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
-import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
+import { requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
 import type { RoundRequest } from '../explore/strategies/recipes.ts';
 import { createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
@@ -19,20 +19,24 @@ import { listRequiredParts } from '../run/checks/requirements.ts';
 import {
   type NemesisPart,
   listUsableFamilies,
-  needsLeader,
+  listUsefulKinds,
   parseNemesis,
 } from '../run/faults/nemesis-spec.ts';
 import { type Kind, findKind, hasLeader, hasLeadsFunction } from '../run/kind.ts';
+import type { Claim } from '../run/target/claim.ts';
 import { findWorkload } from '../run/target/load-target.ts';
 import { rangesByWorkload } from '../run/target/search-options.ts';
 import type { Workload } from '../run/target/workload.ts';
 import {
+  type ClaimGroup,
   claimsNoFault,
-  groupByClaims,
-  listCandidateFaults,
+  formatNemesis,
+  groupClaims,
+  listClaimRequirements,
   listMainClaims,
   listTestableClaims,
-  noteLeftOut,
+  listUsualFamilies,
+  toFaultEnvironment,
 } from './claimed-faults.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
@@ -70,21 +74,31 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const kind = findKind(subject.testbed.target, subject.runtime);
   // Commands name the runtime, unless it is the default.
   const runtime = simulates && kind.prefersSimulator ? undefined : name;
-  const base = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
-  const { target } = subject.testbed;
-  const families = chooseFamilies(base, hasLeader(target));
-  const plan = noteLeftOut(base, listParts(families).map(getName));
-  // An attack finds the leader by itself, or takes each node in turn.
-  const { parts } = chooseFamilies(plan, true);
-  const attacks = { parts, namesLeader: hasLeadsFunction(target), hasNoElections: target.hasNoElections };
-  const space = createSpace(plan, { ...families, attacks });
-  const strategy = createStrategy(plan, space);
+  const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
+  const { claims } = subject.testbed.target;
+  const groups = given.nemesis === undefined ? groupClaims(plan) : [];
+  const space = createClaimedSpace(
+    plan,
+    groups.length > 0 ? groups.flatMap((group) => group.claims) : claims,
+    groups,
+  );
+  const create = (one: SearchSpace): Strategy => STRATEGIES[kind.name](plan, one);
+  const isDivided = groups.length > 1 && plan.values.claims !== 'all';
+  const strategy = isDivided
+    ? mixStrategies(
+        groups.map((group) => createGroupSpace(plan, group)),
+        create,
+      )
+    : create(space);
+  const hasRuledOutFaults =
+    given.nemesis === undefined && claims.length > 0 && listUsualFamilies(plan).length > 0;
   const calm = plan.workloads.filter((one) => given.nemesis === undefined && claimsNoFault(plan, one));
   return {
     ...plan,
     space,
     strategy,
     createScenario: strategy.draw,
+    runsMin: isDivided ? groups.length : 1,
     command: (more) =>
       withVariables(
         plan.fixed,
@@ -96,51 +110,42 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
         strategy,
         given.nemesis,
         calm.map(({ name }) => name),
+        listParts(space).length > 0 || hasRuledOutFaults,
       ),
+      ...listClaimRequirements(plan),
       ...listRequiredParts(plan.testbed.target, plan.workloads, plan.runtime),
     ],
   };
 }
 
-function getName({ family }: NemesisPart): string {
-  return family.name;
+/** The space of the faults that these claims cover. */
+function createClaimedSpace(
+  plan: Plan,
+  claims: readonly Claim[],
+  groups: readonly ClaimGroup[],
+): SearchSpace {
+  const { target } = plan.testbed;
+  // An attack finds the leader by itself, or takes each node in turn.
+  const { parts } = chooseFamilies(plan, claims, groups, true);
+  const attacks = { parts, namesLeader: hasLeadsFunction(target), hasNoElections: target.hasNoElections };
+  return createSpace(plan, { ...chooseFamilies(plan, claims, groups, hasLeader(target)), attacks });
 }
 
-/**
- * If the claims have no family in common, random faults would seldom test any claim. Each run then keeps to the
- * families of some claims, and to a workload that tests them. A round gives each family a run of its own anyway.
- */
-function createStrategy(plan: Plan, space: SearchSpace): Strategy {
-  const create = STRATEGIES[plan.kind.name];
-  const whole = create(plan, space);
-  const { parts, rareParts = [] } = space;
-  if (parts.length > 0 || rareParts.length === 0 || whole.needsWholeRuns === true) return whole;
-  const { claims } = plan.testbed.target;
-  const groups = groupByClaims(claims, rareParts.map(getName));
-  const hasCalm = claims.some((claim) => !groups.some((group) => isClaimed(claim, group)));
-  const spaces = [...groups, ...(hasCalm ? [[]] : [])]
-    .map((group) => narrowSpace(plan, space, group))
-    .filter(({ workloads }) => workloads.length > 0);
-  return spaces.length === 0 ? whole : mixStrategies(spaces, (narrow) => create(plan, narrow));
-}
-
-/** The part of the space that tests the claims which cover this group of families. */
-function narrowSpace(plan: Plan, space: SearchSpace, group: readonly string[]): SearchSpace {
-  const { claims } = plan.testbed.target;
-  const isTestable = (workload: Workload): boolean => {
-    const main = listMainClaims(plan, workload);
-    return main.length === 0 || main.some((claim) => isClaimed(claim, group));
-  };
-  const isRare = (name: string): boolean =>
-    group.length > 0 && !group.includes(name) && claims.some((claim) => isClaimed(claim, [...group, name]));
-  const parts = listParts(space).filter((part) => group.includes(getName(part)));
+/** The space of one group among several: the faults of its claims, and the workloads that test them. */
+function createGroupSpace(plan: Plan, group: ClaimGroup): SearchSpace {
+  const space = createClaimedSpace(plan, group.claims, [group]);
+  const testsGroup = (workload: Workload): boolean =>
+    listMainClaims(plan, workload).some((claim) => group.claims.includes(claim));
+  const testsOnlyNodes = !plan.workloads.some(testsGroup);
+  const workloads = plan.workloads.filter(
+    (workload) => testsOnlyNodes || testsGroup(workload) || listMainClaims(plan, workload).length === 0,
+  );
+  const families = space.parts.map(({ family }) => family.name);
   return {
     ...space,
-    workloads: plan.workloads.filter(isTestable).map(({ name }) => name),
-    parts,
-    rareParts: listParts(space).filter((part) => isRare(getName(part))),
-    attacks: space.attacks && { ...space.attacks, parts },
-    isPartlyClaimed: true,
+    fixed: { ...space.fixed, ...(testsOnlyNodes && { testsOnlyNodes }) },
+    workloads: workloads.map(({ name }) => name),
+    isPartlyClaimed: listTestableClaims(plan, workloads).some((claim) => !isClaimed(claim, families)),
   };
 }
 
@@ -184,7 +189,7 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }
   // Faults that the user has written may name nodes.
   const isSizeFixed = (values.nodes ?? runtime.nodes) !== undefined || values.nemesis?.includes(':') === true;
   const testsClaim = (workload: string, { family }: NemesisPart): boolean =>
-    listTestableClaims(plan, findWorkload(testbed.target, workload)).some((claim) =>
+    listTestableClaims(plan, [findWorkload(testbed.target, workload)]).some((claim) =>
       isClaimed(claim, [family.name]),
     );
   return {
@@ -221,15 +226,19 @@ export function explainLeftOut(search: PlannedSearch): string[] {
 }
 
 /**
- * The families that the user names, or else all that the runtime supports and under which the target makes all of its
- * claims. Families under which it makes only some claims are rare.
+ * The families that the user names, or else all that the runtime supports and that all of these claims cover. Families
+ * that only some of them cover are rare.
  */
-function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
-  const { runtime, nodes, values, kind, usualNemesis } = plan;
+function chooseFamilies(
+  plan: Plan,
+  claims: readonly Claim[],
+  groups: readonly ClaimGroup[],
+  knowsLeader: boolean,
+): Families {
+  const { runtime, values, kind, usualNemesis } = plan;
   const { target, families } = plan.testbed;
-  const { claims } = target;
   const { allowsDataLossFaults, search } = kind;
-  const environment = { families, runtime, nodes, target, hasLeader: knowsLeader };
+  const environment = { ...toFaultEnvironment(plan), hasLeader: knowsLeader };
   if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
   const hasNoClaims = claims.length === 0 && values.claims === undefined;
   const countClaims = (family: string): number =>
@@ -240,18 +249,15 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
     // A scenario must not cut the power of a system that does not claim to survive that.
     return ability === 'power' && countClaims('power') < countClaims(family);
   };
-  const isLone = runtime.simulates !== true && nodes.length === 1;
   const able = listUsableFamilies(families, runtime, target).flatMap((family) => {
-    const kinds = supportedKinds(family, runtime.abilities)
-      .filter((one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)))
-      .filter((one) => !isLone || !needsPeers(family, one))
-      .filter((one) => knowsLeader || !needsLeader(family, one));
+    const kinds = listUsefulKinds(family, environment).filter(
+      (one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)),
+    );
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
   const hasDefaults = search?.usesOnlyDefaultFaults === true && usualNemesis !== undefined;
-  const supported = hasDefaults
-    ? parseNemesis(listCandidateFaults(plan).join(',') || 'none', environment)
-    : able;
+  const defaults = new Set([...listUsualFamilies(plan), ...groups.flatMap((group) => group.families)]);
+  const supported = hasDefaults ? parseNemesis(formatNemesis(plan, [...defaults]), environment) : able;
   return {
     parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),
     rareParts: supported.filter(

@@ -1,4 +1,7 @@
-/** Plans a test: all its runs have the same cluster, clients and families of faults. The seed picks the rest. */
+/**
+ * Plans a test: all its runs have the same cluster and clients, and the seed picks the rest. They have the same families
+ * of faults too, unless the claims need several runs (claimed-faults.ts). Consecutive seeds then take turns.
+ */
 import { withVariables } from '../base/environment.ts';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -6,12 +9,15 @@ import { createRandom } from '../base/random.ts';
 import { type Attacks, appendAfterAttacks, planFirstAttacks } from '../explore/strategies/attacks.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { formatTargetForCommand } from '../run/checkout.ts';
+import { isClaimed, listClaimsMet } from '../run/checks/claims.ts';
 import {
   FAILOVER,
+  type Requirement,
   exactFaultRequirement,
   listRequiredFaults,
   listRequiredParts,
   listRunRequirements,
+  parseClaimRequirement,
 } from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import {
@@ -21,15 +27,26 @@ import {
   countSpareNodes,
 } from '../run/faults/nemesis-spec.ts';
 import { groupByFamily, readSchedule } from '../run/faults/schedule-file.ts';
-import { type GivenFault, assertFaultCountWithinLimit, createTestSchedule } from '../run/faults/schedule.ts';
+import {
+  type GivenFault,
+  assertFaultCountWithinLimit,
+  createTestSchedule,
+  withEachFamily,
+} from '../run/faults/schedule.ts';
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
 import { hasLeadsFunction } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import type { Driver } from '../run/test-request.ts';
 import { parseSettings } from '../simulator/options.ts';
-import { chooseTestFaults, noteLeftOut } from './claimed-faults.ts';
+import {
+  chooseTestFaults,
+  listClaimRequirements,
+  listMainClaims,
+  toFaultEnvironment,
+} from './claimed-faults.ts';
 import { type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
+import { countSeed } from './values.ts';
 
 interface PlannedFaults {
   readonly nemesis: readonly NemesisPart[];
@@ -38,7 +55,18 @@ interface PlannedFaults {
   readonly requested: RequestedFaults;
 }
 
-export interface PlannedTest extends Runs, PlannedFaults {
+/** What the runs with the same families of faults share. */
+interface FaultSet {
+  readonly requested: RequestedFaults;
+  readonly spares: number;
+  /** Whether a claim about the system's responses covers these faults. */
+  readonly checksResponses: boolean;
+  readonly planSchedule: (seed: string) => Pick<Scenario, 'stallMs' | 'settings' | 'faults'>;
+}
+
+export interface PlannedTest extends Runs {
+  /** The faults and the requirements of the run with this seed. */
+  readonly requestFaults: (seed: string) => RequestedFaults;
   /** The command that repeats the run with this seed. */
   readonly command: (seed?: string) => string;
   /** Default: clients and nemesis. */
@@ -48,16 +76,16 @@ export interface PlannedTest extends Runs, PlannedFaults {
 /** Throws a UsageError that names the flag. */
 export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
-  const { reference, runtime, kind, options, values, nodes } = plan;
+  const { reference, runtime, kind, options, values, nodes, fixed } = plan;
   const [workload] = plan.workloads;
-  const planned = withRequirements(
-    planFaults(plan),
-    listRequiredParts(plan.testbed.target, [workload], runtime),
+  const ofParts = listRequiredParts(plan.testbed.target, [workload], runtime);
+  const ofClaims = listClaimRequirements(plan);
+  const faultSets = planFaults(plan).map((planned) =>
+    planFaultSet(plan, withRequirements(planned, [...selectForRun(ofClaims, plan, planned), ...ofParts])),
   );
-  const { intervalMs, nemesis } = planned.requested;
-  const { fixed } = noteLeftOut(plan, listFamilyNames(nemesis));
-  const spares = values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(planned.nemesis) : 0);
-  if (spares > 0 && !runtime.abilities.has('spares'))
+  const findFaultSet = (seed: string): FaultSet =>
+    faultSets[(countSeed(seed) + faultSets.length - 1) % faultSets.length];
+  if ((values.spares ?? 0) > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
   const defaultRate = runtime.simulates === true ? kind.simulator?.rate : undefined;
   const clients = {
@@ -65,31 +93,20 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     concurrency: values.concurrency(nodes.length),
     ...defined({ rate: values.rate ?? workload.rate ?? defaultRate }),
   };
-  // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
-  const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
-  const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
-  const attacks = planAttacks(plan, planned);
-  const planSchedule = (seed: string): Pick<Scenario, 'stallMs' | 'settings' | 'faults'> => {
-    const random = createTestSchedule({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
-    const faults = attacks === undefined ? random : appendAfterAttacks(attacks, random, fixed.timeLimitMs);
-    const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
+  const createScenario = (seed: string): Scenario => {
+    const { spares, checksResponses, planSchedule } = findFaultSet(seed);
     return {
-      ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
-      // All settings are stored, so that the run can be repeated after a default has changed.
-      settings: parseSettings(plan.settings),
-      faults,
+      ...fixed,
+      target: reference,
+      seed,
+      nodes,
+      ...(spares > 0 && { spares: nodeNames(spares, nodes.length) }),
+      ...clients,
+      recoveryLimitMs: fixed.recoveryLimitMs ?? 0,
+      ...planSchedule(seed),
+      ...(!checksResponses && faultSets.some((set) => set.checksResponses) && { testsOnlyNodes: true }),
     };
   };
-  const createScenario = (seed: string): Scenario => ({
-    ...fixed,
-    target: reference,
-    seed,
-    nodes,
-    ...(spares > 0 && { spares: nodeNames(spares, nodes.length) }),
-    ...clients,
-    recoveryLimitMs: fixed.recoveryLimitMs ?? 0,
-    ...planSchedule(seed),
-  });
   // The command spells out defaults, but not the default faults: naming a fault makes a pass depend on it.
   const explicit = {
     ...options,
@@ -102,19 +119,76 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   };
   const command = (seed?: string): string =>
     withVariables(fixed, formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed }));
+  return {
+    ...plan,
+    requestFaults: (seed) => findFaultSet(seed).requested,
+    createScenario,
+    command,
+    runsMin: faultSets.length,
+    requirements: [
+      ...new Set([...faultSets.flatMap(({ requested }) => listRunRequirements(requested)), ...ofClaims]),
+    ],
+  };
+}
+
+/** The requirements that a run with these faults can meet, and those that no run can meet, which each run reports. */
+function selectForRun(
+  ofClaims: readonly Requirement[],
+  plan: Plan,
+  { requested }: PlannedFaults,
+): Requirement[] {
+  const run = { ...plan.fixed, workload: plan.workloads[0].name };
+  const reachable = listClaimsMet(plan.testbed.target, run, listFamilyNames(requested.nemesis));
+  return ofClaims.filter((one) => reachable.includes(one) || parseClaimRequirement(one)?.whyImpossible);
+}
+
+function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
+  const { runtime, kind, values, nodes, fixed } = plan;
+  const { nemesis } = planned;
+  const attacks = planAttacks(plan, planned);
   const { requested } = withRequirements(planned, attacks ? [FAILOVER] : []);
-  const requirements = listRunRequirements(requested);
-  return { ...plan, ...planned, requested, fixed, createScenario, command, requirements };
+  const { intervalMs } = requested;
+  // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
+  const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
+  const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
+  const required = listRunRequirements(requested);
+  const claimedParts = nemesis.filter(({ family }) =>
+    required.some((one) => parseClaimRequirement(one)?.family === family.name),
+  );
+  const planSchedule: FaultSet['planSchedule'] = (seed) => {
+    const drawn = createTestSchedule({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
+    const limitMs = fixed.timeLimitMs - (attacks?.endMs ?? 0);
+    const random = withEachFamily(drawn, claimedParts, { nodes, seed, limitMs });
+    const faults = attacks === undefined ? random : appendAfterAttacks(attacks, random, fixed.timeLimitMs);
+    const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
+    return {
+      ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
+      // All settings are stored, so that the run can be repeated after a default has changed.
+      settings: parseSettings(plan.settings),
+      faults,
+    };
+  };
+  const families = listFamilyNames(requested.nemesis);
+  return {
+    requested,
+    planSchedule,
+    spares: values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(nemesis) : 0),
+    checksResponses: listMainClaims(plan, plan.workloads[0]).some((claim) =>
+      isClaimed(claim, families, values.claims),
+    ),
+  };
 }
 
 /** The attack on the leader with which the default faults begin. Undefined if the run has none. */
-function planAttacks(plan: Plan, { nemesis: parts }: PlannedFaults): Attacks | undefined {
+function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefined {
   const { values, kind, runtime, nodes, fixed } = plan;
   const { target } = plan.testbed;
   if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
   // In the simulator, a node program's seed keeps the faults that it has always had.
   if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
     return undefined;
+  // An attack finds the leader by itself, or takes each node in turn.
+  const parts = parseNemesis(requested.nemesis, { ...toFaultEnvironment(plan), hasLeader: true });
   const request = {
     parts,
     nodes,
@@ -133,25 +207,28 @@ function withRequirements(planned: PlannedFaults, more: readonly string[]): Plan
 
 /** The test with other required faults. Without a list, one fault of any kind is enough for a pass. */
 export function withRequiredFaults(test: PlannedTest, requires?: readonly string[]): PlannedTest {
-  const { requires: _named, ...requested } = test.requested;
-  return { ...test, requested: { ...requested, ...defined({ requires }) } };
+  const requestFaults = (seed: string): RequestedFaults => {
+    const { requires: _named, ...requested } = test.requestFaults(seed);
+    return { ...requested, ...defined({ requires }) };
+  };
+  return { ...test, requestFaults };
 }
 
-function planFaults(plan: Plan): PlannedFaults {
-  const { runtime, nodes, values } = plan;
-  const { target, families } = plan.testbed;
-  const environment = { target, families, runtime, nodes };
+/** The faults of each run that the test needs. */
+function planFaults(plan: Plan): PlannedFaults[] {
+  const { values } = plan;
+  const environment = toFaultEnvironment(plan);
   const { schedule: scheduleFile, interval: intervalMs, timeLimit: timeLimitMs } = values;
-  if (scheduleFile === undefined) {
-    const text = values.nemesis ?? chooseTestFaults(plan);
-    const nemesis = parseNemesis(text, environment);
-    assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
-    const requires = values.nemesis === undefined ? undefined : listRequiredFaults(text);
-    return { nemesis, requested: { nemesis: text, intervalMs, ...defined({ requires }) } };
-  }
+  if (scheduleFile === undefined)
+    return (values.nemesis === undefined ? chooseTestFaults(plan) : [values.nemesis]).map((text) => {
+      const nemesis = parseNemesis(text, environment);
+      assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
+      const requires = values.nemesis === undefined ? undefined : listRequiredFaults(text);
+      return { nemesis, requested: { nemesis: text, intervalMs, ...defined({ requires }) } };
+    });
   const faults = readSchedule(scheduleFile, { ...environment, timeLimitMs });
-  const nemesis = groupByFamily(faults, families);
+  const nemesis = groupByFamily(faults, environment.families);
   const text = nemesis.map(({ family }) => family.name).join(',') || 'none';
   const requires = [...new Set(faults.map(exactFaultRequirement))];
-  return { nemesis, faults, requested: { nemesis: text, intervalMs: 0, scheduleFile, requires } };
+  return [{ nemesis, faults, requested: { nemesis: text, intervalMs: 0, scheduleFile, requires } }];
 }

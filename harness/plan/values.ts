@@ -60,9 +60,18 @@ export function listSeeds(first: string | undefined, count: number): string[] {
   return Array.from({ length: count }, (_, index) => seedAfter(seed, index));
 }
 
+const NUMERIC_SEED = /^\d{1,15}$/;
+
 export function seedAfter(seed: string, steps: number): string {
   if (steps === 0) return seed;
-  return /^\d{1,15}$/.test(seed) ? String(Number(seed) + steps) : `${seed}+${steps}`;
+  return NUMERIC_SEED.test(seed) ? String(Number(seed) + steps) : `${seed}+${steps}`;
+}
+
+/** A number that grows by one from each seed to the next. */
+export function countSeed(seed: string): number {
+  if (NUMERIC_SEED.test(seed)) return Number(seed);
+  const [, earlier, steps] = /^(.*)\+(\d{1,15})$/s.exec(seed) ?? [];
+  return earlier === undefined ? 1 : countSeed(earlier) + Number(steps);
 }
 
 export interface ClusterOptions {

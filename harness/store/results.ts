@@ -88,7 +88,9 @@ export interface RunFields extends RunKindSettings {
   readonly eventLimit?: number;
   /** With `all`, every claim is checked, even under faults that the claim excludes. */
   readonly claims?: 'all';
-  /** The default fault types that were left out, because a claim does not cover them. It only adds a note. */
+  /** Whether the run is for claims about the nodes, such as their logs, while other runs check the responses. */
+  readonly testsOnlyNodes?: boolean;
+  /** Only in old runs: the default fault types that a claim did not cover. It has no effect. */
   readonly leftOut?: readonly string[];
   /** Whether partitions also affect clients. Each client then reaches only the nodes that its own node reaches. */
   readonly localClients?: boolean;
@@ -178,9 +180,14 @@ export interface ClaimResult {
   readonly claimed: 'yes' | 'no';
   /** The checkers that found a violation before the first fault that this claim does not cover. Those checks count. */
   readonly earlyChecks?: readonly string[];
+  /** If the claim held: the fault types that took effect in the run. */
+  readonly under?: readonly string[];
   /** The run tells us nothing about the claim. `valid` is `unknown` then. */
   readonly untested?: true;
-  /** Why the claim was not tested, with the remedy. If an untested claim lacks it, no client operation succeeded. */
+  /**
+   * Why the claim was not tested, with the remedy, or which of its faults it has not met. If an untested claim lacks
+   * it, no client operation succeeded.
+   */
   readonly why?: string;
 }
 

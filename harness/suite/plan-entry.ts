@@ -17,12 +17,15 @@ import type { Testbed } from '../run/testbed.ts';
 import { relativeTargetPath } from '../run/checkout.ts';
 import { findKind } from '../run/kind.ts';
 import { isPath } from '../run/target/reference.ts';
+import { listClaimsMet } from '../run/checks/claims.ts';
 import {
   ANY_FAULT,
   FAILOVER,
   type Requirement,
   isFaultRequirement,
+  isNamedFault,
   listRequirementsMetByPlan,
+  parseClaimRequirement,
 } from '../run/checks/requirements.ts';
 import type { SuiteTest } from './config.ts';
 import type { Entry } from './entries.ts';
@@ -99,10 +102,15 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
   refuseConflicts(entry, subject);
   const isSearched =
     runtime.simulates === true && (entry.search ?? !listGiven(entry).some(([, row]) => row.fixesFaults));
-  const { command, requirements, values, ...runs } = planRuns(subject, options, isSearched);
+  const { command, requirements, values, runsMin = 1, ...runs } = planRuns(subject, options, isSearched);
+  const runCount = Math.max(entry.runs, runsMin);
   const createScenario = runtime.simulates ? runs.createScenario : undefined;
   const { counted, ...reach } = await planCoverage(entry, testbed);
-  const first = String(seed ?? chooseFirstSeed(suiteSeed, entry, requirements, createScenario));
+  const listPlanned =
+    createScenario && ((runSeed: string) => listPlannedRequirements(testbed, createScenario(runSeed)));
+  const first = String(
+    seed ?? chooseFirstSeed(suiteSeed, { ...entry, runs: runCount }, requirements, listPlanned),
+  );
   const drawRun = (run: number): Scenario => runs.createScenario(seedAfter(first, run));
   return {
     about: {
@@ -110,7 +118,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: runtime.name,
-      ...toJournalRequirements(dropUnplannedAttack(requirements, drawRun, entry.runs)),
+      ...toJournalRequirements(dropUnplannedAttack(requirements, drawRun, runCount)),
       minRuns: entry.minRuns,
       command,
       environment: runs.fixed.environment,
@@ -119,7 +127,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
     testbed,
     createScenario,
     listFaults: (runSeed) => listPlannedKinds(runs.createScenario(runSeed)),
-    runs: entry.runs,
+    runs: runCount,
     seedAt: (run) => seedAfter(first, run),
     runMs: estimateRunMs(runtime.name, values.timeLimit),
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
@@ -203,19 +211,19 @@ function chooseFirstSeed(
   suiteSeed: string,
   { name, runs }: Entry,
   requirements: readonly Requirement[],
-  draw: PlannedEntry['createScenario'],
+  listPlanned: ((seed: string) => Set<Requirement>) | undefined,
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
-  if (draw === undefined || !requirements.some(isFaultRequirement)) return String(first);
+  if (listPlanned === undefined || !requirements.some(isFaultRequirement)) return String(first);
   const width = Math.min(runs, SEED_CHOICE.runs);
   const planned: Set<Requirement>[] = [];
   const plannedAt = (offset: number): Set<Requirement> =>
-    (planned[offset] ??= plannedFaults(draw(String(first + offset))));
-  const named = requirements.filter((one) => isFaultRequirement(one) && one !== ANY_FAULT);
+    (planned[offset] ??= listPlanned(String(first + offset)));
+  const named = requirements.filter((one) => isNamedFault(one) || parseClaimRequirement(one) !== undefined);
   let best = { offset: 0, shortfall: Infinity };
   for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
     // The budget may allow only the first run.
-    if (plannedAt(offset).size === 0) continue;
+    if (!plannedAt(offset).has(ANY_FAULT)) continue;
     if (requirements.includes(FAILOVER) && !plannedAt(offset).has(FAILOVER)) continue;
     let shortfall = 0;
     for (const fault of named) {
@@ -229,7 +237,12 @@ function chooseFirstSeed(
   return String(first + best.offset);
 }
 
-/** The requirements that a run meets if all of its faults occur. */
+function listPlannedRequirements({ target }: Testbed, scenario: Scenario): Set<Requirement> {
+  const families = scenario.faults.map(({ plan }) => plan.family);
+  return new Set([...plannedFaults(scenario), ...listClaimsMet(target, scenario, families)]);
+}
+
+/** The requirements for faults that a run meets if all of its faults occur. */
 export function plannedFaults({ faults }: Scenario): Set<Requirement> {
   return new Set([
     ...faults.flatMap(({ plan }) => listRequirementsMetByPlan(plan)),

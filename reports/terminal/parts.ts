@@ -180,28 +180,34 @@ function notesPart({ notes = [], valid }: RunResults, room: number): Part {
 function evidenceLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
   const claims =
     results.claims.length === 0
-      ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid }))
-      : claimsInOrder(results).filter((claim) => claimWords(claim).decides);
+      ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid, note: '' }))
+      : claimsInOrder(results)
+          .map((claim) => ({ ...claim, ...claimWords(claim) }))
+          .filter(({ decides }) => decides);
   if (claims.length === 0) return ['none tested'];
   const signed = (valid: Validity, words: string, most: number): string[] =>
     wrap(words, room - 2, most).map(
       (line, place) => `${place === 0 ? paint(SIGNS[`${valid}`], valid, colour) : ' '} ${line}`,
     );
-  const rows = claims.map(({ property, checker, valid }) => {
+  const rows = claims.map(({ property, checker, valid, note }) => {
+    if (valid === 'unknown') return signed(valid, `${property}: ${note || 'unknown'}`, 2);
     const examined = results.checks.find((check) => check.checker === checker)?.examined;
-    const evidence = valid === 'unknown' ? ': unknown' : examined ? `: checked ${judgedWords(examined)}` : '';
-    return signed(valid, property + evidence, 2);
+    const evidence = examined ? `: checked ${judgedWords(examined)}` : '';
+    return signed(valid, `${property} ${note}`.trimEnd() + evidence, 2);
   });
   if (rows.flat().length <= linesMax) return rows.flat();
-  // If space is short, only the first claim keeps its evidence, and the others share a row for each verdict.
+  // If space is short, only the first claim keeps its evidence, and the others share a row for each verdict and
+  // its faults. The faults come first there, because the end of the row may be cut.
   const [first] = rows;
-  const others = [...Map.groupBy(claims.slice(1), ({ valid }) => valid)];
+  const others = [...Map.groupBy(claims.slice(1), ({ valid, note }) => `${valid} ${note}`).values()];
   const linesEach = Math.max(1, Math.floor((linesMax - first.length) / others.length));
   return [
     ...first,
-    ...others.flatMap(([valid, alike]) =>
-      signed(valid, alike.map(({ property }) => property).join('; '), linesEach),
-    ),
+    ...others.flatMap((alike) => {
+      const [{ valid, note }] = alike;
+      const names = alike.map(({ property }) => property).join('; ');
+      return signed(valid, note === '' ? names : `${note}: ${names}`, linesEach);
+    }),
   ];
 }
 
@@ -230,9 +236,10 @@ function claimLines(results: RunResults, room: number, linesMax: number, colour:
   const claims = claimsInOrder(results).filter((claim) => claimWords(claim).decides);
   const broken = claims.filter(({ valid }) => valid === false).length;
   const lines = claims.map((claim) => {
-    const { word } = claimWords(claim);
+    const { word, note } = claimWords(claim);
+    const words = plain(note === '' ? claim.property : `${claim.property} (${note})`);
     const gap = ' '.repeat(CLAIM_WIDTH - word.length);
-    return `${paint(word, claim.valid, colour)}${gap}${cut(plain(claim.property), room - CLAIM_WIDTH)}`;
+    return `${paint(word, claim.valid, colour)}${gap}${cut(words, room - CLAIM_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
   return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));

@@ -9,7 +9,6 @@
  *
  * `parts` are the faults that the search may use: each part is a fault type (`family`) with its allowed kinds.
  */
-import { fnv1a } from '../../base/fnv.ts';
 import { defined } from '../../base/json.ts';
 import { type Random, logBetween } from '../../base/random.ts';
 import { splitKind } from '../../cluster/fault.ts';
@@ -22,7 +21,13 @@ import { APPLICATION_TURNS, type ApplicationTurn, DEVICE_TURNS } from './applica
 import { drawClients, drawFullSpeedClients } from './draw-clients.ts';
 import { withReliableRequests } from './draw-habits.ts';
 import { drawApplicationNetwork } from './draw-settings.ts';
-import { createSearchRandom, pickPartnerIndex, planStalls, withTimeLimit } from './scenario-helpers.ts';
+import {
+  createSearchRandom,
+  pickPartnerIndex,
+  planStalls,
+  toRunNumber,
+  withTimeLimit,
+} from './scenario-helpers.ts';
 import { type Load, type SearchSpace, type Strategy, listParts } from './strategy.ts';
 import { scheduleTurn, selectFaults } from './turn-faults.ts';
 import { WEIGHTS } from './weights.ts';
@@ -34,8 +39,6 @@ import { WEIGHTS } from './weights.ts';
 const BREAKING_KINDS = ['reply', 'transaction', 'commit'] as const;
 /** The longest delay of a statement while the instances start is picked from this range. */
 const START_DELAY_MS = { low: 30, high: 400 };
-/** A seed that is an integer which a `number` holds exactly. The seed of a suite's entry may be any text. */
-const NUMERIC_SEED = /^\d{1,15}$/;
 
 /** What a seed selects without chance. */
 interface Position {
@@ -95,8 +98,7 @@ function findPosition(
   workloads: readonly string[],
   turns: readonly ApplicationTurn[],
 ): Position {
-  // Any other seed is hashed to a number.
-  const runNumber = NUMERIC_SEED.test(seed) ? Number(seed) : fnv1a(seed);
+  const runNumber = toRunNumber(seed);
   // The workloads rotate with the run's number, and `pickPartnerIndex` pairs each of them with every turn in one cycle.
   const pairedIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
   // Seeds count from 1, so the index moves back by one to give seed 1 the first turn.

@@ -14,6 +14,7 @@
  * Steps attack the leader. A search that cannot do that has only *scheduled* runs, which consist of *stretches*:
  * periods with one fault type (*family*) each. A *part* is a family with the kinds of it that the search may use.
  */
+import { interleave } from '../../base/collections.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import {
   type Recipe,
@@ -145,12 +146,4 @@ function hasSmallerCluster(recipe: Recipe, request: RoundRequest): boolean {
 /** `rotate([a, b, c], 1)` is `[b, c, a]`. */
 function rotate<T>(items: readonly T[], offset: number): T[] {
   return items.map((_, index) => items[(index + offset) % items.length]);
-}
-
-/** The first item of each list, then the second item of each list, and so on. */
-function interleave<T>(lists: readonly (readonly T[])[]): T[] {
-  const longest = Math.max(...lists.map(({ length }) => length));
-  return Array.from({ length: longest }, (_, row) =>
-    lists.flatMap((list) => list.slice(row, row + 1)),
-  ).flat();
 }

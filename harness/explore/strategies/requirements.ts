@@ -19,15 +19,15 @@ import { type SearchSpace, type Strategy, listParts } from './strategy.ts';
 /**
  * @param nemesis the value of `--nemesis`, or undefined if the search uses its default faults
  * @param faultlessWorkloads the workloads whose claims hold only without faults
+ * @param couldHaveFaults true even for a space without faults if the claims have ruled them all out, which must not pass
  */
 export function listRequirements(
   space: SearchSpace,
   strategy: Strategy,
   nemesis: string | undefined,
   faultlessWorkloads: readonly string[] = [],
+  couldHaveFaults = listParts(space).length > 0,
 ): Requirement[] {
-  // `leftOut` lists the faults that the claims exclude. A search that has left out every fault must not pass.
-  const couldHaveFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
   const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
   const faults = needsFaults ? listRequiredFaults(nemesis) : [];
 

@@ -2,6 +2,7 @@
  * Pieces that all search strategies (strategy.ts) use when they turn a seed into a scenario, which is the complete
  * description of one run.
  */
+import { fnv1a } from '../../base/fnv.ts';
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/stalls.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
@@ -76,4 +77,9 @@ export function planStalls(faults: readonly ScheduledFault[], { fixed }: HasFixe
     toleratedMs: toleratedShare * fixed.timeLimitMs,
     overtimes,
   };
+}
+
+/** The seed of a suite's entry may be any text. It is hashed, unless it is an integer that a `number` holds exactly. */
+export function toRunNumber(seed: string): number {
+  return /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
 }

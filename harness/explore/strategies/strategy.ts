@@ -7,13 +7,13 @@
  * The faults of a space are called `parts`, as in the parts of `--nemesis`. Each part is a fault type (`family`) with
  * the kinds of it that the search may use.
  */
-import { sum } from '../../base/collections.ts';
+import { interleave } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
 import type { AttackRequest } from './attacks.ts';
-import { createSearchRandom } from './scenario-helpers.ts';
+import { toRunNumber } from './scenario-helpers.ts';
 
 export interface SearchSpace {
   /** The fields that the options set for all scenarios, such as the target and the time limit. */
@@ -83,20 +83,32 @@ export function listParts({
 }
 
 /**
- * A strategy that uses one of several spaces for each seed. It picks the space at random. Going through the spaces in
- * order could keep in step with the order of runs inside a space, and so always skip the same runs.
+ * A strategy in which several spaces take turns. Each goes through its own cycle from its seed 1 on, so a space with a
+ * short cycle gets few runs.
  */
 export function mixStrategies(
   spaces: readonly SearchSpace[],
   create: (space: SearchSpace) => Strategy,
 ): Strategy {
   const strategies = spaces.map(create);
+  const cycle = interleave(
+    strategies.map((strategy) =>
+      Array.from({ length: strategy.cycleLength }, (_, index) => ({ strategy, index })),
+    ),
+  );
   return {
     // `create` makes the same sort of strategy for each space, so their other fields are equal.
     ...strategies[0],
-    cycleLength: sum(strategies.map((strategy) => strategy.cycleLength)),
-    draw: (seed) => createSearchRandom(seed).fork('claims').pick(strategies).draw(seed),
+    cycleLength: cycle.length,
+    draw(seed) {
+      const earlierRuns = Math.max(0, toRunNumber(seed) - 1);
+      const { strategy, index } = cycle[earlierRuns % cycle.length];
+      const ownSeed = Math.floor(earlierRuns / cycle.length) * strategy.cycleLength + index + 1;
+      return { ...strategy.draw(String(ownSeed)), seed };
+    },
     listPlanned: (workload) =>
-      spaces.flatMap(({ workloads, parts }) => (workloads.includes(workload) ? parts : [])),
+      spaces.flatMap(({ workloads, parts }, index) =>
+        workloads.includes(workload) ? [...parts, ...(strategies[index].listPlanned?.(workload) ?? [])] : [],
+      ),
   };
 }

@@ -142,8 +142,7 @@ export function planRaces(
   return {
     ...plan,
     driver,
-    nemesis: [],
-    requested,
+    requestFaults: () => requested,
     requirements,
     createScenario,
     command: () => withVariables(plan.fixed, command),

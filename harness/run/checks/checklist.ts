@@ -8,7 +8,14 @@
  * which by default means that it was checked completely.
  */
 import type { Shown } from '../../store/results.ts';
-import { type Requirement, ANY_FAULT, COMPLETE_RUN, READ_BACK, isNamedFault } from './requirements.ts';
+import {
+  type Requirement,
+  ANY_FAULT,
+  COMPLETE_RUN,
+  READ_BACK,
+  isNamedFault,
+  parseClaimRequirement,
+} from './requirements.ts';
 
 /** The obstacle for a requirement that only runs which do not count have met. */
 const MET_ONLY_IN_UNCOUNTED_RUNS = 'except in runs that tested too little';
@@ -62,7 +69,9 @@ export class Checklist {
     const missedReadBack = this.#unmet.get(READ_BACK);
     if (missedReadBack !== undefined) return [missedReadBack];
     // "The fault kill never occurred" says more than "no fault was injected".
-    const lacksNamedFault = [...this.#unmet.keys()].some(isNamedFault);
+    const lacksNamedFault = [...this.#unmet.keys()].some(
+      (requirement) => isNamedFault(requirement) || parseClaimRequirement(requirement)?.family !== undefined,
+    );
     const unmet = [...this.#unmet.values()].filter(
       ({ requirement }) => requirement !== ANY_FAULT || !lacksNamedFault,
     );

@@ -3,11 +3,12 @@
  * such as "linearizable under partitions and kills", and names the checker that tests it. verdicts.ts then derives the
  * run's verdict from the claims.
  *
- * Two questions are answered for each claim:
+ * Three questions are answered for each claim:
  *
  * - Does the target make the claim in this run? Not if the run has a fault type that the claim does not cover.
  * - Was the claim tested? Only if its checker ran, some operation succeeded, and each of its *needs* (events such as "a
  *   shard has moved") occurred. An untested claim is reported with the reason, so that a pass shows what is left open.
+ * - Has the claim met the faults that the plan requires for it? If not, its verdict is `unknown`.
  */
 import { describeThrown } from '../../base/mistake.ts';
 import { formatList } from '../../base/words.ts';
@@ -17,10 +18,17 @@ import { isClient } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { listFamilyNames } from '../faults/nemesis-spec.ts';
-import type { CheckResult, ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
+import {
+  type CheckResult,
+  type ClaimResult,
+  type RunResults,
+  type TestPlan,
+  confirmedFamilies,
+} from '../../store/results.ts';
 import type { Claim, Happenings, Need } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
+import { type Requirement, claimRequirement, parseClaimRequirement } from './requirements.ts';
 
 /** The reason why no claim is tested in a run in which every operation failed. */
 export const NONE_SUCCEEDED = 'no client operation succeeded';
@@ -36,7 +44,7 @@ const describeOtherFailure = (checker: string): string => `the check "${checker}
 
 /** A checked run, with the target whose claims are judged. */
 export interface ClaimsRequest extends Happenings {
-  readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'leftOut' | 'workload' | 'progressLimitMs'>;
+  readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'requires' | 'workload' | 'progressLimitMs'>;
   readonly target: Pick<Target, 'system' | 'claims' | 'workloads' | 'checkers'>;
 }
 
@@ -54,6 +62,32 @@ export function isClaimed(
   return families.every((family) =>
     'except' in under ? !under.except.includes(family) : under.includes(family),
   );
+}
+
+/** The families that the claim lists. Undefined if it holds under any fault, or under all except some. */
+export function findListedFaults({ under }: Pick<Claim, 'under'>): readonly string[] | undefined {
+  return under === 'any' || 'except' in under ? undefined : under;
+}
+
+/**
+ * The requirements for claims that a run meets.
+ *
+ * @param planned the families of the run
+ * @param confirmed those of them that have taken effect
+ */
+export function listClaimsMet(
+  target: ClaimsRequest['target'],
+  run: Pick<TestPlan, 'workload' | 'claims'>,
+  planned: readonly string[],
+  confirmed: readonly string[] = planned,
+): Requirement[] {
+  return target.claims.flatMap((claim) => {
+    const { property, checker } = claim;
+    if (!isClaimed(claim, planned, run.claims)) return [];
+    if (listOtherWorkloads(checker, target, run.workload).length > 0) return [];
+    const families = findListedFaults(claim)?.filter((family) => confirmed.includes(family)) ?? [];
+    return [undefined, ...families].map((family) => claimRequirement({ property, family }));
+  });
 }
 
 /** Returns a result for every claim of the target, in the target's order. */
@@ -82,8 +116,19 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
     const check = checks.find(({ checker }) => checker === claim.checker);
     if (check === undefined) return untested(explainMissingCheck(claim.checker, run));
     const whyUntested = explainUntested(claim, check);
-    return whyUntested === undefined ? { ...coverage, valid: check.valid } : untested(whyUntested);
+    if (whyUntested !== undefined) return untested(whyUntested);
+    if (check.valid !== true || coverage.claimed === 'no') return { ...coverage, valid: check.valid };
+    const under = confirmedFamilies(run.faults).sort();
+    const missed = listRequiredFamilies(claim, run.plan).filter((family) => !under.includes(family));
+    if (missed.length === 0) return { ...coverage, valid: true, under };
+    return { ...coverage, valid: 'unknown', why: `not tested under ${formatList(missed)}` };
   });
+}
+
+function listRequiredFamilies({ property }: Claim, { requires = [] }: ClaimsRequest['plan']): string[] {
+  return requires
+    .map(parseClaimRequirement)
+    .flatMap((required) => (required?.property === property ? (required.family ?? []) : []));
 }
 
 /**
@@ -105,23 +150,6 @@ function judgeCoverage(
     claimed: coversAllFaults || earlyChecks.includes(checker) ? 'yes' : 'no',
     ...(!coversAllFaults && earlyChecks.length > 0 && { earlyChecks }),
   };
-}
-
-/**
- * The default faults omit the fault types that a claim does not cover (`plan.leftOut`). Returns a note that lists those
- * types, each with such a claim. Returns no note if nothing was left out.
- */
-export function describeLeftOutFaults({ plan, target, checks }: ClaimsRequest): string[] {
-  const wasChecked = (claim: Claim): boolean => checks.some(({ checker }) => checker === claim.checker);
-  // The note names one claim for each fault type, and prefers a claim that this run has checked.
-  const checkedClaimsFirst = [...target.claims.filter(wasChecked), ...target.claims];
-  const familiesByClaim = Map.groupBy(plan.leftOut ?? [], (family) =>
-    checkedClaimsFirst.find((claim) => !isClaimed(claim, [family])),
-  );
-  const clauses = [...familiesByClaim].flatMap(([claim, families]) =>
-    claim === undefined ? [] : `${formatList(families)}, which the claim "${claim.property}" does not cover`,
-  );
-  return clauses.length === 0 ? [] : [`The default faults leave out ${clauses.join(', and ')}.`];
 }
 
 /** Whether a failed check has a kind of problem that violates the claim. One checker may test several claims. */
@@ -166,10 +194,15 @@ function explainMissingCheck(checker: string, { plan, target, checks }: ClaimsRe
     return (plan.progressLimitMs ?? 0) > 0
       ? 'the run never had a phase with a fault-free majority'
       : 'needs --progress-limit';
-  const hasChecker = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
-  const workloadNames = target.workloads.filter(hasChecker).map(({ name }) => name);
-  const needsOtherWorkload = workloadNames.length > 0 && !workloadNames.includes(plan.workload);
-  return needsOtherWorkload
-    ? `needs --workload ${workloadNames.join(' or ')}`
+  const otherWorkloads = listOtherWorkloads(checker, target, plan.workload);
+  return otherWorkloads.length > 0
+    ? `needs --workload ${otherWorkloads.join(' or ')}`
     : `the check "${checker}" had no data to check`;
+}
+
+/** The workloads that have this checker. Empty if the run's own workload is among them. */
+function listOtherWorkloads(checker: string, target: ClaimsRequest['target'], workload: string): string[] {
+  const hasChecker = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
+  const names = target.workloads.filter(hasChecker).map(({ name }) => name);
+  return names.includes(workload) ? [] : names;
 }

@@ -3,7 +3,7 @@
  * fault kill:leader never occurred. Raise --time-limit".
  */
 import assert from 'node:assert/strict';
-import { capitalized } from '../../base/words.ts';
+import { capitalized, formatList } from '../../base/words.ts';
 import {
   COMPLETE_RUN,
   FAILOVER,
@@ -11,6 +11,7 @@ import {
   READ_BACK,
   UNCONFIRMED,
   SKIPPED_WITHOUT_LEADER,
+  parseClaimRequirement,
   parseRequirement,
 } from './requirements.ts';
 import type { MissingRequirement } from './checklist.ts';
@@ -40,6 +41,8 @@ const REMEDY_BY_SUBJECT: Readonly<Partial<Record<string, string>>> = {
 };
 const FAILOVER_REMEDY =
   "see the other nodes' logs. If the system is not meant to fail over, set `hasNoElections: true` in the target";
+const IMPOSSIBLE_FAULT_REMEDY =
+  "use a runtime that has this fault, remove it from the claim's `under`, or choose the faults with --nemesis";
 const LEADER_HINT = "A leader needs role: 'leader' in its status, or `leads` in an external system. ";
 /** Further missing requirements are only counted, to keep the message short. */
 const DESCRIBED_MAX = 3;
@@ -54,18 +57,43 @@ export function describeMissing(missing: readonly MissingRequirement[], defaultR
   const [first] = missing;
   // This obstacle is a complete explanation with its own remedy.
   if (first.requirement === READ_BACK) return withoutFullStop(first.obstacle ?? '');
-  const clauses = missing.slice(0, DESCRIBED_MAX).map(({ requirement, obstacle }) => {
-    const { subject, name } = parseRequirement(requirement);
-    const clause = DESCRIBE_UNMET[subject]?.(name, obstacle) ?? `${requirement} was not tested`;
-    return obstacle === undefined ? clause : `${clause} (${withoutFullStop(obstacle)})`;
+  // The claims that have missed the same fault share a clause.
+  const groups = Map.groupBy(missing, ({ requirement }) => {
+    const claim = parseClaimRequirement(requirement);
+    return claim === undefined ? requirement : `claims under ${claim.family}`;
   });
-  if (missing.length > DESCRIBED_MAX) clauses.push(`and ${missing.length - DESCRIBED_MAX} more`);
+  const clauses = [...groups.values()].slice(0, DESCRIBED_MAX).map(describeGroup);
+  if (groups.size > DESCRIBED_MAX) clauses.push(`and ${groups.size - DESCRIBED_MAX} more`);
   const hint = first.obstacle === SKIPPED_WITHOUT_LEADER ? LEADER_HINT : '';
-  const hasWaitedInVain = first.requirement === FAILOVER && first.obstacle?.startsWith(NO_TAKEOVER) === true;
-  const remedy = hasWaitedInVain
-    ? FAILOVER_REMEDY
-    : (REMEDY_BY_SUBJECT[parseRequirement(first.requirement).subject] ?? defaultRemedy);
-  return `${clauses.join('; ')}. ${hint}${capitalized(remedy)}`;
+  return `${clauses.join('; ')}. ${hint}${capitalized(findRemedy(missing) ?? defaultRemedy)}`;
+}
+
+/** Undefined if more or longer runs may help. */
+function findRemedy(missing: readonly MissingRequirement[]): string | undefined {
+  const [{ requirement, obstacle }] = missing;
+  if (requirement === FAILOVER && obstacle?.startsWith(NO_TAKEOVER) === true) return FAILOVER_REMEDY;
+  if (missing.some((one) => parseClaimRequirement(one.requirement)?.whyImpossible))
+    return IMPOSSIBLE_FAULT_REMEDY;
+  return REMEDY_BY_SUBJECT[parseRequirement(requirement).subject];
+}
+
+function describeGroup(group: readonly MissingRequirement[]): string {
+  const [{ requirement, obstacle }] = group;
+  const claims = group.flatMap((one) => parseClaimRequirement(one.requirement) ?? []);
+  const withReason = (clause: string, reason: string | undefined): string =>
+    reason === undefined ? clause : `${clause} (${withoutFullStop(reason)})`;
+  if (claims.length === 0) {
+    const { subject, name } = parseRequirement(requirement);
+    return withReason(DESCRIBE_UNMET[subject]?.(name, obstacle) ?? `${requirement} was not tested`, obstacle);
+  }
+  const [{ family, whyImpossible }] = claims;
+  const names = formatList(claims.map(({ property }) => `"${property}"`));
+  const untested =
+    claims.length === 1 ? `the claim ${names} was not tested` : `the claims ${names} were not tested`;
+  return withReason(
+    family === undefined ? untested : `${untested} under ${family}`,
+    whyImpossible ?? obstacle,
+  );
 }
 
 function withoutFullStop(sentence: string): string {

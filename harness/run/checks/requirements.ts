@@ -112,6 +112,28 @@ export function listRequiredParts(
   ];
 }
 
+/** That a claim has had a run: one whose faults it covers, and whose workload has its checker. */
+export interface ClaimRequirement {
+  readonly property: string;
+  /** A fault that the claim lists, and that must have taken effect in that run. */
+  readonly family?: string | undefined;
+  /** Why that fault cannot happen here. No run meets the requirement then. */
+  readonly whyImpossible?: string | undefined;
+}
+
+/** A claim's name may be any text, so the fields are written as JSON: `claim ["durable","power"]`. */
+export function claimRequirement({ property, family, whyImpossible }: ClaimRequirement): Requirement {
+  return `claim ${JSON.stringify([property, family, whyImpossible].filter((field) => field !== undefined))}`;
+}
+
+/** Undefined for a requirement with another subject. */
+export function parseClaimRequirement(requirement: Requirement): ClaimRequirement | undefined {
+  const { subject, name } = parseRequirement(requirement);
+  if (subject !== 'claim') return undefined;
+  const [property, family, whyImpossible] = JSON.parse(name) as [string, string?, string?];
+  return { property, family, whyImpossible };
+}
+
 export function isFaultRequirement(requirement: Requirement): boolean {
   return requirement === ANY_FAULT || isNamedFault(requirement);
 }

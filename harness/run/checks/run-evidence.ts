@@ -10,20 +10,30 @@ import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/exte
 import { SKIPPED, listRequestedFaults } from '../../history/faults.ts';
 import { type History, countOutcomes } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { type RunResults, type Shown, type TestPlan, decides } from '../../store/results.ts';
+import {
+  type RunResults,
+  type Shown,
+  type TestPlan,
+  confirmedFamilies,
+  decides,
+} from '../../store/results.ts';
+import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { type ClaimsRequest, findListedFaults, listClaimsMet } from './claims.ts';
 import { collectFailoverEvidence } from './failovers.ts';
 import {
   COMPLETE_RUN,
   READ_BACK,
   type Requirement,
   UNCONFIRMED,
+  claimRequirement,
   listRequirementsMetByFault,
   listRequirementsMetByPlan,
   underFaultRequirement,
 } from './requirements.ts';
 
 interface CheckedRun extends Pick<RunResults, 'checks' | 'claims' | 'faults'> {
-  readonly plan: Pick<TestPlan, 'nodes' | 'workload'>;
+  readonly plan: Pick<TestPlan, 'nodes' | 'workload' | 'nemesis' | 'claims'>;
+  readonly target: ClaimsRequest['target'];
   readonly history: History;
 }
 
@@ -34,6 +44,7 @@ export function collectRunEvidence(run: CheckedRun): Shown {
   const outcomeCounts = countOutcomes(history);
   const faultEvidence = collectFaultEvidence(run);
   const failoverEvidence = collectFailoverEvidence(run);
+  const claimEvidence = collectClaimEvidence(run, faultEvidence);
   const hadConfirmedFault = faultEvidence.met.length > 0;
   const unknownChecks = checks.filter(
     ({ checker, valid }) => valid === 'unknown' && decides(checker, claims),
@@ -45,6 +56,7 @@ export function collectRunEvidence(run: CheckedRun): Shown {
     met: [
       ...faultEvidence.met,
       ...failoverEvidence.met,
+      ...claimEvidence.met,
       workloadRequirement,
       ...(hadConfirmedFault ? [underFaultRequirement(workloadRequirement)] : []),
       ...Object.entries(outcomeCounts).flatMap(([name, { ok }]) => (ok > 0 ? `operation ${name}` : [])),
@@ -55,6 +67,7 @@ export function collectRunEvidence(run: CheckedRun): Shown {
     obstacles: {
       ...faultEvidence.obstacles,
       ...failoverEvidence.obstacles,
+      ...claimEvidence.obstacles,
       ...Object.fromEntries(unknownChecks.map(({ checker, summary }) => [`check ${checker}`, summary])),
       ...Object.fromEntries(
         invariants.flatMap(([name, outcome]) => (outcome === true ? [] : [[`invariant ${name}`, outcome]])),
@@ -80,6 +93,22 @@ function collectFaultEvidence({ history, faults }: CheckedRun): Shown {
     }
   const remainingObstacles = Object.entries(obstacles).filter(([requirement]) => !met.has(requirement));
   return { met: [...met], obstacles: Object.fromEntries(remainingObstacles) };
+}
+
+/** What has kept a fault from taking effect has also kept each claim that lists it from meeting it. */
+function collectClaimEvidence({ plan, target, faults }: CheckedRun, { obstacles = {} }: Shown): Shown {
+  const claimObstacles = target.claims.flatMap((claim) =>
+    (findListedFaults(claim) ?? [])
+      .filter((family) => `fault ${family}` in obstacles)
+      .map(
+        (family) =>
+          [claimRequirement({ property: claim.property, family }), obstacles[`fault ${family}`]] as const,
+      ),
+  );
+  return {
+    met: listClaimsMet(target, plan, listFamilyNames(plan.nemesis), confirmedFamilies(faults)),
+    obstacles: Object.fromEntries(claimObstacles),
+  };
 }
 
 interface Completeness {

@@ -45,7 +45,7 @@ export function describeUnmetRequirements(
 }
 
 interface JudgedRun {
-  readonly plan: RunKindSettings & Pick<TestPlan, 'nemesis' | 'workload'>;
+  readonly plan: RunKindSettings & Pick<TestPlan, 'nemesis' | 'workload' | 'testsOnlyNodes'>;
   readonly target: Pick<Target, 'system' | 'workloads' | 'checkers'>;
   readonly checks: readonly CheckResult[];
 }
@@ -55,7 +55,7 @@ interface JudgedRun {
  *
  * - a tested claim that the target makes under the run's faults, unless the target has no claims;
  * - a deciding check of the target or its workload, unless neither has checkers. The standard checkers are not enough,
- *   because they only show that the nodes were alive.
+ *   because they only show that the nodes were alive, unless other runs of the command check the responses.
  *
  * A search for races has neither claims nor a workload, and only needs the check that reports its findings.
  */
@@ -71,7 +71,9 @@ export function explainNothingTested(
   const hasTestedClaim = claims.length === 0 || testedClaims.some(({ claimed }) => claimed === 'yes');
   const targetChecks = checks.filter(({ checker }) => targetCheckerNames.includes(checker));
   const hasDecidingCheck =
-    targetCheckerNames.length === 0 || targetChecks.some(({ checker }) => decides(checker, claims));
+    targetCheckerNames.length === 0 ||
+    plan.testsOnlyNodes === true ||
+    targetChecks.some(({ checker }) => decides(checker, claims));
   if (hasTestedClaim && hasDecidingCheck) return undefined;
 
   // The possible causes follow, the most helpful first.

@@ -23,7 +23,7 @@ import { type RunKindSettings, findRunTraits } from '../../history/external/run-
 import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
-import { type ClaimsRequest, describeLeftOutFaults, judgeClaims } from './claims.ts';
+import { type ClaimsRequest, judgeClaims } from './claims.ts';
 import { hasOnlyKnownFailures } from './known-failures.ts';
 import { listNotes } from './notes.ts';
 import { addCompleteness, collectRunEvidence } from './run-evidence.ts';
@@ -52,7 +52,10 @@ export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
     RunKindSettings &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'nodes' | 'originalEnvironment'> & {
+    Pick<
+      TestPlan,
+      'scheduleFile' | 'testsOnlyNodes' | 'known' | 'runtime' | 'nodes' | 'originalEnvironment'
+    > & {
       /** False if shrinking has removed the final operations, which read the data back after the faults. */
       readonly final?: boolean;
     };
@@ -99,7 +102,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const { claims, service, unknownReason: poorServiceReason } = judgeClaimsAndService(evidence, checks);
   const problems = listHarnessProblems(evidence, checks);
-  const runEvidence = collectRunEvidence({ plan, history, faults, checks, claims });
+  const runEvidence = collectRunEvidence({ plan, target: evidence.target, history, faults, checks, claims });
 
   const unknownReasons = [
     plan.originalEnvironment && explainOtherEnvironment(plan.originalEnvironment),
@@ -124,11 +127,7 @@ export function judgeRun(evidence: Evidence): Judgement {
     whyIncomplete: stopped?.why ?? whyNoPass,
     whyNotReadBack: couldReadBack ? findUnreadWrites(decidingChecks) : undefined,
   });
-  const notes = [
-    ...(valid === true ? (evidence.passNotes ?? []) : []),
-    ...listNotes(evidence, valid),
-    ...(valid === false ? [] : describeLeftOutFaults(evidence)),
-  ];
+  const notes = [...(valid === true ? (evidence.passNotes ?? []) : []), ...listNotes(evidence, valid)];
   return {
     valid,
     checks: sortForHeadline(checks, evidence),

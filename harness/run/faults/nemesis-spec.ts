@@ -32,13 +32,11 @@ export interface NemesisPart {
 /** Everything that a requested fault is checked against. */
 export interface FaultEnvironment {
   readonly families: readonly FaultFamily[];
-  readonly runtime: Pick<Runtime, 'name' | 'abilities' | 'lacks' | 'simulates'>;
+  readonly runtime: Pick<Runtime, 'name' | 'abilities' | 'lacks'>;
   readonly nodes: readonly NodeId[];
   /** If absent, the target's restrictions on faults are not checked. */
   readonly target?: Pick<Target, 'name' | 'membership' | 'system'>;
-  /**
-   * False if no node can say that it leads. A search sets it, so that no run is spent on a kind that would be skipped.
-   */
+  /** False if no node can say that it leads. A family then gets no kind that aims at the leader, unless it is named. */
   readonly hasLeader?: boolean;
 }
 
@@ -143,14 +141,13 @@ export function requireSupported(
   where: string,
   family: FaultFamily,
   kind: string,
-  { runtime, families, target }: FaultEnvironment,
+  environment: FaultEnvironment,
 ): void {
+  const { runtime, families, target } = environment;
   const obstacle = target && findTargetObstacle(family, target, splitKind(kind).kind);
   if (obstacle !== undefined) throw new UsageError(`${where}: ${target?.name ?? ''} ${obstacle}`);
-  const missingAbilities = requiredAbilities(family, kind).filter(
-    (ability) => !runtime.abilities.has(ability),
-  );
-  if (missingAbilities.length === 0) return;
+  const lack = describeLack(family, kind, environment);
+  if (lack === undefined) return;
   const otherKinds = supportedKinds(family, runtime.abilities).map(
     (supported) => `${family.name}:${supported}`,
   );
@@ -158,12 +155,39 @@ export function requireSupported(
     .map(({ name }) => name)
     .filter((name) => name !== family.name);
   const alternatives = [...otherKinds, ...otherFamilies].join(', ') || 'no fault at all';
-  const hints = new Set(missingAbilities.flatMap((ability) => runtime.lacks?.[ability] ?? []));
   const place = target === undefined ? 'here' : `to ${target.name}`;
   throw new UsageError(
-    `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ` +
-      `${[missingAbilities.join(', '), ...hints].join('; ')}); it supports ${alternatives}`,
+    `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ${lack}); ` +
+      `it supports ${alternatives}`,
   );
+}
+
+/** The abilities that the runtime lacks for this kind, with their remedies. Undefined if it lacks none. */
+function describeLack(family: FaultFamily, kind: string, { runtime }: FaultEnvironment): string | undefined {
+  const missing = requiredAbilities(family, kind).filter((ability) => !runtime.abilities.has(ability));
+  const hints = new Set(missing.flatMap((ability) => runtime.lacks?.[ability] ?? []));
+  return missing.length === 0 ? undefined : [missing.join(', '), ...hints].join('; ');
+}
+
+/** Why no fault of this family can happen here. Undefined if one can. */
+export function explainImpossible(family: FaultFamily, environment: FaultEnvironment): string | undefined {
+  const { runtime, target, nodes } = environment;
+  const obstacle = target && findTargetObstacle(family, target);
+  if (obstacle !== undefined) return `the target ${obstacle}`;
+  const kinds = supportedKinds(family, runtime.abilities);
+  if (kinds.length === 0)
+    return `the ${runtime.name} runtime lacks: ${describeLack(family, Object.keys(family.kinds)[0], environment)}`;
+  if (listUsefulKinds(family, environment).length > 0) return undefined;
+  const lacksPeers = nodes.length === 1 && kinds.some((kind) => needsPeers(family, kind));
+  return lacksPeers ? 'it needs more than one node' : 'it aims at a leader, and the system has no `leads`';
+}
+
+/** The supported kinds, without those that would be skipped for lack of a second node or of a leader. */
+export function listUsefulKinds(family: FaultFamily, environment: FaultEnvironment): string[] {
+  const { nodes, runtime, hasLeader = true } = environment;
+  return supportedKinds(family, runtime.abilities)
+    .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
+    .filter((kind) => hasLeader || !needsLeader(family, kind));
 }
 
 /** The names of the families in a `--nemesis` text, without validation: `kill:one,pause` gives `kill` and `pause`. */
@@ -214,8 +238,7 @@ function parsePart(partText: string, environment: FaultEnvironment): NemesisPart
 
 /** The kinds of a family that the user has named without kinds. Throws a UsageError if none is supported. */
 function listDefaultKinds(family: FaultFamily, environment: FaultEnvironment): readonly string[] {
-  const { nodes, runtime, hasLeader = true } = environment;
-  const kinds = supportedKinds(family, runtime.abilities);
+  const kinds = supportedKinds(family, environment.runtime.abilities);
   // If no kind is supported, the family's first kind gives the error message.
   requireSupported(
     `--nemesis ${family.name}`,
@@ -223,11 +246,7 @@ function listDefaultKinds(family: FaultFamily, environment: FaultEnvironment): r
     kinds.at(0) ?? Object.keys(family.kinds)[0],
     environment,
   );
-  // The simulator keeps even useless kinds, because dropping them would change the faults of every seed.
-  if (runtime.simulates === true) return kinds;
-  const useful = kinds
-    .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
-    .filter((kind) => hasLeader || !needsLeader(family, kind));
+  const useful = listUsefulKinds(family, environment);
   // If no kind is useful, all kinds stay, so that the nemesis skips each fault and says why.
   return useful.length > 0 ? useful : kinds;
 }

@@ -90,6 +90,24 @@ export function createTestSchedule(
   return buildSchedule(faults, families, nodes, random, timeLimitMs);
 }
 
+/** Adds faults of each of these families that chance has left out of a short schedule, or has put at its very end. */
+export function withEachFamily(
+  schedule: readonly ScheduledFault[],
+  parts: readonly NemesisPart[],
+  { nodes, seed, limitMs }: Pick<TestPlan, 'nodes' | 'seed'> & { readonly limitMs: number },
+): readonly ScheduledFault[] {
+  const isScheduled = ({ family }: NemesisPart): boolean =>
+    schedule.some(({ plan, start }) => plan.family === family.name && start < GAP.max * limitMs);
+  const missing = parts.filter((part) => !isScheduled(part));
+  if (missing.length === 0) return schedule;
+  const kept = schedule.filter(({ plan }) => !missing.some(({ family }) => family.name === plan.family));
+  const added = generateSchedule(missing, nodes, createRandom(seed).fork('missing'), {
+    limitMs,
+    intervalMs: limitMs / 2,
+  });
+  return [...kept, ...added].sort((a, b) => a.start - b.start).map((fault, id) => ({ ...fault, id }));
+}
+
 /** Turns a user's faults into a schedule. Missing parameters are picked at random. */
 export function buildSchedule(
   faults: readonly GivenFault[],

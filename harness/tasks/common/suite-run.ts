@@ -10,7 +10,7 @@ export function suiteRunEnvironment(known: readonly string[] | undefined): Recor
   return { [VARIABLE]: JSON.stringify({ known }) };
 }
 
-/** In a suite, a run goes on past known failures, and needs only one fault: its entry needs all that are named. */
+/** In a suite, a run goes on past known failures, and needs only one fault: its entry needs the others. */
 export function adaptToSuite(test: PlannedTest): PlannedTest {
   const text = process.env[VARIABLE];
   if (text === undefined) return test;
@@ -19,5 +19,5 @@ export function adaptToSuite(test: PlannedTest): PlannedTest {
     ...test.createScenario(seed),
     ...(known && { known }),
   });
-  return { ...withRequiredFaults(test), createScenario };
+  return { ...withRequiredFaults(test), createScenario, runsMin: 1 };
 }

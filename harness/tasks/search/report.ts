@@ -65,6 +65,7 @@ export function buildReport(
     claims: testbed.target.claims.map(({ property }) => ({
       property,
       runs: exploration.tested?.get(property) ?? 0,
+      under: [...(exploration.testedUnder?.get(property) ?? [])].sort(),
     })),
     ...(known.size > 0 && { known: Object.fromEntries(known) }),
     thin,

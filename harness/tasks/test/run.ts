@@ -24,6 +24,8 @@ interface RunSettings {
 
 interface SeriesSettings extends RunSettings {
   readonly seeds: readonly string[];
+  /** The runs that the user has asked for. Further runs only test further claims, so a failure makes them needless. */
+  readonly wantedRuns: number;
   /** Whether the first run that does not pass is the last. */
   readonly failFast: boolean;
   readonly onRun: (run: WrittenRun) => void;
@@ -48,7 +50,11 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
   const series: Series = { verdicts: [], reached: new CoverageTally(), harnessFailed: false };
   try {
     for (const [index, seed] of seeds.entries()) {
-      if (seeds.length > 1) observer.phase(`run ${index + 1} of ${seeds.length}, seed ${seed}`, 'routine');
+      if (index >= settings.wantedRuns && series.verdicts.includes(false)) break;
+      const position = `run ${index + 1} of ${seeds.length}, seed ${seed}`;
+      if ((test.runsMin ?? 1) > 1)
+        observer.phase(`${position}, with the faults ${test.requestFaults(seed).nemesis}`);
+      else if (seeds.length > 1) observer.phase(position, 'routine');
       if (test.values.verifyDeterminism)
         await verifyDeterminism(test.createScenario(seed), test.testbed, watch);
       if (signal.aborted) break;
@@ -81,12 +87,13 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
 
 /** Makes the run with this seed, and follows up a failure. */
 export async function runOnce(
-  { testbed, runtime, requested, values, createScenario, command, invocation, driver }: PlannedTest,
+  { testbed, runtime, requestFaults, values, createScenario, command, invocation, driver }: PlannedTest,
   seed: string,
   { store, shrinkMs }: RunSettings,
   watch: Watch,
 ): Promise<WrittenRun> {
   const scenario = createScenario(seed);
+  const requested = requestFaults(seed);
   const options = { store, runtime, requested, invocation, driver, checkLimitMs: values.checkLimit };
   const run = await runAndStore(scenario, testbed, { ...options, command: command(seed) }, watch);
   const failure = findDecidingCheck(run.record.results, false);

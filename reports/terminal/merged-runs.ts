@@ -1,0 +1,41 @@
+/**
+ * Adds up the runs of a test whose claims need separate runs, for one summary. A summary for each run would tick a
+ * claim that the next run has yet to test under its other faults, and call a claim not covered that another run tests.
+ */
+import { worst } from '../../harness/history/checker.ts';
+import type { OutcomeCounts } from '../../harness/history/operation.ts';
+import { type ClaimResult, type RunResults, decides } from '../../harness/store/results.ts';
+import { claimWords } from '../words.ts';
+
+/** No run may have failed. The first run gives the verdict and its reason, so it must be unknown if any run is. */
+export function mergeResults(runs: readonly RunResults[]): RunResults {
+  const [first, ...others] = runs;
+  const decidingChecks = runs.flatMap(({ checks, claims }) =>
+    checks.filter(({ checker }) => decides(checker, claims)),
+  );
+  const counts: Record<string, OutcomeCounts> = {};
+  for (const [name, { ok, fail, info }] of runs.flatMap((run) => Object.entries(run.counts))) {
+    const earlier = Object.hasOwn(counts, name) ? counts[name] : { ok: 0, fail: 0, info: 0 };
+    counts[name] = { ok: earlier.ok + ok, fail: earlier.fail + fail, info: earlier.info + info };
+  }
+  return {
+    ...first,
+    claims: first.claims.map((_, index) => mergeClaims(runs.map(({ claims }) => claims[index]))),
+    checks: [...Map.groupBy(decidingChecks, ({ checker }) => checker).values()].map(([check]) => check),
+    faults: runs.flatMap(({ faults }) => faults),
+    counts,
+    // The first leader of a run is not a change of leader.
+    leaders: first.leaders && [...first.leaders, ...others.flatMap(({ leaders = [] }) => leaders.slice(1))],
+    notes: [...new Set(runs.flatMap(({ notes = [] }) => notes))],
+  };
+}
+
+/** @param results of the same claim in each run */
+function mergeClaims(results: readonly ClaimResult[]): ClaimResult {
+  const deciding = results.filter((claim) => claimWords(claim).decides);
+  const valid = worst(deciding.map((claim) => claim.valid));
+  const telling = deciding.find((claim) => claim.valid === valid);
+  if (telling === undefined) return results.find(({ claimed }) => claimed === 'yes') ?? results[0];
+  const under = [...new Set(deciding.flatMap((claim) => claim.under ?? []))].sort();
+  return valid === true ? { ...telling, under } : telling;
+}
