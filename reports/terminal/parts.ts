@@ -52,6 +52,7 @@ interface Subject {
 
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
+const TICK_LINES_MAX = 7;
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 11;
@@ -67,7 +68,11 @@ function listPassParts({ record: { plan, results }, room, colour }: Subject): Pa
   };
   return [
     text('', plan.mistake === undefined ? '' : BUG_NOT_FOUND, 2, 2),
-    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
+    {
+      label: 'Claims',
+      lines: (most) => evidenceLines(results, room, most, colour),
+      size: [TICK_LINES_MAX, 2],
+    },
     text('Latency', latencyWords(results), 2, 1),
     text('Faults', summarizeFaults(results), 3, 2),
     notesPart({ ...results, notes: listUnusualNotes(notes) }, room),

@@ -159,7 +159,7 @@ describe('the reports of one failure', () => {
         const known = ['--known-failure', 'linearizable: stale read'];
         const { code, stdout } = await runCommand([...search, ...known], { cwd: project.path, env: ENV });
         assert.equal(code, 0, stdout);
-        assert.match(stdout, /^Tested +"linearizable"\nKnown .* in 1 run$/m);
+        assert.match(stdout, /^Tested +"linearizable" without faults\nKnown .* in 1 run$/m);
         assert.doesNotMatch(stdout, /claim/);
       } finally {
         project.remove();

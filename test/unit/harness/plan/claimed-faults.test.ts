@@ -3,7 +3,9 @@ import type { RunOptions } from '../../../../harness/plan/options.ts';
 import { type Subject, loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
-import { describeLeftOutFaults, isClaimed } from '../../../../harness/run/checks/claims.ts';
+import { isClaimed } from '../../../../harness/run/checks/claims.ts';
+import { parseClaimRequirement } from '../../../../harness/run/checks/requirements.ts';
+import { listSeeds } from '../../../../harness/plan/values.ts';
 import type { Claim } from '../../../../harness/run/target/claim.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import type { Target } from '../../../../harness/run/target/target.ts';
@@ -29,32 +31,80 @@ async function withClaims(
 
 const listFamilies = ({ faults }: Scenario): string[] => [...new Set(faults.map(({ plan }) => plan.family))];
 
+/** `p0 under kill`, with the reason if the fault cannot happen. */
+const listRequired = (requirements: readonly string[] = []): string[] =>
+  requirements
+    .flatMap((one) => parseClaimRequirement(one) ?? [])
+    .map(({ property, family, whyImpossible }) =>
+      [property, family, whyImpossible].filter(Boolean).join(' / '),
+    );
+
 describe('the default faults of a test', () => {
   const choose = async (unders: Claim['under'][], options: RunOptions = {}, more: Partial<Target> = {}) => {
     const test = planTest(await withClaims(PROGRAM, unders, more), options);
-    return [test.requested.nemesis, test.createScenario('1').leftOut?.join()];
+    return listSeeds('1', test.runsMin).map((seed) => test.requestFaults(seed).nemesis);
   };
-  const ALL = ['partition,kill,pause', undefined];
+  const USUAL = 'partition,kill,pause';
 
-  it('should be those that all claims cover', async () => {
-    assert.deepEqual(await choose([['partition', 'pause'], 'any']), ['partition,pause', 'kill']);
-    assert.deepEqual(await choose([{ except: ['pause'] }, ['kill', 'pause']]), ['kill', 'partition,pause']);
-    assert.deepEqual(await choose(['any', { except: ['files'] }]), ALL);
-    assert.deepEqual(await choose([]), ALL);
+  it('should be the usual ones if no claim lists or excludes any', async () => {
+    assert.deepEqual(await choose(['any', { except: ['files'] }]), [USUAL]);
+    assert.deepEqual(await choose([]), [USUAL]);
   });
 
-  it('should follow the first claims if they have nothing in common with a later one', async () => {
-    assert.deepEqual(await choose([['kill'], ['pause']]), ['kill', 'partition,pause']);
-    assert.deepEqual(await choose([[], ['power'], 'any']), ALL);
+  it('should be all that a claim lists, in one run if the claims agree', async () => {
+    assert.deepEqual(await choose([['power']]), ['power']);
+    assert.deepEqual(
+      await choose([
+        ['power', 'kill'],
+        ['kill', 'power'],
+      ]),
+      ['kill,power'],
+    );
+    assert.deepEqual(await choose([['pause', 'kill', 'partition'], 'any']), [USUAL]);
+    assert.deepEqual(await choose([[]]), ['none']);
   });
 
-  it('should be what the claims list if they cover no default fault', async () => {
-    assert.deepEqual(await choose([['power']]), ['power', 'partition,kill,pause']);
-    assert.deepEqual(await choose([[]]), ['none', 'partition,kill,pause']);
+  it('should be in separate runs, so that no claim removes the faults of another', async () => {
+    assert.deepEqual(await choose([['kill', 'pause'], ['pause']]), ['kill,pause', 'pause']);
+    assert.deepEqual(await choose([{ except: ['pause'] }, 'any']), ['partition,kill', USUAL]);
+    assert.deepEqual(await choose([[], ['power'], 'any']), ['none', 'power', USUAL]);
   });
 
-  it('should not be none because the claimed faults cannot be injected', async () => {
-    assert.deepEqual(await choose([['statements']]), ALL);
+  it('should divide a long list among runs', async () => {
+    const runs = await choose([['partition', 'kill', 'pause', 'clock', 'power']]);
+    assert.deepEqual(runs, ['partition,pause,power', 'kill,clock']);
+  });
+
+  it('should take turns from any first seed on', async () => {
+    const test = planTest(await withClaims(PROGRAM, [['kill'], ['pause'], []]), {});
+    for (const first of ['0', '8', 'text', 'text+4']) {
+      const runs = listSeeds(first, 3).map((seed) => test.requestFaults(seed).nemesis);
+      assert.deepEqual(runs.sort(), ['kill', 'none', 'pause'], first);
+    }
+  });
+
+  it('should all be scheduled, even in a short run', async () => {
+    const test = planTest(await withClaims(PROGRAM, [['kill', 'pause', 'power']]), { timeLimit: '1s' });
+    for (const seed of SEEDS)
+      assert.deepEqual(listFamilies(test.createScenario(seed)).sort(), ['kill', 'pause', 'power']);
+  });
+
+  it('should each be required for each claim that lists them, unless the user chooses the faults', async () => {
+    const subject = await withClaims(PROGRAM, [['kill', 'power'], ['kill']]);
+    const test = planTest(subject, {});
+    assert.deepEqual(listRequired(test.requestFaults('1').requires), ['p0 / kill', 'p0 / power']);
+    assert.deepEqual(listRequired(test.requirements), ['p0 / kill', 'p0 / power', 'p1 / kill']);
+    assert.deepEqual(listRequired(planTest(subject, { nemesis: 'kill' }).requirements), []);
+  });
+
+  it('should be required with the reason if they cannot happen', async () => {
+    const test = planTest(await withClaims(PROGRAM, [['kill', 'partition', 'outage']]), { nodes: '1' });
+    const { nemesis, requires } = test.requestFaults('1');
+    assert.equal(nemesis, 'kill');
+    const [kill, partition, outage] = listRequired(requires);
+    assert.deepEqual([kill, partition], ['p0 / kill', 'p0 / partition / it needs more than one node']);
+    assert.match(outage, /^p0 \/ outage \/ the sim runtime lacks: /);
+    assert.deepEqual(await choose([['statements']]), [USUAL]);
   });
 
   it('should ignore a claim that the workload cannot test', async () => {
@@ -62,36 +112,50 @@ describe('the default faults of a test', () => {
       { property: 'main', checker: 'linearizable', under: 'any' },
       { property: 'other', checker, under: ['kill'] },
     ];
-    assert.deepEqual(await choose([], {}, { claims: claims('bank') }), ALL);
-    assert.deepEqual(await choose([], {}, { claims: claims('recovery') }), ['kill', 'partition,pause']);
+    assert.deepEqual(await choose([], {}, { claims: claims('bank') }), [USUAL]);
+    assert.deepEqual(await choose([], {}, { claims: claims('recovery') }), [USUAL, 'kill']);
   });
 
-  it('should not be none while a standard check has a claim under faults', async () => {
-    const claims: Claim[] = [
-      { property: 'main', checker: 'linearizable', under: [] },
-      { property: 'other', checker: 'recovery', under: 'any' },
-    ];
-    assert.deepEqual(await choose([], {}, { claims }), ALL);
+  it('should need no check of responses only in a run beside one that has such a check', async () => {
+    const flags = async (under: Claim['under']) => {
+      const claims = [
+        { property: 'main', checker: 'linearizable', under },
+        { property: 'other', checker: 'recovery', under: ['kill'] },
+      ];
+      const test = planTest(await withClaims(PROGRAM, [], { claims }), {});
+      return listSeeds('1', test.runsMin).map((seed) => test.createScenario(seed).testsOnlyNodes);
+    };
+    assert.deepEqual(await flags([]), [undefined, true]);
+    assert.deepEqual(await flags(['statements']), [undefined]);
   });
 
-  it('should stay as the user or the target names them', async () => {
-    assert.deepEqual(await choose([['kill']], { claims: 'all' }), ALL);
-    assert.deepEqual(await choose([['kill']], { nemesis: 'pause' }), ['pause', undefined]);
-    assert.deepEqual(await choose([['kill']], {}, { nemesis: 'kill,pause' }), ['kill,pause', undefined]);
+  it('should be only those that the user names', async () => {
+    assert.deepEqual(await choose([['kill']], { nemesis: 'pause' }), ['pause']);
+  });
+
+  it("should begin with the target's own faults, or with the usual ones for --claims all", async () => {
+    assert.deepEqual(await choose([['kill']], { claims: 'all' }), [USUAL]);
+    assert.deepEqual(await choose([['kill', 'power']], { claims: 'all' }), [USUAL, 'power']);
+    assert.deepEqual(await choose([['kill', 'power']], {}, { nemesis: 'kill:one' }), ['kill:one', 'power']);
+    assert.deepEqual(await choose(['any', ['kill']], {}, { nemesis: 'kill,clock' }), ['kill,clock', 'kill']);
+    assert.deepEqual(await choose([['kill']], {}, { nemesis: 'kill,pause' }), ['kill']);
   });
 
   it("should keep the kinds of an application's faults", async () => {
-    const { requested } = planTest(await withClaims(APPLICATION, [['pause', 'statements']]), {});
-    assert.equal(requested.nemesis, 'statements,pause:one');
+    const test = planTest(await withClaims(APPLICATION, [['pause', 'statements']]), {});
+    assert.equal(test.requestFaults('1').nemesis, 'statements,pause:one');
   });
 
-  it('should be explained by the claims that rule out the others', async () => {
-    const { target } = (await withClaims(PROGRAM, ['any', ['kill']])).testbed;
-    const explain = (leftOut?: string[]) => describeLeftOutFaults({ plan: { leftOut }, target, checks: [] });
-    assert.deepEqual(explain(['partition', 'pause']), [
-      'The default faults leave out partition and pause, which the claim "p1" does not cover.',
-    ]);
-    assert.deepEqual(explain(), []);
+  it('should aim at a leader only if the target can name one, or the user does', async () => {
+    const aimsAtLeader = async (file: string, nemesis: string) => {
+      const test = planTest(await withClaims(file, ['any']), { nemesis });
+      return SEEDS.some((seed) =>
+        test.createScenario(seed).faults.some(({ plan }) => /leader/.test(plan.kind)),
+      );
+    };
+    assert.equal(await aimsAtLeader(SERVER, 'kill,pause'), false);
+    assert.equal(await aimsAtLeader(SERVER, 'kill:leader'), true);
+    assert.equal(await aimsAtLeader(PROGRAM, 'kill,pause'), true);
   });
 });
 
@@ -108,7 +172,14 @@ describe('the default faults of a search', () => {
       assert.ok(runs.some(({ length }) => length === 0));
       // No claim can exclude a disturbance that is not in the schedule.
       assert.ok(scenarios.every(({ startTrouble, habits }) => !startTrouble && !habits?.impatience));
-      assert.deepEqual(scenarios[0].leftOut?.includes('partition'), true);
+    });
+
+  for (const file of [PROGRAM, SERVER, APPLICATION])
+    it(`should not let a narrow claim make the faults of another rare: ${file}`, async () => {
+      const search = planSearch(await withClaims(file, [['kill', 'pause'], ['pause']]), {});
+      const runs = SEEDS.map(search.createScenario).map(listFamilies);
+      assert.ok(runs.filter((families) => families.includes('kill')).length >= 10);
+      assert.deepEqual(listRequired(search.requirements), ['p0 / kill', 'p0 / pause', 'p1 / pause']);
     });
 
   it('should need a fault unless the claims are about none', async () => {

@@ -25,7 +25,7 @@ const OPTIONS = {
 
 async function prepare(reference, options) {
   const test = planTest(await loadSubject(reference, options), options);
-  return { ...test, plan: { ...test.createScenario('1'), ...test.requested } };
+  return { ...test, plan: { ...test.createScenario('1'), ...test.requestFaults('1') } };
 }
 
 const countClients = (concurrency, nodes) => parseOptions({ concurrency }, 'test').concurrency(nodes);
@@ -67,12 +67,14 @@ describe('plan', () => {
     ];
     writeFileSync(schedule, JSON.stringify(given));
     const options = { ...OPTIONS, schedule };
-    const { plan, faults, nemesis, command } = await prepare('raft', options);
-    assert.deepEqual([faults, plan.scheduleFile, plan.intervalMs], [given, schedule, 0]);
-    assert.equal(plan.nemesis, 'partition,kill');
+    const { plan, command } = await prepare('raft', options);
+    assert.deepEqual([plan.nemesis, plan.scheduleFile, plan.intervalMs], ['partition,kill', schedule, 0]);
     assert.deepEqual(
-      nemesis.map(({ kinds }) => kinds),
-      [['one'], ['leader']],
+      plan.faults.map(({ plan: { family, kind }, start, trigger }) => [family, kind, start, trigger]),
+      [
+        ['kill', 'leader', 100, undefined],
+        ['partition', 'one', 0, { operations: 7 }],
+      ],
     );
     assert.match(command('7'), /--workload kv --schedule (\S+given\.json|'[^']+given\.json') --nodes 5/);
     await assert.rejects(

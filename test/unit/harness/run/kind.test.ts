@@ -80,8 +80,8 @@ describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
     ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'b49879c4904d']],
     ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '3035d8fa1f71']],
-    ['a server', TALLY, { runtime: 'process' }, ['1f7fe1ef965f', '4b719525ff45']],
-    ['an application', ...COMPOSED, ['8f644ec2bf27', '6a035d1bdabd']],
+    ['a server', TALLY, { runtime: 'process' }, ['e1c763eb3e2e', '4b719525ff45']],
+    ['an application', ...COMPOSED, ['1597e04d8b5e', '6a035d1bdabd']],
   ];
 
   /** The last bit of a power depends on the version of Node.js and on the C library (see `logBetween`). */
