@@ -120,7 +120,10 @@ function createPrinter(
   return {
     add(run) {
       const { results } = run.record;
-      if (runsMin === 1 || options.json === true || results.valid === false) return printRun(run, options);
+      if (runsMin === 1 || options.json === true || results.valid === false) {
+        printRun(run, options);
+        return;
+      }
       heldResults.push(results);
       if (shown === undefined || (shown.record.results.valid === true && results.valid !== true)) shown = run;
     },

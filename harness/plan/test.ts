@@ -1,6 +1,6 @@
 /**
- * Plans a test: all its runs have the same cluster and clients, and the seed picks the rest. They have the same families
- * of faults too, unless the claims need several runs (claimed-faults.ts). Consecutive seeds then take turns.
+ * Plans a test: all its runs have the same cluster and clients, and the seed picks the rest. They have the same
+ * families of faults too, unless the claims need several runs (claimed-faults.ts). Consecutive seeds then take turns.
  */
 import { withVariables } from '../base/environment.ts';
 import { UsageError } from '../base/errors.ts';

@@ -70,8 +70,8 @@ export function seedAfter(seed: string, steps: number): string {
 /** A number that grows by one from each seed to the next. */
 export function countSeed(seed: string): number {
   if (NUMERIC_SEED.test(seed)) return Number(seed);
-  const [, earlier, steps] = /^(.*)\+(\d{1,15})$/s.exec(seed) ?? [];
-  return earlier === undefined ? 1 : countSeed(earlier) + Number(steps);
+  const match = /^(.*)\+(\d{1,15})$/s.exec(seed);
+  return match === null ? 1 : countSeed(match[1]) + Number(match[2]);
 }
 
 export interface ClusterOptions {

@@ -19,7 +19,7 @@ import { type SearchSpace, type Strategy, listParts } from './strategy.ts';
 /**
  * @param nemesis the value of `--nemesis`, or undefined if the search uses its default faults
  * @param faultlessWorkloads the workloads whose claims hold only without faults
- * @param couldHaveFaults true even for a space without faults if the claims have ruled them all out, which must not pass
+ * @param couldHaveFaults also true if the claims have ruled out every fault, because such a search must not pass
  */
 export function listRequirements(
   space: SearchSpace,
