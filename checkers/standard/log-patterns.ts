@@ -1,12 +1,14 @@
 /**
- * Looks through the nodes' logs for entries that should never appear, such as failed assertions and errors.
+ * Looks through the nodes' logs for entries that should never appear, such as failed assertions, errors, and the
+ * reports of race detectors and sanitizers.
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
-import { plural } from '../../harness/base/words.ts';
+import { listFew, plural } from '../../harness/base/words.ts';
 import { isAssertion, isDeclaration } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
+import { findBugReports, findTraces } from './runtime-reports.ts';
 
 /** An entry that should never be logged. All given fields must match. */
 export interface LogPattern {
@@ -51,6 +53,8 @@ const MESSAGES_MAX = 50;
 const SHOWN = 3;
 /** Characters of a message that fit into a sentence. */
 const MESSAGE_MAX = 80;
+/** The most different errors of stack traces that the note quotes. */
+const TRACES_SHOWN = 5;
 /** Fields that usually repeat a part of the stack. */
 const IN_STACK: ReadonlySet<string> = new Set(['stack', 'message', 'error', 'at']);
 
@@ -94,7 +98,11 @@ function gist(entry: LogEntry): string {
   const { event } = entry;
   const line = firstLine(entry);
   if (line === '') return `"${event}"`;
-  return `"${event}" (${line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line})`;
+  return `"${event}" (${shorten(line)})`;
+}
+
+function shorten(line: string): string {
+  return line.length > MESSAGE_MAX ? `${line.slice(0, MESSAGE_MAX)}…` : line;
 }
 
 /** The stack of an error, under whichever name the program has logged it. */
@@ -172,7 +180,35 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
   });
 }
 
-/** Fails if a node logged an entry that matches one of the patterns. `unknown` if there are no logs. */
+/** One problem for each place in the code, so that a known race does not hide another. */
+function listReportedBugs(node: string, log: readonly LogEntry[]): Problem[] {
+  // A template keeps nothing of a word with a digit, such as a file with its line.
+  const byOrigin = Map.groupBy(findBugReports(log), ({ summary }) =>
+    messageTemplate(summary.replaceAll(/\S*\/(?=\S)|(?::\d+)+\b/g, '')),
+  );
+  return [...byOrigin].slice(0, MESSAGES_MAX).map(([origin, [{ position, what, summary, lines }]]) => ({
+    title: `${node} logged ${what}`,
+    explanation: `In the log of ${node}, line ${position + 1}: ${lines.join('\n')}`,
+    kind: `${what} in a log`,
+    origin,
+    sentence: `${node} logged ${what}: ${summary}.`,
+    nodes: [node],
+  }));
+}
+
+/** One note for the stack traces of all nodes, or none. */
+function describeTraces(nodes: readonly (readonly [string, readonly LogEntry[]])[]): string[] {
+  const traces = nodes.flatMap(([node, log]) => [...findTraces(log)].map((error) => ({ node, error })));
+  if (traces.length === 0) return [];
+  const firsts = [...Map.groupBy(traces, ({ error }) => messageTemplate(error)).values()];
+  const quotes = firsts.map(([{ node, error }]) => `"${shorten(error)}" (${node})`);
+  return [`The logs have stack traces or recovered panics: ${listFew(quotes, TRACES_SHOWN)}.`];
+}
+
+/**
+ * Fails if a node logged an entry that matches one of the patterns. Without patterns, it looks for errors, failed
+ * assertions, and the reports of race detectors and sanitizers. `unknown` if there are no logs.
+ */
 export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS): Checker {
   return {
     name: 'log-patterns',
@@ -180,7 +216,13 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
     check(_history, { logs }) {
       const nodes = Object.entries(logs);
       const lines = nodes.reduce((sum, [, log]) => sum + log.length, 0);
-      const problems = nodes.flatMap(([node, log]) => problemsOfNode(node, log, patterns));
+      // A run has the standard checker beside a user's own, which must not report the same again.
+      const readsRuntimes = patterns === DEFAULT_PATTERNS;
+      const problems = [
+        ...(readsRuntimes ? nodes.flatMap(([node, log]) => listReportedBugs(node, log)) : []),
+        ...nodes.flatMap(([node, log]) => problemsOfNode(node, log, patterns)),
+      ];
+      const notes = readsRuntimes && problems.length === 0 ? describeTraces(nodes) : [];
       if (lines === 0) {
         const explanation = "The nodes' logs are empty or were not collected, so there is nothing to check.";
         return {
@@ -198,6 +240,7 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
         valid: problems.length === 0,
         summary,
         problems,
+        ...(notes.length > 0 && { notes }),
         examined: { judged: lines, what: 'log entries' },
       };
     },
