@@ -8,6 +8,8 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { z } from 'zod';
 import { importUserModule, whyNotLoaded } from '../base/loading/loader.ts';
+import { parseParam } from '../base/loading/parameters.ts';
+import { attempt } from '../base/attempt.ts';
 import { isJsonObject } from '../base/json.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
@@ -82,6 +84,7 @@ const TEST = only({
     testCount: RUNS,
     minRuns: RUNS,
     expect: oneOf('pass', 'caught'),
+    caughtBy: kind("a checker or a failure's name, such as 'linearizable: stale read'", isText),
     search: single(FLAG),
     profiles: z
       .array(TEXT, "expected a list of names, such as ['night']")
@@ -105,6 +108,10 @@ const TEST = only({
 const KNOWN = only({
   target: kind('a target, spelled as in `tests`', isText),
   variant: TEXT.optional(),
+  param: each(
+    "values as in `tests`, such as 'mode=stale'",
+    (value) => isText(value) && attempt(() => parseParam(value)) !== undefined,
+  ).optional(),
   failure: each(
     "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be excused)",
     (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(parseName(value, 'user').check)),
@@ -159,6 +166,10 @@ export function requireConfig(value: unknown, place: Place): asserts value is Su
     if (runs !== undefined && testCount !== undefined)
       throw new UsageError(
         `${place(['tests', index, 'testCount'])}: means the same as runs; remove one of the two`,
+      );
+    if (test.caughtBy !== undefined && test.expect !== 'caught')
+      throw new UsageError(
+        `${place(['tests', index, 'caughtBy'])}: needs expect: 'caught'; add that, or remove it`,
       );
     requireMinRuns(test, place(['tests', index, 'minRuns']));
   }

@@ -58,8 +58,13 @@ export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, '
   readonly testCount?: number;
   /** The entry is unknown unless at least this many runs pass or fail, across all shards. Default: no minimum. */
   readonly minRuns?: number;
-  /** With `caught`, the entry passes as soon as a run fails, and fails if no run fails. Default: `pass`. */
+  /** With `caught`, the entry passes as soon as a run has the expected failure, and else fails. Default: `pass`. */
   readonly expect?: 'pass' | 'caught';
+  /**
+   * With `expect: 'caught'`: the expected checker, such as `linearizable`, or the expected failure's name, such as
+   * `linearizable: stale read`. Default: the variant's `caughtBy`, or else any failure but a crash, error or outage.
+   */
+  readonly caughtBy?: string;
   /**
    * Whether simulated runs pick all unset options at random, like `explore`. If false, they run like `test`. Default:
    * true, unless the entry has a `schedule`, an `interval` or `spares`.
@@ -91,6 +96,8 @@ export interface KnownFailure {
   readonly target: string;
   /** The variant in which the failure occurs. */
   readonly variant?: string;
+  /** Limits the excuse to entries whose `param` sets these values, such as `mode=stale`. Default: all values. */
+  readonly param?: Each<string>;
   /**
    * The failure's name from the summary, such as `linearizable: stale read`, or a list of names. Some names include a
    * message in brackets. To match any ending, you can replace the end of that message with `*`. If a name ends with

@@ -18,7 +18,7 @@ export interface Entry
 const USUAL_RUNS = { pass: { sim: 20, real: 1 }, caught: { sim: 200, real: 10 } } as const;
 
 /** These fields stay out of an entry's name, because they do not change what is tested. */
-const UNNAMED = ['runs', 'testCount', 'minRuns', 'shrink', 'name', 'coverage'];
+const UNNAMED = ['runs', 'testCount', 'minRuns', 'shrink', 'name', 'coverage', 'caughtBy'];
 
 export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: SuiteTest, scale = 1): Entry[] {
   // A configuration in JavaScript may compute a field and get `undefined`.

@@ -8,6 +8,8 @@ import { sum } from '../base/collections.ts';
 import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { findRunTraits, isSearchName } from '../history/external/run-traits.ts';
+import { isFatal } from '../explore/evaluate/death.ts';
+import { PROGRESS } from '../history/progress.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { GateFinding } from './gate.ts';
 import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
@@ -36,9 +38,7 @@ export function leadOf(
   const { kind, caughtBy } = rules.entries[entry];
   const [first = 'no problem named'] = failures;
   if (kind === 'caught') {
-    const catching = failures.find(
-      (failure) => caughtBy === undefined || parseName(failure).check === caughtBy,
-    );
+    const catching = failures.find((failure) => isExpected(readFinding(run, failure), caughtBy, run));
     // A variant that fails in another way may be broken by accident, and so proves nothing about its checker.
     return { failure: catching ?? first, status: catching === undefined ? 'failed' : 'caught' };
   }
@@ -49,6 +49,23 @@ export function leadOf(
     failure: strange ?? first,
     status: strange === undefined && failures.length > 0 ? 'known' : 'failed',
   };
+}
+
+/** These checks fail for any program that crashes, hangs or does not start, whatever its deliberate bug is. */
+const CHECKS_OF_HEALTH: readonly string[] = [
+  'uncaught',
+  'stats',
+  'errors',
+  'log-patterns',
+  'recovery',
+  'startup',
+  PROGRESS,
+];
+
+function isExpected(finding: Finding, caughtBy: string | undefined, { faultKinds }: RunFacts): boolean {
+  const { check } = finding.key;
+  if (caughtBy === undefined) return !CHECKS_OF_HEALTH.includes(check) && !isFatal(check);
+  return check === caughtBy || isNamed(finding, caughtBy, faultKinds);
 }
 
 type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;

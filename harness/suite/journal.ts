@@ -45,7 +45,7 @@ const entryShape = z.object({
   mistake: z.string().optional(),
   runtime: z.string(),
   ...runKindMarkShapes,
-  /** The checker that must catch the variant. */
+  /** The checker that must catch the deliberate bug, or the name of the failure. */
   caughtBy: z.string().optional(),
   claims: texts,
   /** What the runs must show together (run/checks/requirements.ts). Older journals have only `needsFault`. */

@@ -125,16 +125,19 @@ function ofVariant(evidence: EntryEvidence): Ruling {
     return (
       trouble ?? { state: 'caught', words: `Caught within ${plural(runs.length, 'run')}: ${caught.failure}.` }
     );
-  const doubt = trouble ?? doubtOf(evidence) ?? findMissing(evidence);
+  // Runs that fail in another way often lack evidence too, but more runs would not help then.
+  const doubt = trouble ?? doubtOf(evidence) ?? (failures.length === 0 ? findMissing(evidence) : undefined);
   if (doubt !== undefined) return doubt;
   const by = entry.caughtBy === undefined ? '' : ` by ${entry.caughtBy}`;
   const missed = `The deliberate bug was not caught${by} in ${plural(runs.length, 'run')}`;
   if (noTime > 0)
     return { state: 'unknown', words: `${missed}, and there was no time for more. Raise the budget.` };
   if (!isWhole) return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
-  const others = failures.length === 0 ? '' : ` ${failedWords(failures, runs)}`;
-  const remedy = 'Increase `runs`, or choose a workload and faults that trigger the bug.';
-  return { state: 'missed', words: `${missed}, so the suite may miss such a bug.${others} ${remedy}` };
+  const remedy =
+    failures.length === 0
+      ? 'Increase `runs`, or choose a workload and faults that trigger the bug.'
+      : `If you expect another failure, name it in the entry's \`caughtBy\`. ${failedWords(failures, runs)}`;
+  return { state: 'missed', words: `${missed}, so the suite may miss such a bug. ${remedy}` };
 }
 
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {

@@ -30,7 +30,14 @@ import { limitBudget } from './suite.ts';
 /** The general options of a run that `splitbrain races` also accepts, such as `variant`. */
 const RUN_OPTION_NAMES = OPTION_ROWS.filter(([, row]) => hasFlag(row, 'races')).map(([name]) => name);
 /** The fields that the entry of a search may have beside `target`. */
-const OPTIONAL_FIELDS: readonly string[] = ['races', 'name', 'profiles', 'expect', ...RUN_OPTION_NAMES];
+const OPTIONAL_FIELDS: readonly string[] = [
+  'races',
+  'name',
+  'profiles',
+  'expect',
+  'caughtBy',
+  ...RUN_OPTION_NAMES,
+];
 /** A rough estimate of how long a whole search takes. The suite uses it until it has measured the entry. */
 const ESTIMATED_SEARCH_MS = 60_000;
 

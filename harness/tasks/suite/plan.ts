@@ -28,7 +28,13 @@ import {
   resolveTarget,
 } from '../../suite/plan-entry.ts';
 import { planByKind } from '../common/run-kinds.ts';
-import { checkKnownFaults, goPastFailures, matchKnownFailures, withKnown } from './past-failures.ts';
+import {
+  checkKnownFaults,
+  goPastFailures,
+  matchKnownFailures,
+  withExpectedFailure,
+  withKnown,
+} from './past-failures.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
 export interface SuiteSource {
@@ -98,6 +104,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const budget = selection.budget ?? settings.budget;
   const budgetMs = budget === undefined ? undefined : duration('--budget', budget);
   const durations = loadDurations(source, selection);
+  requireRegressionsFolder(source);
   const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
   const revision = revisionAt(home);
   const seeds = chooseSeed(selection.seed ?? findSharedSeed(source), settings, revision, candidates);
@@ -118,7 +125,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     isExclusive: isExclusive(entry),
   }));
   const rules = { oldFailures: settings.oldFailures ?? 'block', known: matchKnownFailures(source, entries) };
-  const warnings = [...warnOfMissingFolder(source), ...checkKnownFaults(source, entries[0])];
+  const warnings = checkKnownFaults(source, entries[0]);
   const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
   return {
     entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
@@ -154,17 +161,23 @@ function listRegressions(source: SuiteSource): Candidate[] {
   });
 }
 
-/** A missing folder is not an error, because git keeps no empty one. */
-function warnOfMissingFolder(source: SuiteSource): string[] {
+/** The default folder is missing until the first `keep`. That is a mistake only if a similar folder has kept files. */
+function requireRegressionsFolder(source: SuiteSource): void {
   const directory = regressionsDirectory(source);
-  if (source.file === undefined || existsSync(directory)) return [];
+  if (source.file === undefined || existsSync(directory)) return;
   let missing = directory;
   while (!existsSync(dirname(missing))) missing = dirname(missing);
-  const folders = filesIn(dirname(missing)).flatMap((entry) => (entry.isDirectory() ? entry.name : []));
-  const hint = didYouMean(basename(missing), folders);
-  if (source.config.regressions === undefined && hint === '') return [];
-  const where = source.place(['regressions']);
-  return [`${where}: the folder ${fromHere(directory)} does not exist${hint}, so no regression was run.`];
+  const [parent, name] = [dirname(missing), basename(missing)];
+  const similar = filesIn(parent).flatMap((entry) =>
+    entry.isDirectory() && didYouMean(name, [entry.name]) !== '' ? entry.name : [],
+  );
+  const hasKeptFiles = (folder: string): boolean =>
+    filesIn(join(parent, folder)).some((file) => /-[\da-f]{6}\.json$/.test(file.name));
+  if (source.config.regressions === undefined && !similar.some(hasKeptFiles)) return;
+  throw new UsageError(
+    `${source.place(['regressions'])}: the folder ${fromHere(directory)} does not exist${didYouMean(name, similar)}, ` +
+      'so no regression would run; correct the name, or create the folder with a file .gitkeep',
+  );
 }
 
 function listTests({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
@@ -185,9 +198,12 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
       places.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
       const plan: Candidate['plan'] = (suiteSeed, { count }) =>
-        planByKind({ entry, test, home, suiteSeed, shards: count }).catch((error: unknown) => {
-          throw rewriteForFields(error, (field) => at([field]));
-        });
+        planByKind({ entry, test, home, suiteSeed, shards: count }).then(
+          (planned) => withExpectedFailure(planned, entry.caughtBy),
+          (error: unknown) => {
+            throw rewriteForFields(error, (field) => at([field]));
+          },
+        );
       return { name, content: [entry, files], plan };
     });
   });

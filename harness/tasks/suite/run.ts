@@ -208,7 +208,12 @@ class ShardRun {
       const launched = await (scenario && runKind?.needsTurns?.(scenario) ? this.#inTurn(start) : start());
       const facts = launchedFacts(about, launched, store);
       const hasFailed = launched.run?.results.valid === false;
-      return hasFailed ? { ...facts, ...(await runKind?.readFailure?.(launched.run.directory)) } : facts;
+      if (!hasFailed) return facts;
+      // The run has failed even if its details cannot be read. No known failure may then excuse it.
+      const details = await runKind
+        ?.readFailure?.(launched.run.directory)
+        .catch((error: unknown) => ({ doubt: `its findings could not be read: ${messageOf(error)}` }));
+      return { ...facts, ...details };
     }
     const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);

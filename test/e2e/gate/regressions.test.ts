@@ -68,10 +68,14 @@ describe('a regression', () => {
     await project.expect('suite --jobs 1 --seed 1 --grep flawed', 0, /with known failures/);
   });
 
-  it('should be missed aloud if its folder is misspelt @full', async () => {
+  it('should be refused if its folder is misspelt @full', async () => {
     const tests = [{ ...COUNTING, nemesis: 'none', runs: 1 }];
     project.configure({ tests, regressions: 'regresions/counter' });
-    await project.expect('suite --jobs 1', 0, /regresions\/counter does not exist.*did you mean regressions/);
+    await project.expect(
+      'suite --jobs 1',
+      254,
+      /regresions\/counter does not exist.*did you mean regressions/,
+    );
     project.configure({ tests, regressions: 'regressions/counter' });
     assert.doesNotMatch(await project.expect('suite --jobs 1', 0, /2 passed/), /does not exist/);
   });

@@ -1,7 +1,7 @@
 /** `races -- <tests>` with each runner, framework and driver, and what the other commands do with its run. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
 import { ROOT, splitbrain } from '../../../support/e2e/cli.ts';
@@ -177,6 +177,7 @@ describe('races inside tests', () => {
     await run(['suite'], 1);
     await run(['suite'], 0, LOCK);
     const known = [{ target: './package.json', failure, reason: 'an open bug', expires: '2999-01-01' }];
+    mkdirSync(join(project.path, 'none'));
     write(suggested.replace('{', `{ regressions: 'none', knownFailures: ${JSON.stringify(known)},`));
     await run(['suite'], 0);
   });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatPlan } from '../../../../harness/cli/suite/list.ts';
 import { type Selection, planSuite } from '../../../../harness/tasks/suite/plan.ts';
@@ -76,6 +77,19 @@ describe('the plan of a suite', () => {
       /^c.ts: tests\[0\].interval: cannot be combined with search/,
     ],
     [{ tests: [RAFT, { ...RAFT, runs: 3 }] }, /^c.ts: tests\[1\]: "raft on sim" is in tests\[0\] already/],
+    [
+      { tests: [{ ...RAFT, caughtBy: 'linearizable' }] },
+      /^c.ts: tests\[0\].caughtBy: needs expect: 'caught'/,
+    ],
+    [
+      { tests: [RAFT], knownFailures: [{ ...KNOWN, param: 'stale' }] },
+      /\[0\].param: expected .*'mode=stale'/,
+    ],
+    [
+      { tests: [RAFT], knownFailures: [{ ...KNOWN, param: 'a=1' }] },
+      /\[0\].param: no test of "raft" sets a=1/,
+    ],
+    [{ tests: [RAFT], regressions: 'none' }, /^c.ts: regressions: the folder .*none does not exist/],
     [{ tests: [RAFT], durations: 'none.json' }, /none.json: there is no such file/],
     [{ tests: [RAFT], knownFailures: [{ ...KNOWN, failure: 'linearizable' }] }, /failure: .*a whole claim/],
     [
@@ -94,6 +108,36 @@ describe('the plan of a suite', () => {
   for (const [config, message] of MISTAKES)
     it(`should refuse ${JSON.stringify(config)}`, () =>
       assert.rejects(plan(config), { name: 'UsageError', message }));
+
+  it('should give a known failure only to the entries that have its values of `param`', async () => {
+    const source = `import { parameters } from 'splitbrain';
+      parameters({ mode: 'safe', batch: 1 });
+      export { default } from './oracle.ts';`;
+    const file = join(project.path, 'modes.ts');
+    writeFileSync(file, source);
+    using _ = { [Symbol.dispose]: () => rmSync(file) };
+    const tests = [
+      { target: './modes.ts', runtime: 'sim', param: ['mode=safe', 'mode=stale', 'batch=2,mode=stale'] },
+    ];
+    const entriesFor = async (param?: string | string[]) =>
+      (await plan({ tests, knownFailures: [{ ...KNOWN, target: './modes.ts', param }] })).header.known[0]
+        .entries;
+    assert.deepEqual(await entriesFor('mode=stale'), [1, 2]);
+    assert.deepEqual(await entriesFor(['mode=stale,batch=2', 'mode=safe']), [0, 2]);
+    assert.deepEqual(await entriesFor(), [0, 1, 2]);
+  });
+
+  it("should prefer an entry's caughtBy to its variant's, and let no other failure end its runs", async () => {
+    const test = { ...RAFT, variant: 'no-dedup', expect: 'caught' };
+    const { entries } = await plan({ tests: [test, { ...test, name: 'own', caughtBy: 'recovery' }] });
+    assert.deepEqual(
+      entries.map(({ about, createScenario }) => [about.caughtBy, createScenario('1').known]),
+      [
+        ['linearizable', undefined],
+        ['recovery', []],
+      ],
+    );
+  });
 
   it('should multiply lists, and name entries whatever the order of their fields', async () => {
     const tests = [
