@@ -5,6 +5,8 @@ import { sleep } from '../base/time.ts';
 import type { NodeId } from '../node/program.ts';
 import type { ClusterParts } from './cluster/parts.ts';
 import type { Unready } from './deployment.ts';
+import { OperationLog } from './exchanges/operation-log.ts';
+import { describeOutcome, describeRequest } from '../history/external/exchange.ts';
 import { READY_MS, findRole } from './roles.ts';
 import { describeExit } from '../history/recovery.ts';
 
@@ -12,6 +14,16 @@ export const ANSWER_MS = 2000;
 export const POLL_MS = 100;
 /** Interval of the progress lines about a node that is not ready. */
 const PROGRESS_MS = 5000;
+
+const RESPONSE_LENGTH_MAX = 200;
+
+/** A function that returns false has dropped the response, which usually says what is wrong. */
+function describeLastResponse({ exchanges }: OperationLog): string {
+  const last = exchanges.findLast(({ method }) => method !== undefined);
+  if (last === undefined) return '';
+  const body = last.response?.replaceAll(/\s+/g, ' ').trim().slice(0, RESPONSE_LENGTH_MAX) ?? '';
+  return ` after ${describeRequest(last)} → ${describeOutcome(last)} ${body}`.trimEnd();
+}
 
 export class Readiness {
   readonly #parts: ClusterParts;
@@ -73,8 +85,10 @@ export class Readiness {
       if (listens) return undefined;
       return this.#isWorker(node) ? 'it is not running' : 'it does not listen on its first port';
     }
+    const log = new OperationLog({ now: () => 0, findNode: () => undefined, noteSent: () => undefined });
     try {
-      return (await access.ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;
+      if ((await access.ask(ready, node, timeoutMs, log)) !== false) return undefined;
+      return `\`ready\` returned false${describeLastResponse(log)}`;
     } catch (error) {
       // Only a ReferenceError is surely a bug. A TypeError, for example, may come from an incomplete response.
       if (error instanceof ReferenceError && !this.#hasStarted())

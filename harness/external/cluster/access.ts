@@ -6,6 +6,7 @@ import type { NodeId } from '../../node/program.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import type { ClientProxies } from '../clients/proxies.ts';
 import type { Deployment } from '../deployment.ts';
+import type { OperationLog } from '../exchanges/operation-log.ts';
 import { HttpClient } from '../http/client.ts';
 import { Users } from '../http/users.ts';
 import { launchOf, strictly } from '../launch.ts';
@@ -114,11 +115,12 @@ export class ClusterAccess {
     return { env: launchOf({ env, ports: [] }, placement).env, ports };
   }
 
-  /** Calls one of the user's functions, if there is one. */
+  /** Calls one of the user's functions, if there is one. `log` gets its requests and their responses. */
   async ask<T>(
     question: ((node: Access) => T | Promise<T>) | undefined,
     node: NodeId,
     timeoutMs: number,
+    log?: OperationLog,
   ): Promise<T | undefined> {
     if (question === undefined) return undefined;
     const access = this.to(node, timeoutMs);
@@ -129,7 +131,7 @@ export class ClusterAccess {
     const nodes = access.nodes.filter(({ id }) => role?.nodes.includes(id) ?? true);
     return within(
       timeoutMs,
-      duringVisit({ access, harmless: 0 }, () => question({ ...access, nodes })),
+      duringVisit({ access, harmless: 0, log }, () => question({ ...access, nodes })),
     );
   }
 
