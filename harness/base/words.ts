@@ -60,6 +60,11 @@ export function printable(text: string): string {
   });
 }
 
+/** Like `printableLines`, but no later line begins at the margin, where it could pass for a verdict. */
+export function printableIndented(text: string): string {
+  return printableLines(text).replaceAll(/\n(?=\S)/g, '\n  ');
+}
+
 /** Like `printable`, but line breaks and tabs stay. */
 export function printableLines(text: string): string {
   return text.replaceAll(/(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu, printable);

@@ -19,7 +19,7 @@ import { HarnessError } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
 import { RUN_FILES, writeRunJson, discardDisks } from '../store/directory.ts';
 import { openTrace } from '../store/load.ts';
-import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';
+import { describeUnreadLogs, readNodeLogs } from '../store/node-logs.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from './checks/check-run.ts';
 import { toStorableResult, unfinishedResult } from './checks/run-checker.ts';
@@ -84,7 +84,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = [];
   if (error !== undefined || signal.aborted) gaps.push('history');
-  if (!areLogsComplete(logs) || log.hasLostLogs) gaps.push('logs');
+  if (describeUnreadLogs(logs) !== undefined || log.hasLostLogs) gaps.push('logs');
   if (gaps.length === 0) log.saveFacts({ recorded: true });
 
   log.phase(`checking ${recording.history.length} entries of history`, 'routine');

@@ -2,10 +2,11 @@
  * Reads the nodes' logs. A broken node may print anything, in any amount, and its run needs a report all the more. So
  * binary output is only counted, long lines of output are shortened, and only the beginning of a huge log is read.
  */
-import { statSync } from 'node:fs';
+import { type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LogEntry } from '../history/checker.ts';
 import { isJsonObject } from '../base/json.ts';
+import { formatCount, listFew } from '../base/words.ts';
 import { parseLine } from './shapes.ts';
 import { readFirstBytes } from '../history/formats/input.ts';
 
@@ -25,33 +26,66 @@ export function readNodeLogs(
   nodes: readonly string[],
   max = LOGS_MAX,
 ): Record<string, LogEntry[]> {
-  const share = { bytes: Math.floor(max.bytes / nodes.length), lines: max.lines / nodes.length };
-  return Object.fromEntries(
-    nodes.map((node) => [node, readLog(join(directory, 'nodes', node, 'node.log'), share)]),
+  const paths = nodes.map((node) => join(directory, 'nodes', node, 'node.log'));
+  const stats = paths.map((path) => statSync(path, { throwIfNoEntry: false }));
+  const bytesMax = findShare(
+    stats.map((found) => found?.size ?? 0),
+    max.bytes,
+  );
+  const files = stats.map(
+    (found, at) => found && { ...found, bytes: readFirstBytes(paths[at], Math.min(found.size, bytesMax)) },
+  );
+  const linesMax = findShare(
+    files.map((file) => (file ? countLines(file.bytes) : 0)),
+    max.lines,
+  );
+  return Object.fromEntries(files.map((file, at) => [nodes[at], file ? readLog(file, linesMax) : []]));
+}
+
+/** Names the logs that were not read to their end, with the limit and the remedy. Undefined if all were. */
+export function describeUnreadLogs(logs: Readonly<Record<string, readonly LogEntry[]>>): string | undefined {
+  const nodes = Object.keys(logs).filter((node) => logs[node].at(-1)?.event === UNREAD);
+  if (nodes.length === 0) return undefined;
+  const limit = `${formatCount(LOGS_MAX.lines)} lines or ${LOGS_MAX.bytes / 2 ** 20} MiB`;
+  return (
+    `the logs of all nodes exceed ${limit}, so only the beginning was read for ${listFew(nodes)}; ` +
+    'lower the log level or --time-limit'
   );
 }
 
-/** Whether every log was read to its end. */
-export function areLogsComplete(logs: Readonly<Record<string, readonly LogEntry[]>>): boolean {
-  return Object.values(logs).every((log) => log.at(-1)?.event !== UNREAD);
+/** The most that each log may take of the total. What a short log does not need goes to the longer ones. */
+function findShare(sizes: readonly number[], total: number): number {
+  let left = total;
+  for (const [at, size] of sizes.toSorted((a, b) => a - b).entries()) {
+    const share = Math.floor(left / (sizes.length - at));
+    if (size > share) return share;
+    left -= size;
+  }
+  return Infinity;
+}
+
+function countLines(bytes: Buffer): number {
+  let count = 0;
+  for (let start = 0; start < bytes.length; count++)
+    start = bytes.indexOf(NEWLINE, start) + 1 || bytes.length;
+  return count;
 }
 
 /** A line of a log: an entry, other text, or a number of binary bytes. */
 type Line = LogEntry | string | number;
 
-function readLog(path: string, max: typeof LOGS_MAX): LogEntry[] {
-  const stats = statSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) return [];
-  const { lines, end } = linesOf(readFirstBytes(path, Math.min(stats.size, max.bytes)), max.lines);
+/** `bytes` is the part of the file that was read. */
+function readLog(file: Pick<Stats, 'size' | 'mtimeMs'> & { bytes: Buffer }, linesMax: number): LogEntry[] {
+  const { lines, end } = linesOf(file.bytes, linesMax);
   // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
-  let time = lines.find((line) => typeof line === 'object')?.time ?? stats.mtimeMs;
+  let time = lines.find((line) => typeof line === 'object')?.time ?? file.mtimeMs;
   const entries = lines.map((line): LogEntry => {
     if (typeof line === 'number') return { time, level: 'info', event: 'binary-output', bytes: line };
     if (typeof line === 'string') return { time, level: 'info', event: 'output', text: line };
     time = line.time;
     return line;
   });
-  if (end < stats.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: stats.size - end });
+  if (end < file.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: file.size - end });
   return entries;
 }
 

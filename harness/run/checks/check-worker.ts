@@ -48,6 +48,8 @@ const { findWorkload, loadTarget } = await import('../target/load-target.ts');
 const { checkBeyondKnownFailures } = await import('./known-failures.ts');
 const { checkUnderClaims } = await import('./early-violations.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
+const { findAudit } = await import('../../history/recovery.ts');
+const { describeUnreadLogs } = await import('../../store/node-logs.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
 const { canReloadUserModules, forgetUserModules } = await import('../../base/loading/loader.ts');
 
@@ -95,7 +97,7 @@ async function runAllCheckers({
 async function checkIfApplicable(checker: Checker, run: LoadedRun): Promise<CheckResult | undefined> {
   if (filterApplicable([checker], run.history, run.logs, run.watched).length === 0) return undefined;
   const checkPart = (part: RunPart): Promise<CheckResult> =>
-    checkAllowingForGaps(checker, { ...run, ...part });
+    checkAllowingForGaps(checker, { ...run, ...part }, describeUnreadLogs(run.logs));
   return toStorableResult(await checkUnderClaims(checker, run.target.claims, run, checkPart));
 }
 
@@ -128,7 +130,11 @@ async function flushOutput(): Promise<void> {
  * Returns the checker's result, or `unknown` if a *gap* may have caused it. A gap is a part of the run's record that is
  * incomplete: the logs if they could not be collected, or the history if the run was interrupted.
  */
-async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<CheckResult> {
+async function checkAllowingForGaps(
+  checker: Checker,
+  run: LoadedRun,
+  whyLogsAreIncomplete = "the nodes' logs are incomplete",
+): Promise<CheckResult> {
   const { target, workload, deadlineMs, startedMs, watched, misreports, gaps = [] } = run;
   // Incomplete logs matter only to a checker that reads them, which a proxy finds out.
   const nodesWithIncompleteLogsRead = new Set<string>();
@@ -148,8 +154,9 @@ async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<C
   const hasFailed = !result.valid;
   // A prefix-closed checker reports only violations that no missing entry could undo.
   if (hasFailed && isPrefixClosed(checker)) return result;
-  if (nodesWithIncompleteLogsRead.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
-  const lacksFinalOperations = gaps.includes('history') && workload.finalGenerator !== undefined;
+  if (nodesWithIncompleteLogsRead.size > 0) return markUnknown(result, whyLogsAreIncomplete);
+  const lacksFinalOperations =
+    gaps.includes('history') && workload.finalGenerator !== undefined && findAudit(run.history) === undefined;
   if (hasFailed && lacksFinalOperations)
     return markUnknown(result, "the workload's final operations are missing");
   return result;

@@ -3,9 +3,10 @@
  * which run with every workload and look for crashes, errors in logs and the like. Results and claims refer to a
  * checker by its name, so each name occurs only once in the list.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findAudit } from '../../history/recovery.ts';
-import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
+import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { type Target, listNodesWithoutClients } from '../target/target.ts';
@@ -80,14 +81,19 @@ function hideAuditFrom(checker: Checker): Checker {
   };
 }
 
-/** Cuts each log after its last entry up to `endMs`, which is in milliseconds since the epoch. */
+/**
+ * Cuts each log after its last entry up to `endMs`, which is in milliseconds since the epoch. A log is read only when
+ * the checker asks for it, because an incomplete log makes the verdict of its readers unknown (check-worker.ts).
+ */
 function truncateLogs(logs: CheckContext['logs'], endMs: number): CheckContext['logs'] {
-  return Object.fromEntries(
-    Object.entries(logs).map(([node, log]) => {
-      const lastIndex = log.findLastIndex(({ time }) => time <= endMs);
-      return [node, log.slice(0, lastIndex + 1)];
-    }),
-  );
+  const truncated = new Map<string, readonly LogEntry[]>();
+  const truncate = (node: string): readonly LogEntry[] =>
+    logs[node].slice(0, logs[node].findLastIndex(({ time }) => time <= endMs) + 1);
+  const getters = Object.keys(logs).map((node): [string, PropertyDescriptor] => [
+    node,
+    { enumerable: true, get: () => getOrInsert(truncated, node, () => truncate(node)) },
+  ]);
+  return Object.defineProperties({}, Object.fromEntries(getters));
 }
 
 /** Returns a checker that runs two checkers of the same name, and gives the worse of their verdicts. */

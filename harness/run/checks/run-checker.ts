@@ -19,6 +19,7 @@ import {
   withUnknownOutcomes,
 } from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
+import { findAudit } from '../../history/recovery.ts';
 import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { defined, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
@@ -52,7 +53,9 @@ export async function runChecker(
   try {
     const rawVerdict = await checkAllowingForClientBugs(checker, history, context);
     // If the run was cut short, the checker may only miss something that was about to happen, such as a delivery.
-    const needsCompleteRun = rawVerdict.valid === false && !isPrefixClosed(checker);
+    // But a run that has reached its audit has made all final operations.
+    const needsCompleteRun =
+      rawVerdict.valid === false && !isPrefixClosed(checker) && findAudit(history) === undefined;
     const cut = needsCompleteRun ? findCut(history) : undefined;
     if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - beganMs);
     // The search for secrets reads the whole history, so it is skipped for a pass, which has no problems to show.

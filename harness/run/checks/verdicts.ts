@@ -20,7 +20,8 @@ import { findClientBug } from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
-import { findCut } from '../../history/time-up.ts';
+import { findCut, mentionsTimeout } from '../../history/time-up.ts';
+import { OUT_OF_MEMORY } from '../../base/threads/memory.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
 import { type ClaimsRequest, judgeClaims } from './claims.ts';
@@ -99,7 +100,9 @@ export function judgeRun(evidence: Evidence): Judgement {
   const cut = findCut(history);
   const ranToItsEnd = stopped === undefined && cut === undefined;
   const hadFinalReads = ranToItsEnd && plan.final !== false;
-  const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
+  const checks = evidence.checks.map((check) =>
+    hadFinalReads ? requireReadBack(check) : keepLiveViolation(check, stopped),
+  );
   const { claims, service, unknownReason: poorServiceReason } = judgeClaimsAndService(evidence, checks);
   const problems = listHarnessProblems(evidence, checks);
   const runEvidence = collectRunEvidence({ plan, target: evidence.target, history, faults, checks, claims });
@@ -165,6 +168,20 @@ function requireReadBack(check: CheckResult): CheckResult {
     explanation: 'The acknowledged writes may be lost.',
   };
   return { ...check, valid: 'unknown', summary, problems: [problem] };
+}
+
+/** If the final check has run out of time or memory, the violation that the live check has found stays found. */
+function keepLiveViolation(check: CheckResult, stopped: EarlyStop | undefined): CheckResult {
+  if (check.checker !== stopped?.checker || check.valid !== 'unknown') return check;
+  if (!mentionsTimeout(check.summary) && !check.summary.includes(OUT_OF_MEMORY)) return check;
+  const sentence = `The live check reported that ${stopped.why}.`;
+  const problem = {
+    title: 'A violation was found during the run',
+    sentence,
+    explanation: `${sentence} The check of the whole history, which would have explained it, says: ${check.summary}`,
+    operations: [stopped.operation],
+  };
+  return { ...check, valid: false, summary: sentence, problems: [problem] };
 }
 
 /** Returns a checker's message about acknowledged writes that were not read back. A failed check does not count. */

@@ -4,6 +4,7 @@
  */
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
+import { printableIndented } from '../../base/words.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/death.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
@@ -22,7 +23,7 @@ import { type CheckResult, decides, formatProblem } from '../../store/results.ts
 import { type Evidence, type Judgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { buildResults } from '../../run/checks/build-results.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
-import { areLogsComplete } from '../../store/node-logs.ts';
+import { describeUnreadLogs } from '../../store/node-logs.ts';
 import { releaseDiskSpace } from '../../store/running.ts';
 import { saveRun, saveWarnings, withNote } from '../../store/save.ts';
 import { readFacts } from '../../store/shapes.ts';
@@ -115,7 +116,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
           variant: plan.variant,
           workload: findWorkload(target, plan.workload).name,
           known: plan.known,
-          gaps: areLogsComplete(logs) ? gaps : [...gaps, 'logs'],
+          gaps: describeUnreadLogs(logs) === undefined ? gaps : [...gaps, 'logs'],
           timeoutMs,
         })
       : await checkInThisThread({ ...recorded, plan }, target, checkers, timeoutMs);
@@ -159,6 +160,8 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
         ...placeLines(problem.place),
         problem.explanation,
       ]),
-    ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json lists them all.`] : []),
-  ].join('\n');
+    ...(problems.length > 3 ? ['', `… and ${problems.length - 3} more; --json lists them all.`] : []),
+  ]
+    .map(printableIndented)
+    .join('\n');
 }

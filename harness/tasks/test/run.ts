@@ -1,6 +1,6 @@
 /** The runs of `splitbrain test`: one for each seed, each in its own directory. */
 import { availableParallelism } from 'node:os';
-import { HarnessError, messageOf } from '../../base/errors.ts';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { listSourceAssertions } from '../../explore/coverage/program.ts';
 import { type Assertion, CoverageTally, findReachedAssertions } from '../../explore/coverage/tally.ts';
@@ -36,7 +36,7 @@ export interface Series {
   readonly reached: CoverageTally;
   harnessFailed: boolean;
   /** Why the last run has no verdict. */
-  error?: HarnessError;
+  error?: HarnessError | UsageError;
 }
 
 /** The shrinking that nobody has asked for. Each process has to warm up, so more of them gain little in this time. */
@@ -70,7 +70,9 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
       if (watch.signal.aborted || series.harnessFailed || (settings.failFast && valid !== true)) break;
     }
   } catch (error) {
-    if (!(error instanceof HarnessError)) throw error;
+    // A mistake that only a later run shows must not take the exit code from an earlier violation.
+    const followsViolation = error instanceof UsageError && series.verdicts.includes(false);
+    if (!(error instanceof HarnessError || followsViolation)) throw error;
     series.harnessFailed = true;
     series.error = error;
   }

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
-import { areLogsComplete, readNodeLogs } from '../../../../harness/store/node-logs.ts';
+import { describeUnreadLogs, readNodeLogs } from '../../../../harness/store/node-logs.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 
@@ -137,13 +137,25 @@ describe('loading a run', () => {
     write('nodes/n1/node.log', `\0\0\n\0\n${'x'.repeat(20_000)}\n{"time":5,"level":"info","event":"up"}\n`);
     const logs = readNodeLogs(directory, ['n1']);
     const [binary, long, entry] = logs.n1;
-    assert.deepEqual([binary.bytes, entry.event, areLogsComplete(logs)], [4, 'up', true]);
+    assert.deepEqual([binary.bytes, entry.event, describeUnreadLogs(logs)], [4, 'up', undefined]);
     assert.match(long.text, /x … and 10000 more bytes$/);
     for (const max of [
       { bytes: 100, lines: 100 },
       { bytes: 100_000, lines: 3 },
     ])
-      assert.equal(areLogsComplete(readNodeLogs(directory, ['n1'], max)), false);
+      assert.match(
+        describeUnreadLogs(readNodeLogs(directory, ['n1'], max)),
+        /4,000,000 lines.* for n1; lower/,
+      );
+  });
+
+  it('should let one log use what the others leave of the limit', () => {
+    write('nodes/n1/node.log', 'a\n'.repeat(8));
+    write('nodes/n2/node.log', 'b\nb');
+    const read = (bytes: number, lines: number) =>
+      readNodeLogs(directory, ['n1', 'n2', 'n9'], { bytes, lines });
+    assert.equal(describeUnreadLogs(read(19, 10)), undefined);
+    for (const logs of [read(18, 10), read(19, 9)]) assert.match(describeUnreadLogs(logs), /read for n1;/);
   });
 
   it('should keep output that is not an entry, with the time of the previous entry', () => {

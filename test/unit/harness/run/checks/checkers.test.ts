@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { logPatterns } from '../../../../../checkers/standard/log-patterns.ts';
 import { standardCheckers } from '../../../../../checkers/standard/index.ts';
 import { collectCheckers } from '../../../../../harness/run/checks/checkers.ts';
+import { runChecker } from '../../../../../harness/run/checks/run-checker.ts';
 
 describe('the checkers of a run', () => {
   it("should run a user's checker beside the standard one of the same name", async () => {
@@ -34,6 +35,22 @@ describe('the checkers of a run', () => {
       [1, 1],
       [1, 2],
     ]);
+  });
+
+  it('should touch no log for a checker that reads none, so that incomplete logs cannot undo its verdict', async () => {
+    const lost = { name: 'lost', check: () => ({ valid: false, summary: '', problems: [] }) };
+    const [checker] = collectCheckers({ checkers: [lost] }, { checkers: [] }, standardCheckers);
+    const logs = Object.defineProperty({}, 'n1', { enumerable: true, get: () => assert.fail('it was read') });
+    const audit = { process: 'nemesis', f: 'audit', value: { outages: [], repeatedNs: 1 } };
+    assert.equal((await checker.check([audit], { logs, startedMs: 0 })).valid, false);
+  });
+
+  it('should keep a violation of a run that was cut short in its audit, but not before', async () => {
+    const lost = { name: 'lost', check: () => ({ valid: false, summary: '', problems: [] }) };
+    const audit = { process: 'nemesis', f: 'audit', value: { outages: [], wasStopped: true } };
+    const cut = { process: 'nemesis', f: 'cut-short', value: { why: 'no time' } };
+    const verdict = async (history) => (await runChecker(lost, history, { logs: {}, timeoutMs: 1000 })).valid;
+    assert.deepEqual([await verdict([audit, cut]), await verdict([cut])], [false, 'unknown']);
   });
 
   it("should let a target's checker replace that of its workload", () => {

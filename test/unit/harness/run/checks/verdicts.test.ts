@@ -71,6 +71,12 @@ describe('verdicts with assertions', () => {
     assert.notEqual(under(claim('a', 'any'), claim('assertions', ['pause'])), false);
   });
 
+  it('should keep a live violation if the final check hits a limit, but not if it is unknown otherwise', () => {
+    const verdict = (summary) =>
+      judged({ checks: [{ ...check('a', 'unknown'), summary }], stopped: stopped('a') }).valid;
+    assert.deepEqual(['the check timed out after 1 s', 'Too few reads.'].map(verdict), [false, 'unknown']);
+  });
+
   it('should not blame --fail-fast for an unconfirmed stop at an assertion', () => {
     const words = (checker) => judged({ stopped: stopped(checker) }).problems[0].explanation;
     assert.doesNotMatch(words('assertions'), /--fail-fast/);
