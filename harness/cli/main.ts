@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { reserveStdout } from '../base/threads/stdout.ts';
-import { printableLines } from '../base/words.ts';
+import { printError } from './common/print.ts';
 import { version } from '../base/version.ts';
 import { hideInStream } from '../base/secrets/hide.ts';
 import { shareDigestKey } from '../base/secrets/registry.ts';
@@ -118,7 +118,7 @@ function handleProcessErrors(): void {
 function reportError(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   if (error instanceof UsageError || error instanceof HarnessError) {
-    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
+    printError(error);
     return error instanceof UsageError ? EXIT.usage : EXIT.harness;
   }
   const trace = error instanceof Error ? error.stack : messageOf(error);

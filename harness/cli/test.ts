@@ -20,7 +20,7 @@ import { summaryOptions } from '../tasks/common/terminal.ts';
 import { type Series, findUnreached, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
-import { print } from './common/print.ts';
+import { print, printError } from './common/print.ts';
 import { type RunsOptions, parseRuns, runsAlias } from './common/runs.ts';
 import { verboseOption } from './common/verbose.ts';
 import type { RunResults } from '../store/results.ts';
@@ -100,7 +100,7 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     const series = await runSeries(test, settings, watch);
     const { verdicts, harnessFailed, error } = series;
     printer.end(series);
-    if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
+    if (error) printError(error);
     // A single run is not expected to reach every rare state.
     if (verbose && !json && verdicts.includes(true) && !watch.signal.aborted)
       printUnreached(await findUnreached(test, series));

@@ -3,7 +3,7 @@ import { formatDuration } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
 import { describeFailureRate, describeRecipe, explainRecipe } from '../recipe.ts';
-import { debugLines, labelled, wrap } from '../terminal/layout.ts';
+import { debugLines, labelled, plain, wrap } from '../terminal/layout.ts';
 import { cut } from '../words.ts';
 import type { FoundFailure } from './finding.ts';
 
@@ -65,7 +65,7 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
     ...labelled('Event', certain),
     ...labelled('Settings', settings),
-    ...labelled('Name', name === undefined ? [] : [name]),
+    ...labelled('Name', name === undefined ? [] : [plain(name)]),
     ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
     ...labelled('Repeat', [command]),
     ...labelled('Continue', isOnly && further !== undefined ? [further] : []),

@@ -1,3 +1,5 @@
+import { printableIndented } from '../../base/words.ts';
+
 /** Writes a result to standard output: a text as it is, and anything else as one line of JSON. */
 export function print(result: string | object): void {
   process.stdout.write(`${typeof result === 'string' ? result : JSON.stringify(result)}\n`);
@@ -11,5 +13,10 @@ export function printLabelled(label: string, lines: readonly string[]): void {
 }
 
 export function printNote(text: string): void {
-  process.stderr.write(`note: ${text}\n`);
+  process.stderr.write(`note: ${printableIndented(text)}\n`);
+}
+
+/** The message may quote the system under test. */
+export function printError({ message }: Error): void {
+  process.stderr.write(`splitbrain: ${printableIndented(message)}\n`);
 }

@@ -28,7 +28,7 @@ import * as messages from '../../tasks/replay/messages.ts';
 import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
-import { print, printLabelled, printNote } from '../common/print.ts';
+import { print, printError, printLabelled, printNote } from '../common/print.ts';
 import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
 
@@ -171,10 +171,10 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
           ? { directory, plan, results, replay: { number, runtime } }
           : label + verdict + fromHere(directory),
       );
-      if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + results.summary);
+      if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + printable(results.summary));
     },
   );
-  if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
+  if (error) printError(error);
   if (!json) print(messages.formatFailureRate(stored.failure, runs, runtime));
   const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, error !== undefined, watch.signal);
@@ -200,7 +200,7 @@ async function runSearch(request: Replay, { json, verbose }: ReplayOptions): Pro
       findings.map(({ name, reproduced }) => `${reproduced ? '' : 'not '}reproduced: ${printable(name)}`),
     );
   });
-  if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
+  if (error) printError(error);
   const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }

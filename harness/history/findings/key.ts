@@ -41,7 +41,12 @@ export function formatName(key: FindingKey): string {
 /** The name without the faults. */
 export function formatFailure(key: FindingKey): string {
   const origin = formatOrigin(key);
-  return `${key.check}${key.kind === undefined ? '' : `: ${key.kind}`}${origin && ` [${origin}]`}`;
+  return toOneLine(`${key.check}${key.kind === undefined ? '' : `: ${key.kind}`}${origin && ` [${origin}]`}`);
+}
+
+/** A name may quote the system under test, and users must be able to copy it from one line of a terminal. */
+function toOneLine(name: string): string {
+  return name.replaceAll(/[\p{Cc}\p{Bidi_Control}]+/gu, ' ');
 }
 
 function formatOrigin({ origin = '', thrownIn }: FindingKey): string {
@@ -53,7 +58,8 @@ function formatOrigin({ origin = '', thrownIn }: FindingKey): string {
  *
  * @param source A run's failure has no faults in its name, though it may look so: `invariants: fast under load`.
  */
-export function parseName(name: string, source: 'run' | 'user' = 'run'): FindingKey {
+export function parseName(given: string, source: 'run' | 'user' = 'run'): FindingKey {
+  const name = toOneLine(given);
   const faults = source === 'user' ? FAULTS.exec(name) : null;
   const [, check, kind, origin, thrownIn] = FAILURE.exec(faults?.[1] ?? name) ?? ['', name];
   const triggers = faults?.at(2)?.split(' or ');

@@ -6,7 +6,7 @@
 import { fromHere, knownWidth } from '../../base/shell.ts';
 import type { TerminalOptions } from '../../../reports/terminal/layout.ts';
 import { liveLine } from '../../../reports/terminal/live-line.ts';
-import { printable, printableLines } from '../../base/words.ts';
+import { printable, printableIndented } from '../../base/words.ts';
 import type { LiveCounts, RunObserver } from '../../run/drive/request.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
@@ -98,7 +98,7 @@ export function terminalObserver(
         if (isTerminal || hasLoggedStep) return;
         hasLoggedStep = true;
       }
-      stream.write(`· ${printableLines(line)}\n`);
+      stream.write(`· ${printableIndented(line)}\n`);
     },
     live(read) {
       watch(createLiveLine(read));

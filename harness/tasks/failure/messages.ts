@@ -1,7 +1,7 @@
 /** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
 import { withVariables } from '../../base/environment.ts';
 import { defined } from '../../base/json.ts';
-import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
+import { formatCount, plural, printable, printableIndented } from '../../base/words.ts';
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/session.ts';
@@ -76,9 +76,9 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
         : []
       : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${goOn}`]),
     '',
-    printableLines(`${failure.kind}: ${failure.summary}`),
+    printableIndented(`${failure.kind}: ${failure.summary}`),
     '',
-    printableLines(describeScenario(shrunk.scenario)),
+    printableIndented(describeScenario(shrunk.scenario)),
     PLANNED_TIMES,
     ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
     '',

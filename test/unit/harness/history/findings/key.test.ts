@@ -2,6 +2,13 @@ import assert from 'node:assert/strict';
 import { covers, formatName, parseName } from '../../../../../harness/history/findings/key.ts';
 
 describe('the key of a finding', () => {
+  it('should have a name on one line, which matches as well as the name with its control characters', () => {
+    const key = { check: 'assertions', kind: 'ordered\u0007\nPASS' };
+    assert.equal(formatName(key), 'assertions: ordered PASS');
+    for (const name of [formatName(key), `assertions: ${key.kind}`])
+      assert.ok(covers(parseName(`${name} under kill`, 'user'), parseName(formatName(key)), ['kill:one']));
+  });
+
   const KEYS = {
     'run-away': { check: 'run-away' },
     'crash [Error: no …]': { check: 'crash', origin: 'Error: no …' },
