@@ -20,9 +20,10 @@ const GO_RACE = /(?:^|\s)WARNING: DATA RACE\s*$/;
 /** A sanitizer's other warnings, such as those about its own memory, lack the colon or the process id. */
 const SANITIZER =
   /(?:ERROR: \w+Sanitizer: .*|WARNING: MemorySanitizer: .*|WARNING: ThreadSanitizer: .* \(pid=\d+\))/;
-/** UndefinedBehaviorSanitizer begins with a place in C or C++. Go has the same words after a network address. */
-const UNDEFINED_BEHAVIOR =
-  /(?:[^\s:]+\.(?:[chi]|cc|hh|[chit](?:pp|xx)|c\+\+|inc|inl|tcc|mm?):\d+(?::\d+)?|<unknown>|\(\S+\+0x[\da-f]+\)): runtime error: .*/i;
+/** A line of C or C++, or what stands for it in a program without symbols. */
+const PLACE = /[^\s:]+\.(?:[chi]|cc|hh|[chit](?:pp|xx)|inc|inl|tcc)(?::\d+)+|<unknown>|\(\S+\+0x[\da-f]+\)/;
+/** UndefinedBehaviorSanitizer has no heading. Go prints the same words, but after a network address. */
+const UNDEFINED_BEHAVIOR = new RegExp(`(?:${PLACE.source}): runtime error: .*`, 'i');
 /** A sanitizer also reports a deliberate abort, and the end of memory. */
 const ABORT = /Sanitizer: (?:SEGV|ABRT|BUS|ILL|TRAP|out of memory|requested allocation|allocator is out)/;
 const SUMMARY = /SUMMARY: (\w+Sanitizer: .*)/;

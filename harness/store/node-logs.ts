@@ -33,7 +33,8 @@ export function readNodeLogs(
     max.bytes,
   );
   const files = stats.map(
-    (found, at) => found && { ...found, bytes: readFirstBytes(paths[at], Math.min(found.size, bytesMax)) },
+    (found, at) =>
+      found && { stats: found, bytes: readFirstBytes(paths[at], Math.min(found.size, bytesMax)) },
   );
   const linesMax = findShare(
     files.map((file) => (file ? countLines(file.bytes) : 0)),
@@ -75,17 +76,17 @@ function countLines(bytes: Buffer): number {
 type Line = LogEntry | string | number;
 
 /** `bytes` is the part of the file that was read. */
-function readLog(file: Pick<Stats, 'size' | 'mtimeMs'> & { bytes: Buffer }, linesMax: number): LogEntry[] {
-  const { lines, end } = linesOf(file.bytes, linesMax);
+function readLog({ stats, bytes }: { stats: Stats; bytes: Buffer }, linesMax: number): LogEntry[] {
+  const { lines, end } = linesOf(bytes, linesMax);
   // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
-  let time = lines.find((line) => typeof line === 'object')?.time ?? file.mtimeMs;
+  let time = lines.find((line) => typeof line === 'object')?.time ?? stats.mtimeMs;
   const entries = lines.map((line): LogEntry => {
     if (typeof line === 'number') return { time, level: 'info', event: 'binary-output', bytes: line };
     if (typeof line === 'string') return { time, level: 'info', event: 'output', text: line };
     time = line.time;
     return line;
   });
-  if (end < file.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: file.size - end });
+  if (end < stats.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: stats.size - end });
   return entries;
 }
 
