@@ -65,6 +65,33 @@ export function describeMismatch(
   };
 }
 
+/**
+ * Describes one half of a request's work: "changed `item.stock` from 5 to 4", or "did not add a row to `orders`".
+ *
+ * @param write compares a made write with the starting state, or else the trial's row with the expected row
+ * @param sharesTable whether the other half is in the same table, so that the words must tell the rows apart
+ */
+export function describeWrite(write: Mismatch, half: 'made' | 'missing', sharesTable: boolean): string {
+  const { table, row } = write;
+  const isMade = half === 'made';
+  const conjugate = (past: string, verb: string): string => (isMade ? past : `did not ${verb}`);
+  const column = pickColumn(write, undefined);
+  if (column === undefined) {
+    const one = `${sharesTable && !isMade ? 'another' : 'a'} ${row.kind}`;
+    if (row.kind === 'call') return `${conjugate('made', 'make')} ${one} to \`${table}\``;
+    if (isInserted(row)) return `${conjugate('added', 'add')} ${one} to \`${table}\``;
+    return `${conjugate('deleted', 'delete')} ${one} of \`${table}\``;
+  }
+  const { path, value, expectedValue } = showDifferingValues(write, column);
+  const [from, to] = isMade ? [expectedValue, value] : [value, expectedValue];
+  const place = [nameCell(row, column), ...path].join('.');
+  const key = row.key.map((name) => `${name} ${showValue(row, name, readCell(row.before, name))}`);
+  const which = sharesTable && key.length > 0 && !isInserted(row) ? ` (${key.join(', ')})` : '';
+  // Two values can look equal once they are shortened or hidden.
+  const values = from === to ? '' : ` from ${from} to ${to}`;
+  return `${conjugate('changed', 'change')} \`${place}\`${which}${values}`;
+}
+
 /** Returns undefined if no column differs, because the row exists after only one of the runs. */
 function pickColumn(
   { columns, found, expected }: Mismatch,

@@ -56,6 +56,10 @@ export interface RuleInputs {
     readonly expected: State;
     /** All differences of the trial, including `mismatch`. */
     readonly mismatches: readonly Mismatch[];
+    /** Whether the lost write only raises a number by one. */
+    readonly isCounter: boolean;
+    /** Whether the lost write has the amount that another write of the request has moved, as a ledger does. */
+    readonly recordsAmount: boolean;
   };
   /** A retry, or a job that was delivered again, has made a write twice. */
   repeatedWrite: Difference & {
@@ -202,6 +206,18 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       reason: 'What a request writes before it reads its data, and never reads again, records no decision.',
       example: 'A request goes on although it could not log its visit.',
       applies: ({ mismatch, alone, expected }) => isWrittenBeforeReads(mismatch, alone, expected),
+    },
+    {
+      name: 'best-effort row',
+      verdict: 'warning',
+      reason: 'A request that insists on its other writes may do without a row that nothing reads.',
+      example: 'A note is stored, although its row in `page_view` is lost.',
+      applies: ({ mismatch, profile, isCounter, recordsAmount }) =>
+        mismatch.row.kind === 'row' &&
+        profile.bookkeeping.isOptional(mismatch) &&
+        !profile.mayBeQueried(mismatch) &&
+        (isCounter || !profile.isRead(mismatch)) &&
+        !recordsAmount,
     },
   ],
   repeatedWrite: [

@@ -1,7 +1,7 @@
 /**
  * Judges a request that has failed or was refused after a fault, for fault.ts. Such a request should have made all of
  * its writes or none of them. It may also leave other values, such as the status `failed`, but no impossible amount.
- * Both anomalies are only warnings.
+ * An anomaly is a failure if something was lost or created (movements.ts), and otherwise a warning.
  *
  * The *trial* is the run with the fault. A *mismatch* is one row that differs from a run without the fault.
  */
@@ -10,34 +10,70 @@ import {
   type Mismatch,
   type State,
   isExpiringKey,
+  isInserted,
   isMissingWrite,
+  isSameTable,
   toMismatch,
 } from '../observation/state.ts';
+import { isNumber } from '../observation/words.ts';
 import { isOutOfRange } from './amounts.ts';
-import { describeMismatch } from './describe-mismatch.ts';
+import { describeWrite } from './describe-mismatch.ts';
+import { findExemption } from './exemptions.ts';
 import { type FaultEvidence, OTHER_DATA_KIND, describeFaultEffect } from './fault-evidence.ts';
+import { type Halves, findLoss, isAmountWrite } from './movements.ts';
 import { USE_ONE_TRANSACTION } from './remedies.ts';
 import { showData } from './show-data.ts';
 
-/** The proof that a request has stopped halfway: one write that it has made, and one write that it has not. */
-interface Halves {
-  readonly madeWrite: Mismatch;
-  readonly missingWrite: Mismatch;
-}
-
 /** @param keptRows the rows that the trial has changed, without bookkeeping such as an access log */
 export function judgeFailedRequest(evidence: FaultEvidence, keptRows: State): Anomaly[] {
+  const loss = judgeLoss(evidence, keptRows);
+  if (loss.length > 0) return loss;
   const halves = findHalves(evidence, keptRows);
-  return halves === undefined ? judgeAmounts(evidence) : [reportHalves(halves, evidence)];
+  const wrongAmounts = judgeAmounts(evidence);
+  if (halves === undefined) return wrongAmounts;
+  const failures = wrongAmounts.filter(({ severity }) => severity === 'failure');
+  return [...failures, reportHalves(halves, 'warning', evidence)];
 }
 
-/** Returns undefined if the request has made all or none of the writes that no rule excuses. */
-function findHalves({ mismatches, excuses, fault }: FaultEvidence, keptRows: State): Halves | undefined {
+/** Returns a failure if the request or its job has stopped halfway, and has thereby lost or created something. */
+export function judgeLoss(evidence: FaultEvidence, keptRows: State): Anomaly[] {
+  const { mismatches, fault } = evidence;
+  if (hasRecordedUnfinishedWork(evidence)) return [];
+  const isLasting = (mismatch: Mismatch): boolean =>
+    findExemption('unfinished', { mismatch, hasLostReply: fault === 'lose' }) === undefined;
+  const made = listMadeWrites(evidence, keptRows).filter(isLasting);
+  const missing = mismatches.filter(({ expected }) => expected !== undefined).filter(isLasting);
+  const loss = findLoss(made, missing, evidence);
+  return loss === undefined ? [] : [reportHalves(loss, 'failure', evidence)];
+}
+
+/**
+ * Whether the trial has left a row that the application reads, and that a success does not leave like this. From a
+ * transfer with the status `pending`, or from a row for a retry, the application may finish the work later.
+ */
+function hasRecordedUnfinishedWork({ mismatches, profile }: FaultEvidence): boolean {
+  return mismatches.some(({ found, columns }) => {
+    if (found?.kind !== 'row' || !profile.isRead(found)) return false;
+    const isOtherStatus = (column: string): boolean => {
+      const value = found.after?.[column];
+      return found.cells.has(column) && typeof value === 'string' && !isNumber(value);
+    };
+    return isInserted(found) || columns.some(isOtherStatus);
+  });
+}
+
+function listMadeWrites({ mismatches }: FaultEvidence, keptRows: State): Mismatch[] {
   // A row that the request writes only after a fault, such as a record of the error, is not a part of its work.
   const extraRows = new Set(
     mismatches.filter(({ expected }) => expected === undefined).map(({ row }) => row),
   );
-  const madeWrites = keptRows.filter((row) => !extraRows.has(row)).map((row) => toMismatch(row));
+  return keptRows.filter((row) => !extraRows.has(row)).map((row) => toMismatch(row));
+}
+
+/** Returns undefined if the request has made all or none of the writes that no rule excuses. */
+function findHalves(evidence: FaultEvidence, keptRows: State): Halves | undefined {
+  const { mismatches, excuses, fault } = evidence;
+  const madeWrites = listMadeWrites(evidence, keptRows);
   const missingWrites = mismatches.filter(isMissingWrite);
   // Returning here keeps the report from listing excuses that were not needed.
   if (madeWrites.length === 0 || missingWrites.length === 0) return undefined;
@@ -49,12 +85,17 @@ function findHalves({ mismatches, excuses, fault }: FaultEvidence, keptRows: Sta
   return madeWrite === undefined || missingWrite === undefined ? undefined : { madeWrite, missingWrite };
 }
 
-function reportHalves({ madeWrite, missingWrite }: Halves, evidence: FaultEvidence): Anomaly {
-  const { sentenceStart, trial, trialState, expected, mismatches } = evidence;
-  const made = describeMismatch(madeWrite, trialState, []).did;
-  const missed = describeMismatch(missingWrite, trialState, expected).did;
+function reportHalves(
+  { madeWrite, missingWrite }: Halves,
+  severity: Anomaly['severity'],
+  evidence: FaultEvidence,
+): Anomaly {
+  const { sentenceStart, trial, expected, mismatches } = evidence;
+  const isOneTable = isSameTable(madeWrite, missingWrite);
+  const made = describeWrite(madeWrite, 'made', isOneTable);
+  const missed = describeWrite(missingWrite, 'missing', isOneTable);
   return {
-    severity: 'warning',
+    severity,
     kind: 'commits in parts',
     // The table depends on where the fault was injected, so a name with the table would split one bug into many.
     origin: trial.requests[0],
@@ -67,7 +108,7 @@ function reportHalves({ madeWrite, missingWrite }: Halves, evidence: FaultEviden
 
 /**
  * An amount must stay between its old value and its value after a success. For example, a request must not refund a
- * payment that it never took.
+ * payment that it never took. A counter may just count the attempts, so there it is only a warning.
  */
 function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
   const { sentenceStart, trial, expected, mismatches } = evidence;
@@ -82,14 +123,16 @@ function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
       return columns.length === 0 ? [] : { ...mismatch, columns };
     });
   if (wrongAmounts.length === 0) return [];
+  const amount = wrongAmounts.find((mismatch) => isAmountWrite(mismatch, evidence));
+  const shown = amount ?? wrongAmounts[0];
   return [
     {
-      severity: 'warning',
+      severity: amount === undefined ? 'warning' : 'failure',
       kind: OTHER_DATA_KIND,
-      origin: wrongAmounts[0].table,
-      sentence: `${sentenceStart} failed, but ${describeFaultEffect(wrongAmounts[0], evidence)}`,
+      origin: shown.table,
+      sentence: `${sentenceStart} failed, but ${describeFaultEffect(shown, evidence)}`,
       remedy: USE_ONE_TRANSACTION,
-      ...showData(wrongAmounts, expected, evidence),
+      ...showData([shown, ...wrongAmounts], expected, evidence),
     },
   ];
 }

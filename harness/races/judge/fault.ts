@@ -19,7 +19,7 @@ import {
 } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches, toMismatch } from '../observation/state.ts';
 import type { Evidence } from './evidence.ts';
-import { judgeFailedRequest } from './failed-request.ts';
+import { judgeFailedRequest, judgeLoss } from './failed-request.ts';
 import type { FaultEvidence } from './fault-evidence.ts';
 import { judgeLostJob } from './lost-jobs.ts';
 import { judgeSuccessfulRequest } from './lost-writes.ts';
@@ -51,10 +51,10 @@ function gatherFaultEvidence(evidence: Evidence, fault: Fault): FaultEvidence {
 
 function judgeMissingWrites(evidence: FaultEvidence): Anomaly[] {
   const { trial, fault, isInJob } = evidence;
-  if (isInJob) return judgeLostJob(evidence, listKeptRows(evidence));
   // A process that is killed may take a job with it that it has not stored yet.
-  const lostJobs = fault === 'kill' ? judgeLostJob(evidence, listKeptRows(evidence)) : [];
-  if (lostJobs.length > 0) return lostJobs;
+  const lostJobs = isInJob || fault === 'kill' ? judgeLostJob(evidence, listKeptRows(evidence)) : [];
+  if (lostJobs.length > 0) return [...judgeLoss(evidence, listKeptRows(evidence)), ...lostJobs];
+  if (isInJob) return [];
   return hasSucceeded(trial)
     ? judgeSuccessfulRequest(evidence)
     : judgeFailedRequest(evidence, listKeptRows(evidence));

@@ -8,10 +8,11 @@
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, findBreakpointStatement } from '../observation/observation.ts';
-import { type Mismatch, type Row, isMissingWrite } from '../observation/state.ts';
+import { type Mismatch, type Row, isMissingWrite, toMismatch } from '../observation/state.ts';
 import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
 import { type FaultEvidence, OTHER_DATA_KIND, describeFaultEffect } from './fault-evidence.ts';
+import { findCounterparts, isCounterWrite } from './movements.ts';
 import { showData } from './show-data.ts';
 
 const WRITE_REMEDIES: Record<Row['kind'], (table: string) => string> = {
@@ -43,7 +44,7 @@ export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
 
 /** Returns the lost writes of each table, without the tables for which an exemption asks for a warning only. */
 function groupLostWrites(evidence: FaultEvidence): Mismatch[][] {
-  const { trial, profile, expected, mismatches } = evidence;
+  const { trial, trialState, profile, expected, mismatches } = evidence;
   const [alone] = evidence.alone;
   const faultedStatement = findBreakpointStatement(trial);
   const countAttempts = ({ sent }: Observation): number =>
@@ -55,8 +56,13 @@ function groupLostWrites(evidence: FaultEvidence): Mismatch[][] {
     service === faultedStatement?.service && columns.length > 0;
   const isLost = (mismatch: Mismatch): boolean =>
     isMissingWrite(mismatch) || (!isRetried && hasWrongValue(mismatch));
-  const isExempt = (mismatch: Mismatch): boolean =>
-    findExemption('lostWrite', { mismatch, trial, profile, alone, expected, mismatches }) !== undefined;
+  const madeWrites = trialState.map((row) => toMismatch(row));
+  const isExempt = (mismatch: Mismatch): boolean => {
+    const isCounter = isCounterWrite(mismatch, evidence);
+    const recordsAmount = !isCounter && findCounterparts(madeWrites, [mismatch], evidence) !== undefined;
+    const facts = { mismatch, trial, profile, alone, expected, mismatches, isCounter, recordsAmount };
+    return findExemption('lostWrite', facts) !== undefined;
+  };
   return groupReadTablesFirst(mismatches.filter(isLost), evidence).filter(([first]) => !isExempt(first));
 }
 
@@ -70,6 +76,8 @@ function reportWrongSuccess(
   const { table, row } = mismatch;
   // Earlier releases only warn about a row with a wrong value, and users may list that warning as a known failure.
   const wasOnlyWarning = severity === 'failure' && !isMissingWrite(mismatch);
+  // They also fail a lost best-effort row, and a known failure with that name must still excuse a strict search.
+  const wasFailure = severity === 'warning' && evidence.profile.bookkeeping.isOptional(mismatch);
   return {
     severity,
     kind: severity === 'warning' ? OTHER_DATA_KIND : 'lost write',
@@ -77,6 +85,9 @@ function reportWrongSuccess(
     sentence: `${evidence.sentenceStart} reported success, but ${describeFaultEffect(mismatch, evidence)}`,
     remedy: WRITE_REMEDIES[row.kind](`\`${table}\``),
     ...showData(shown, evidence.expected, evidence),
-    formerNames: wasOnlyWarning ? [{ kind: OTHER_DATA_KIND, origin: table }] : [],
+    formerNames: [
+      ...(wasOnlyWarning ? [{ kind: OTHER_DATA_KIND, origin: table }] : []),
+      ...(wasFailure ? [{ kind: 'lost write', origin: table }] : []),
+    ],
   };
 }

@@ -14,6 +14,7 @@ import { overshoots } from './amounts.ts';
 import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
 import { type FaultEvidence, describeFaultEffect } from './fault-evidence.ts';
+import { isAmountWrite } from './movements.ts';
 import { showData } from './show-data.ts';
 
 const REMEDIES: Record<Row['kind'], string> = {
@@ -66,11 +67,16 @@ function reportRepeatedWrites(repeated: readonly Mismatch[], evidence: FaultEvid
 
 function classifyRepetition(
   mismatch: Mismatch,
-  { trial, profile, fault, isInJob }: FaultEvidence,
+  evidence: FaultEvidence,
 ): { severity: Anomaly['severity']; kind: 'repeated effect' | 'repeated job' } {
-  // A queue promises to deliver a job again after a broken connection or a kill, so those faults only give warnings.
-  if (fault !== 'lose') return { severity: 'warning', kind: 'repeated job' };
+  const { trial, profile, fault, isInJob } = evidence;
   const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
+  // A queue promises to deliver a job again after a broken connection or a kill, and a second email may be the price
+  // of that. An amount in the application's own database need never move twice.
+  if (fault !== 'lose') {
+    const movesAmountTwice = !hasWarningRule && isAmountWrite(mismatch, evidence);
+    return { severity: movesAmountTwice ? 'failure' : 'warning', kind: 'repeated job' };
+  }
   if (!hasWarningRule) return { severity: 'failure', kind: 'repeated effect' };
   // A harmless second entry in a queue is reported as a repeated job, even if a retry has added the entry.
   return {

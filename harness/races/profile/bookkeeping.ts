@@ -21,6 +21,7 @@ import {
   hasTable,
   isInsertOrIncrement,
   isInserted,
+  isMissingWrite,
   listMismatches,
   listTables,
   toTableKey,
@@ -36,10 +37,12 @@ const WHOLE_ROW = '';
 export class Bookkeeping {
   /** The columns that are known to be bookkeeping, by `toBookkeepingKey`. */
   readonly #knownColumns: Set<string>;
+  readonly #optionalTables: Set<string>;
   readonly #noise: Noise;
 
   constructor(data: ProfileData, noise: Noise) {
     this.#knownColumns = data.bookkeeping;
+    this.#optionalTables = data.optionalTables;
     this.#noise = noise;
   }
 
@@ -81,6 +84,27 @@ export class Bookkeeping {
     const rows = brokenState.filter((row) => hasTable(tables, row));
     // A comparison with the empty state gives a mismatch for each row, with the columns that were written.
     this.#remember(brokenRun.requests[0], listMismatches(rows, []).filter(isInsertOrIncrement));
+  }
+
+  /**
+   * Learns which writes a request treats as *optional*: it goes on without them, but not without some other write. A
+   * request that ignores the errors of all its writes has nothing optional, because its own work is among those writes.
+   *
+   * @param brokenRuns the runs of one request with a broken connection, one for each write
+   */
+  learnOptionalWrites(brokenRuns: readonly Observation[], aloneRun: Observation): void {
+    const normalState = this.#noise.findState(aloneRun);
+    const lostWrites = brokenRuns
+      .filter(hasSucceeded)
+      .flatMap((run) => listMismatches(this.#noise.findState(run), normalState).filter(isMissingWrite));
+    const insistsOnWrite = this.strip(normalState, aloneRun.requests).some(
+      (row) => !isExpiringKey(row) && !hasTable(lostWrites, row),
+    );
+    if (insistsOnWrite) for (const write of lostWrites) this.#optionalTables.add(toTableKey(write));
+  }
+
+  isOptional(table: TableRef): boolean {
+    return this.#optionalTables.has(toTableKey(table));
   }
 
   /** Whether the mismatch lies entirely in the bookkeeping of these requests. */

@@ -82,6 +82,10 @@ export class ProfileData {
   readonly bookkeeping = new Set<string>();
   /** The tables that a request or a job reads, updates or deletes from, by `toTableKey`. */
   readonly readTables = new Set<string>();
+  /** The names, without a schema, of the tables that a query names. That includes recorded requests that only read. */
+  readonly queriedTables = new Set<string>();
+  /** The tables without which a request succeeds, although it insists on another write, by `toTableKey`. */
+  readonly optionalTables = new Set<string>();
 
   /** The kinds of replies that each statement gets in the idle application, by `toPollKey` (idle-traffic.ts). */
   readonly idleReplies = new Map<string, Set<string>>();

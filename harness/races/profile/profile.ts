@@ -8,6 +8,7 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
+import type { Reading } from '../../history/external/statement.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type TableRef, isInserted, toTableKey } from '../observation/state.ts';
 import { maskGenerated, splitWords } from '../observation/words.ts';
@@ -47,6 +48,7 @@ export class AppProfile {
   learnSerialRun(run: Observation): void {
     if (run.requests.length === 1) this.jobs.learn(run);
     this.#learnReadTables(run);
+    this.learnQueries(run.sent.map(({ reading }) => reading));
     learnLags(run, this);
   }
 
@@ -81,6 +83,17 @@ export class AppProfile {
   /** Like `isRead`, but also true if a function, a view, a script or a mock may read any table of that service. */
   mayBeRead(table: TableRef): boolean {
     return this.isRead(table) || this.isRead({ service: table.service, table: ANY });
+  }
+
+  learnQueries(readings: readonly Reading[]): void {
+    for (const [action, table] of readings.flatMap(({ tables = [] }) => tables))
+      if (action === 'read' || action === 'lock') this.data.queriedTables.add(table);
+  }
+
+  /** Whether a query names the table, or may read any table. Unlike in `isRead`, an update does not count. */
+  mayBeQueried({ service, table }: TableRef): boolean {
+    const nameWithoutSchema = table.slice(table.lastIndexOf('.') + 1);
+    return this.data.queriedTables.has(nameWithoutSchema) || this.isRead({ service, table: ANY });
   }
 
   /** Returns how long a silence must last before the background work of these requests counts as over (lags.ts). */

@@ -55,11 +55,17 @@ export class Findings {
   }
 
   get confirmed(): RaceFinding[] {
-    return this.suspicions
+    const findings = this.suspicions
       .list()
       .flatMap((suspicion) =>
         suspicion.finding ? this.#addPairsAndCause(suspicion.finding, suspicion) : [],
       );
+    // A request may stop harmlessly at one statement, and lose money at the next. A name has only one finding.
+    const failures = findings.filter(({ severity }) => severity === 'failure');
+    const isOutranked = ({ severity, kind, origin }: RaceFinding): boolean =>
+      severity === 'warning' &&
+      failures.some((failure) => failure.kind === kind && failure.origin === origin);
+    return findings.filter((finding) => !isOutranked(finding));
   }
 
   /** A failure that was not confirmed makes the verdict unknown for each pair that has shown that failure. */

@@ -19,6 +19,8 @@ import { type StateContext, submitExperiment } from './submit.ts';
 /** The counter in the tally for each type of trial. The key `hold` stands for a race with the request's own jobs. */
 const COUNTERS = { hold: 'jobSchedules', break: 'breaks', lose: 'lostReplies', kill: 'kills' } as const;
 
+const hasReachedBreakpoint = ({ breakpointResult }: Trial): boolean => breakpointResult === 'reached';
+
 /** Call `breakConnections` before `loseReplies` and `listKills`, which use the reactions that it has seen. */
 export class SingleSearch {
   /** The name of the request. */
@@ -59,6 +61,8 @@ export class SingleSearch {
       this.#count(experiment);
       experiments.push(experiment);
     }
+    const brokenRuns = experiments.map(({ trial }) => trial).filter(hasReachedBreakpoint);
+    this.#profile.bookkeeping.learnOptionalWrites(brokenRuns, this.#alone);
     for (const experiment of experiments) await this.#submit(experiment);
   }
 
@@ -101,8 +105,7 @@ export class SingleSearch {
   }
 
   #count({ schedule, trial }: LiveExperiment): void {
-    if (trial.breakpointResult === 'reached')
-      this.#context.tally.counts[COUNTERS[schedule.fault ?? 'hold']]++;
+    if (hasReachedBreakpoint(trial)) this.#context.tally.counts[COUNTERS[schedule.fault ?? 'hold']]++;
   }
 
   #countAndSubmit(experiment: LiveExperiment): Promise<void> {
@@ -141,7 +144,7 @@ export class SingleSearch {
   /** Runs one trial with a broken connection, and learns from how the request reacts. */
   async #breakConnection(breakpoint: Breakpoint): Promise<LiveExperiment> {
     const experiment = await this.#runTrial(breakpoint, 'break');
-    if (experiment.trial.breakpointResult === 'reached') {
+    if (hasReachedBreakpoint(experiment.trial)) {
       this.#reactions.learn(breakpoint, experiment.trial);
       this.#profile.bookkeeping.learnFailure(experiment.trial, this.#alone);
     }

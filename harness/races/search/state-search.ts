@@ -22,6 +22,7 @@ import { tryPair } from './pair.ts';
 import { SingleSearch } from './single.ts';
 import { SuccessCheck } from './success-check.ts';
 import { type Survey, surveyRequests } from './survey.ts';
+import type { Suspicion } from './suspicions.ts';
 import type { Tally } from './tally.ts';
 
 export interface StateTask extends Selection {
@@ -157,12 +158,30 @@ class StateSearch {
 
   async #injectFaults(): Promise<void> {
     const singles = this.#createSingleSearches(this.#task.singles);
+    // Nothing is confirmed before all connections were broken, because one request may explain the data of another.
     for (const single of singles) {
       await this.#guardAgainstLeaks([single.name], () => single.breakConnections());
-      await this.#runStep([single.name], () => single.loseReplies());
+      this.#search.showTally();
     }
+    await this.#learnReadsOfOtherRequests();
+    for (const single of singles) await this.#runStep([single.name], () => single.loseReplies());
     // Kills come last, because a restart is slow, and ends the login sessions that an instance keeps in memory.
     for (const single of singles) await this.#injectKills(single);
+  }
+
+  /**
+   * A lost row may be only a warning because nothing reads it. A shard or a replay must come to the same verdict as
+   * the whole search, so before it settles for a warning, it runs the requests that it has left out.
+   */
+  async #learnReadsOfOtherRequests(): Promise<void> {
+    const { session, findings } = this.#context;
+    const isFaultWarning = ({ isFromFault, anomaly }: Suspicion): boolean =>
+      isFromFault === true && anomaly.severity === 'warning';
+    if (this.#state.recorded !== undefined || !findings.suspicions.refreshPending().some(isFaultWarning))
+      return;
+    for (const name of Object.keys(this.#state.requests))
+      if (!session.profile.data.watchedRequests.has(name))
+        await this.#guardAgainstLeaks([name], () => session.run([name], ALONE));
   }
 
   async #injectKills(single: SingleSearch): Promise<void> {

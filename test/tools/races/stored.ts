@@ -1,6 +1,7 @@
 /** Judges a captured search for races again: its experiments, by what the search had learned at its end. */
 import { mock } from 'node:test';
 import { type Judgement, judge } from '../../../harness/races/judge/judge.ts';
+import { ProfileData } from '../../../harness/races/profile/data.ts';
 import { AppProfile } from '../../../harness/races/profile/profile.ts';
 import { readCapture } from './capture-file.ts';
 
@@ -9,7 +10,8 @@ export function judgeCapture(file: string): (Judgement & { readonly requests: re
   const { profile: data, experiments } = readCapture(file);
   const clock = mock.method(Date, 'now', () => data.startedMs);
   try {
-    const profile = new AppProfile(data);
+    // A capture lacks the fields that the profile has gained since.
+    const profile = new AppProfile({ ...new ProfileData(), ...data });
     return experiments.map((experiment) => ({
       ...judge(experiment, profile),
       requests: experiment.trial.requests,

@@ -145,7 +145,11 @@ function createRecorder(
     noise: search.profile.noise,
     routes: search.routes,
     isRerun,
-    settle: () => session.background.settle(quietMs),
+    async settle() {
+      const readings = await session.background.settle(quietMs);
+      search.profile.learnQueries(readings);
+      return readings;
+    },
     onLost(segment, reason) {
       onLostEnd?.(segment.end);
       coverage.addLostSegment(segment, reason);

@@ -110,10 +110,11 @@ describe('races in small cases', () => {
       search = await searchRaces(CASES, [`--param=requests=${requests}`, ...only(...broken, ...pairs)]);
     });
 
-    it('should fail a swallowed error and a violated invariant', () => {
+    it('should fail half a transfer, a swallowed error and a violated invariant', () => {
       assert.deepEqual(
         listFindings(search, 'failure'),
         [
+          'moveInParts: commits in parts [moveInParts]',
           'swallowCommit: lost write [draft]',
           'swallowWrite: lost write [note]',
           'take,take: violated invariant [never oversold]',
@@ -122,13 +123,10 @@ describe('races in small cases', () => {
       );
     });
 
-    it('should warn about a commit in parts, and about an error that needs two requests', () => {
+    it('should warn about an error that needs two requests', () => {
       assert.deepEqual(
         listFindings(search, 'warning'),
-        [
-          'moveInParts: commits in parts [moveInParts]',
-          'register,register: concurrent error [member, SQLSTATE 23505]',
-        ],
+        ['register,register: concurrent error [member, SQLSTATE 23505]'],
         search.output,
       );
     });

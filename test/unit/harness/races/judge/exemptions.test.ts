@@ -211,6 +211,19 @@ const CASES = {
       );
     },
   },
+  'best-effort row': {
+    warning: 'warning: other data after an error [access_log]',
+    sibling: 'failure: lost write [access_log]',
+    prepare(isUnread) {
+      const texts = isUnread ? [WRITE, LOG] : [WRITE, LOG, 'SELECT * FROM access_log'];
+      const trial = run('a:ok', [cart(1)], send(0, WRITE, `!${LOG}`));
+      const [experiment, profile] = prepareSingle('break', trial, () =>
+        run('a:ok', [cart(1), ...log(200)], send(0, ...texts)),
+      );
+      profile.bookkeeping.learnOptionalWrites([trial], experiment.alone[0]);
+      return [experiment, profile];
+    },
+  },
   'attempts of a job': {
     table: 'job',
     sibling: 'warning: repeated job [job]',

@@ -29,14 +29,22 @@ describe('a request with a broken connection', () => {
     assert.deepEqual(judgeBroken('failed', [cached, setKey('lock', 'lock', '1', true), insert('error')]), []);
   });
 
-  it('should warn if a failed request has moved an amount out of its range, as by a wrong compensation', () => {
+  it('should fail a failed request that has moved an amount out of its range, as by a wrong compensation', () => {
     const judgeAmount = (value, text = 'UPDATE account SET balance = balance + $1') =>
       judgeLast(() => [balance(90)], [text], ['failed', [balance(value)], [text]]);
     for (const value of [110, 80])
-      assert.deepEqual(judgeAmount(value), ['warning: other data after an error [account]']);
+      assert.deepEqual(judgeAmount(value), ['failure: other data after an error [account]']);
     assert.deepEqual(judgeAmount(90), []);
     // A number that is only set may be a status.
     assert.deepEqual(judgeAmount(110, 'UPDATE account SET balance = $1'), []);
+  });
+
+  it('should only warn if a failed request has counted its attempts', () => {
+    const text = 'UPDATE account SET balance = balance + 1';
+    assert.deepEqual(
+      judgeLast(() => [balance(101)], [text], ['failed', [balance(103)], [text]]),
+      ['warning: other data after an error [account]'],
+    );
   });
 
   it('should fail a success for each table whose row or update is missing', () => {
@@ -98,6 +106,59 @@ describe('a request with a broken connection', () => {
       ]);
     assert.deepEqual(judgeWith(['failed', [insert('log')], [`!${pay}`, log]]), []);
     assert.deepEqual(judgeWith(['failed', [], [`!${pay}`]]), ['failure: lost write [log]']);
+  });
+});
+
+describe('a request that succeeds without one of its rows', () => {
+  const [NOTE, VIEW] = ['INSERT INTO note VALUES (1)', 'INSERT INTO page_view VALUES (1)'];
+  const note = () => insert('note');
+  const view = () => insert('page_view');
+  const WARNING = ['warning: other data after an error [page_view]'];
+  const FAILURE = ['failure: lost write [page_view]'];
+
+  /** Each of `kept` gives the changes of one trial that has succeeded. The last trial is judged. */
+  function judgeKept(write, texts, ...kept) {
+    const alone = () => run('add:ok', write(), toStatements(texts));
+    const trials = kept.map((changes) => run('add:ok', changes, toStatements(texts)));
+    const [experiment, profile] = prepareSingle('break', trials.at(-1), alone);
+    profile.bookkeeping.learnOptionalWrites(trials, alone());
+    return judge(experiment, profile).anomalies;
+  }
+  const listNames = (...runs) => judgeKept(...runs).map(name);
+  const both = () => [note(), view()];
+
+  it('should only warn if nothing reads the row, whichever write comes first', () => {
+    assert.deepEqual(listNames(both, [NOTE, VIEW], [note()]), WARNING);
+    assert.deepEqual(listNames(both, [VIEW, NOTE], [note()]), WARNING);
+    assert.deepEqual(listNames(both, [NOTE, VIEW, 'SELECT * FROM page_view'], [note()]), FAILURE);
+  });
+
+  it('should still match the known failure of earlier releases', () => {
+    const [{ formerNames }] = judgeKept(both, [NOTE, VIEW], [note()]);
+    assert.deepEqual(formerNames, [{ kind: 'lost write', origin: 'page_view' }]);
+  });
+
+  it('should fail if the request insists on none of its writes', () => {
+    assert.deepEqual(
+      listNames(() => [view()], [VIEW], []),
+      FAILURE,
+    );
+    assert.deepEqual(listNames(both, [NOTE, VIEW], [view()], [note()]), FAILURE);
+  });
+
+  it('should only warn about a lost count, but fail any other lost update', () => {
+    const judgeUpdate = (text, n) =>
+      listNames(() => [note(), update('page_view', { n: 0 }, { n })], [NOTE, text], [note()]);
+    assert.deepEqual(judgeUpdate('UPDATE page_view SET n = n + 1', 1), WARNING);
+    assert.deepEqual(judgeUpdate('UPDATE page_view SET n = n + 5', 5), FAILURE);
+    assert.deepEqual(judgeUpdate('UPDATE page_view SET n = 1', 1), FAILURE);
+  });
+
+  it('should fail a row that records the amount which the request has taken', () => {
+    const texts = ['UPDATE account SET balance = balance - 10', VIEW];
+    const judgeRow = (row) => listNames(() => [balance(90), insert('page_view', row)], texts, [balance(90)]);
+    assert.deepEqual(judgeRow({ amount: 10 }), FAILURE);
+    assert.deepEqual(judgeRow({ status: 200 }), WARNING);
   });
 });
 
