@@ -141,11 +141,6 @@ export interface PairResult {
   readonly state: 'passed' | 'independent' | 'warned' | 'failed' | 'unknown';
   /** The schedules in which a request was held as planned. */
   readonly schedules: number;
-  /**
-   * Present if in each schedule the second request has waited for a lock of the held request before it did anything
-   * that conflicts. The two requests have then never overlapped.
-   */
-  readonly isQueued?: boolean;
 }
 
 /** Why the search cannot pass. */

@@ -24,6 +24,8 @@ import type { TrialWaits } from './trial-waits.ts';
 const WAITING_SILENCE = { baseMs: 2000, durationFactor: 5 };
 
 export class Hold {
+  /** Whether the second request has waited in silence, in the process of the held request. */
+  hasWaitedInProcess = false;
   readonly #app: RunningApp;
   readonly #plan: TrialPlan;
   readonly #requests: TrialRequests;
@@ -121,6 +123,11 @@ export class Hold {
       traffic.turn = this.#heldPosition;
       return 'reached';
     }
+    const mayShareProcess = this.#sharesInstance(position) || this.#app.profile.data.ignoresInstance;
+    this.hasWaitedInProcess =
+      mayShareProcess &&
+      !this.#isBehindHeldStatement(position) &&
+      traffic.isQuiet(silenceMs, begunMs, position);
     // Both requests run once the hold ends, so neither has the turn.
     traffic.turn = undefined;
     if (this.#plan.mayQueue) return 'reached';

@@ -53,6 +53,8 @@ export interface TrialRecord {
   readonly isStuck: boolean;
   /** The transactions that the requests have begun, and that are still open after the responses. */
   readonly openTransactions: readonly OpenTransaction[];
+  /** Whether the second request has waited for the held request inside their common process, as for a mutex. */
+  readonly hasWaitedInProcess: boolean;
   /** Whether a worker has stopped looking for jobs. */
   readonly hasLostWorker: boolean;
   /** Whether a process has exited after a fault in a job, and has been started again. */

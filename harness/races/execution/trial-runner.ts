@@ -184,6 +184,7 @@ export class TrialRunner {
       isStuck,
       hasTimedOut: ended.some(({ hasTimedOut }) => hasTimedOut),
       openTransactions,
+      hasWaitedInProcess: this.#hold.hasWaitedInProcess,
       hasLostWorker: this.#jobWatch.hasLostWorker,
       hasRebooted,
     };

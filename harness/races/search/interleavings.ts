@@ -77,9 +77,6 @@ export async function runInterleavings(
       interleavings.push({ schedule: plan, trial });
       continue;
     }
-    tally.addNote(
-      'Some requests share one connection or a mutex, so they were raced only in the orders that this allows.',
-    );
     // With `mayQueue`, a rerun of this schedule counts as reached too.
     const schedule = { ...plan, mayQueue: true };
     interleavings.push({ schedule, trial: { ...trial, breakpointResult: 'reached' } });

@@ -13,9 +13,9 @@ import type { Tally } from './tally.ts';
 
 export async function reportLimits({ tally, options }: SearchContext, session: AppSession): Promise<void> {
   reportUntestedRequests(tally, session, options.settings);
-  reportInstanceLimits(tally, session);
+  reportRestarts(tally, session);
   reportUncomparedData(tally, session, options.settings);
-  await reportUntestedJobs(tally, session);
+  await reportUntestedJobs(tally, session, options.settings);
 }
 
 function reportUntestedRequests(tally: Tally, session: AppSession, { part, only = [] }: RaceSettings): void {
@@ -34,19 +34,12 @@ function reportUntestedRequests(tally: Tally, session: AppSession, { part, only 
       tally.markUnknown(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
 }
 
-function reportInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSession): void {
-  const { needsRestart, ignoresInstance } = profile.data;
-  if (isInTests)
-    tally.addNote('The tests run the application in one process, so a mutex inside it may hide a race.');
-  else if (system.entries.length === 1)
-    tally.addNote('There was one instance, so a mutex inside its process may hide a race.');
-  else if (ignoresInstance)
-    tally.addNote(
-      'A request ignored the instance that it was given, so a mutex inside a process may hide a race.',
-    );
+function reportRestarts(tally: Tally, { isInTests, profile }: AppSession): void {
+  const { needsRestart } = profile.data;
   if (needsRestart.size > 0 && !isInTests)
     tally.addNote(
-      `The instances remember ${formatList([...needsRestart])}, so they were restarted for each such trial.`,
+      `The instances remember ${formatList([...needsRestart])}, so they were restarted for each such trial. ` +
+        'The search is faster without caches.',
     );
 }
 
@@ -55,6 +48,12 @@ function reportUncomparedData(
   { log, profile }: AppSession,
   { part, only = [] }: RaceSettings,
 ): void {
+  for (const service of log.unlogged.filter((name) => !profile.ignored.isIgnored(name)))
+    tally.markUnknown(
+      [],
+      `splitbrain can neither compare nor restore the data of the service ${service}, so a race there would not ` +
+        `show. If that data does not matter, add ignore: ['${service}'] to the target`,
+    );
   // Only a search of all requests can tell that an entry of the target's `ignore` matches nothing.
   const isCompleteSearch = part === undefined && only.length === 0;
   const unusedEntries = isCompleteSearch ? profile.ignored.unusedEntries : [];
@@ -62,15 +61,15 @@ function reportUncomparedData(
     tally.addNote(
       `No request changed ${formatList(unusedEntries)}, which the target ignores. Check the spelling.`,
     );
-  if (log.unlogged.length > 0)
-    tally.addNote(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
 }
 
 /** Reports on the workers, which take background jobs from a queue by polling it. */
 async function reportUntestedJobs(
   tally: Tally,
   { application, background, profile }: AppSession,
+  { part, only }: RaceSettings,
 ): Promise<void> {
+  tally.checkRedeliveries();
   const { workers } = background;
   const { polls } = profile.jobs;
   const connectedNodes = await application.listCallers();
@@ -83,8 +82,14 @@ async function reportUntestedJobs(
   // A node counts as tested if it has run a job, or if it polls a queue from which another node has taken a job.
   const testedNodes = [...profile.data.workers, ...polls.flatMap(({ senders }) => [...senders])];
   const idleWorkers = workers.filter((node) => connectedNodes.includes(node) && !testedNodes.includes(node));
-  if (idleWorkers.length > 0)
-    tally.addNote(`Untested: ${formatList(idleWorkers)}, because no request led to a job there.`);
+  // The request with the job may lie outside a selection, or in another shard.
+  const isWholeSearch = only === undefined && (part?.count ?? 1) === 1;
+  if (idleWorkers.length > 0 && isWholeSearch)
+    tally.markUnknown(
+      [],
+      `No request led to a job of ${formatList(idleWorkers)}, so no job there was tested. ` +
+        "Add a request that does, shorten the job's delay, or remove the worker from the target",
+    );
   if (polls.some(({ senders }) => senders.size === 1))
     tally.addNote(
       'A queue has its workers in one process. Unless that runs jobs concurrently, no two of them were raced.',

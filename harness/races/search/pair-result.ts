@@ -14,8 +14,6 @@ export interface PairCounts {
   finished: number;
   /** The number of schedules that were run as planned. */
   schedules: number;
-  /** The part of `schedules` from races in which a lock always kept the two requests apart. */
-  queuedSchedules: number;
 }
 
 export const isFinished = ({ planned, finished }: PairCounts): boolean => finished >= planned;
@@ -31,14 +29,8 @@ export function toPairResult(
   findings: readonly RaceFinding[],
   reasons: readonly UnknownReason[],
 ): PairResult {
-  const { requests, schedules, queuedSchedules } = counts;
-  const isQueued = schedules > 0 && queuedSchedules === schedules;
-  return {
-    requests,
-    state: findPairState(counts, findings, reasons),
-    schedules,
-    ...(isQueued && { isQueued }),
-  };
+  const { requests, schedules } = counts;
+  return { requests, state: findPairState(counts, findings, reasons), schedules };
 }
 
 function findPairState(

@@ -21,7 +21,7 @@ import {
   planHolds,
   runInterleavings,
 } from './interleavings.ts';
-import { hasOnlyQueued } from './queueing.ts';
+import { isHiddenByMutex } from './mutex.ts';
 import { type Repetition, repeatSerialRun } from './repeat.ts';
 import { submitExperiment } from './submit.ts';
 
@@ -78,6 +78,7 @@ export async function tryPair(context: PairContext): Promise<readonly Trial[] | 
   await submitRuns(attempt.runs, context);
   countInterleavings(attempt.runs, context);
   checkFailedHolds(attempt.runs, context);
+  checkMutex(attempt.runs, context);
   return [...attempt.runs.orders, ...attempt.runs.deferredRuns];
 }
 
@@ -167,10 +168,20 @@ function checkMaskedConflict(orders: readonly Trial[], { session, tally, pair, a
   );
 }
 
-function countInterleavings({ interleavings }: PairRuns, { session, tally, pair }: PairContext): void {
+function countInterleavings({ interleavings }: PairRuns, { tally, pair }: PairContext): void {
+  tally.finishPair(pair, interleavings.filter(({ trial }) => trial.breakpointResult === 'reached').length);
+}
+
+function checkMutex({ interleavings, orders }: PairRuns, { session, tally, pair }: PairContext): void {
   const reached = interleavings.filter(({ trial }) => trial.breakpointResult === 'reached');
-  const isQueued = reached.every(({ schedule, trial }) => hasOnlyQueued(schedule, trial, session.profile));
-  tally.finishPair(pair, reached.length, isQueued);
+  if (!isHiddenByMutex(reached, orders)) return;
+  const remedy = session.isInTests
+    ? "Turn it off in tests, give the pool a second connection, or add the route to the target's ignore"
+    : 'Use two instances, and send each request to the instance that it is given';
+  tally.markUnknown(
+    pair,
+    `${pair.join(' and ')} never overlapped, because a mutex or a pool inside one process kept them apart. ${remedy}`,
+  );
 }
 
 /** Makes the verdict unknown if a hold before a write has not worked, because a race at that write is then untested. */

@@ -8,7 +8,14 @@
  * transaction. A *claim* is the statement with which a worker takes a job from its queue.
  */
 import type { Trial } from '../execution/app-session.ts';
-import { type Breakpoint, type Fault, describeFault, hasSucceeded } from '../observation/observation.ts';
+import {
+  ALONE,
+  type Breakpoint,
+  type Fault,
+  describeFault,
+  hasSucceeded,
+} from '../observation/observation.ts';
+import { countCompleted, isClaim } from '../observation/statement.ts';
 import { listBreaks, listEffects, listReadsBefore } from '../planning/breakpoints.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { LiveExperiment } from './experiment.ts';
@@ -153,24 +160,38 @@ export class SingleSearch {
 
   /** Without a fault, the request or its job is held at the breakpoint. */
   async #runTrial(breakpoint: Breakpoint, fault?: Fault): Promise<LiveExperiment> {
-    const { session, tally } = this.#context;
     const alone = [this.#alone];
     const schedule = { order: [0], breakpoint, fault, serialRuns: alone };
-    const trial = await runToBreakpoint(session, [this.name], schedule);
-    if (fault !== undefined) this.#noteWorkerTrouble(trial, fault);
-    if (trial.breakpointResult === 'missed' && (breakpoint.isJob || fault === 'kill'))
-      tally.addNote(
-        `Untested: a kill or a step of a job of ${this.name}, because its statement did not come again.`,
-      );
+    const trial = await runToBreakpoint(this.#context.session, [this.name], schedule);
+    if (fault !== undefined) this.#checkWorkers(trial, fault);
+    if (trial.breakpointResult === 'missed') await this.#checkMiss(breakpoint, fault);
     return { schedule, precautions: {}, trial, orders: [], alone };
   }
 
-  #noteWorkerTrouble({ awaitsRedelivery, hasLostWorker }: Trial, fault: Fault): void {
+  /** A miss is harmless if the statement is not a regular step of the request, like a read that a cache spares. */
+  async #checkMiss(breakpoint: Breakpoint, fault: Fault | undefined): Promise<void> {
+    const { session, tally } = this.#context;
+    if (breakpoint.isRead || !this.#effects.some((effect) => effect.name === breakpoint.name)) return;
+    const { sent } = await session.run([this.name], ALONE, { isCareful: true });
+    if (countCompleted(sent, breakpoint.name) < breakpoint.occurrence) return;
+    tally.markUnknown(
+      [this.name],
+      `${this.name} was not tested with ${fault === undefined ? 'a held job' : describeFault(fault)} at a write ` +
+        'that comes only sometimes. A cache or a timer is the usual cause; turn it off',
+    );
+  }
+
+  #checkWorkers({ awaitsRedelivery, hasLostWorker, sent }: Trial, fault: Fault): void {
     const { tally } = this.#context;
     if (awaitsRedelivery) tally.noteLateRedelivery(this.name, describeFault(fault));
+    else if (sent.filter(isClaim).length > this.#alone.sent.filter(isClaim).length)
+      tally.redeliveredRequests.add(this.name);
+    // splitbrain restarts such a worker, but in production nobody would.
     if (hasLostWorker)
-      tally.addNote(
-        `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so it was restarted.`,
+      tally.markUnknown(
+        [this.name],
+        `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so later jobs may never run. ` +
+          'Let the worker poll again soon after an error, or let it exit',
       );
   }
 }

@@ -74,7 +74,13 @@ class StateSearch {
     this.#survey = survey;
     this.#planner = new HoldPlanner(search.profile, [...survey.alone.values()]);
     this.#isShard = search.options.settings.part !== undefined;
-    this.#successCheck = new SuccessCheck({ ...context, state: task.state, survey, isShard: this.#isShard });
+    this.#successCheck = new SuccessCheck({
+      ...context,
+      state: task.state,
+      survey,
+      hasAllPairs: task.pairs.length === task.state.pairs.length,
+      isShard: this.#isShard,
+    });
   }
 
   async run(): Promise<void> {

@@ -19,6 +19,8 @@ import type { Survey } from './survey.ts';
 export interface SuccessCheckContext extends StateContext {
   readonly state: StartingState;
   readonly survey: Survey;
+  /** Whether no shard and no `--only` has left out a pair of the state. */
+  readonly hasAllPairs: boolean;
   /** Whether this search is one of several shards, each of which gets a part of the pairs. */
   readonly isShard: boolean;
 }
@@ -70,7 +72,7 @@ export class SuccessCheck {
   async checkRequest(name: string): Promise<'succeeded' | 'fixed by restart' | 'never succeeded'> {
     const { session, tally, survey } = this.#context;
     if (this.#succeededRequests.has(name) || (await this.#succeedsInOtherShard(name))) {
-      this.#noteWeakSuccess(name);
+      this.#checkWeakSuccess(name);
       return 'succeeded';
     }
     const afterRestart = await session.run([name], ALONE, { restarts: true });
@@ -119,15 +121,23 @@ export class SuccessCheck {
     return false;
   }
 
-  /** Tells the user about a request that has succeeded, but may not test what the user intended. */
-  #noteWeakSuccess(name: string): void {
-    const { tally } = this.#context;
-    if (!this.#succeedsAlone(name))
-      tally.addNote(
-        `${name} succeeds only after another request, so its races with the rest were not tested.`,
-      );
-    else if (!tally.writingRequests.has(name))
-      tally.addNote(`${name} succeeded without changing any data. If it should write, look at its response.`);
+  /** Deals with a request that has succeeded, but may not test what the user intended. */
+  #checkWeakSuccess(name: string): void {
+    const { tally, state, survey, hasAllPairs } = this.#context;
+    const run = survey.alone.get(name);
+    if (run === undefined || !hasSucceeded(run)) {
+      tally.addNote(`${name} succeeds only after another request, so it was raced only with that request.`);
+      return;
+    }
+    // A recorded request has changed data before, and a selection may lack the pair in which this request matters.
+    if (tally.writingRequests.has(name) || state.recorded !== undefined || !hasAllPairs) return;
+    // If no request writes, limits.ts gives that as the reason.
+    if (tally.writingRequests.size === 0 || tally.hasInterleaved(name)) return;
+    tally.markUnknown(
+      [name],
+      `${name} succeeded, but changes no data, and reads none that another request changes, so it tested nothing. ` +
+        'If it should write, look at its response. Otherwise, remove it',
+    );
   }
 }
 

@@ -12,6 +12,8 @@ import type { UnknownReason, RaceFinding, RaceReport } from '../../history/exter
 import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
 import { type PairCounts, isFinished, toPairResult } from './pair-result.ts';
 
+const LATE_REMEDY = "Shorten the queue's leases and backoffs, or raise --operation-timeout.";
+
 export class Tally {
   /** The number of runs with each type of fault, and of races between a request and its own background jobs. */
   readonly counts = { breaks: 0, lostReplies: 0, kills: 0, jobSchedules: 0 };
@@ -19,6 +21,8 @@ export class Tally {
   readonly writingRequests = new Set<string>();
   /** The tables that the requests change when they do not overlap. */
   readonly changedTables = new Set<string>();
+  /** The requests whose job a queue has delivered again after some fault. */
+  readonly redeliveredRequests = new Set<string>();
   /** The pairs, by `toRequestsKey`, for which a quick search has skipped some schedules. */
   readonly shortenedPairs = new Set<string>();
   /** Only inside the user's tests: the routes that write the same table, but were never raced with each other. */
@@ -63,34 +67,29 @@ export class Tally {
     ];
   }
 
+  hasInterleaved(request: string): boolean {
+    return [...this.#pairs.values()].some(
+      ({ requests, schedules }) => schedules > 0 && requests.includes(request),
+    );
+  }
+
   /** Announces work. Each pair stays unknown until a call of `finishPair` or `dropPair` for it. */
   plan(pairs: readonly Pair[], singles: readonly string[]): void {
     for (const name of [...singles, ...pairs.flat()]) this.#requests.add(name);
     for (const name of singles) this.#singles.add(name);
     this.#unfinishedSingleCount += singles.length;
     for (const requests of pairs) {
-      const create = (): PairCounts => ({
-        requests,
-        planned: 0,
-        finished: 0,
-        schedules: 0,
-        queuedSchedules: 0,
-      });
+      const create = (): PairCounts => ({ requests, planned: 0, finished: 0, schedules: 0 });
       getOrInsert(this.#pairs, toRequestsKey(requests), create).planned++;
     }
   }
 
-  /**
-   * Reports that one planned race of the pair has finished. A pair that is not planned, or was dropped, is ignored.
-   *
-   * @param isQueued whether a lock has kept the two requests apart in each of the race's schedules
-   */
-  finishPair(pair: Pair, scheduleCount: number, isQueued = false): void {
+  /** Reports that one planned race of the pair has finished. A pair that is not planned, or was dropped, is ignored. */
+  finishPair(pair: Pair, scheduleCount: number): void {
     const counts = this.#pairs.get(toRequestsKey(pair));
     if (counts === undefined) return;
     counts.finished++;
     counts.schedules += scheduleCount;
-    if (isQueued) counts.queuedSchedules += scheduleCount;
   }
 
   /** Reports that so many of the planned singles have met all their faults. */
@@ -115,6 +114,7 @@ export class Tally {
     for (const [fault, requests] of source.#lateRedeliveries)
       for (const request of requests) this.noteLateRedelivery(request, fault);
     for (const request of source.writingRequests) this.writingRequests.add(request);
+    for (const request of source.redeliveredRequests) this.redeliveredRequests.add(request);
     for (const table of source.changedTables) this.changedTables.add(table);
     for (const note of source.#notes) this.addNote(note);
   }
@@ -126,9 +126,9 @@ export class Tally {
   mergeFinishedPairs(source: Tally): boolean {
     const finished = source.toReport().pairs.filter(({ state }) => state !== 'unknown');
     if (finished.length === 0) return false;
-    for (const { requests, schedules, isQueued } of finished) {
+    for (const { requests, schedules } of finished) {
       this.plan([requests], []);
-      this.finishPair(requests, schedules, isQueued);
+      this.finishPair(requests, schedules);
     }
     this.mergeFacts(source);
     return true;
@@ -152,6 +152,15 @@ export class Tally {
   /** Records that a queue has not delivered the request's job again in time. All such cases share one note. */
   noteLateRedelivery(request: string, faultDescription: string): void {
     getOrInsert(this.#lateRedeliveries, faultDescription, () => new Set()).add(request);
+  }
+
+  /** Gives a reason for each request whose job was due again after a fault, and has never been seen to come. */
+  checkRedeliveries(): void {
+    for (const request of this.#listLateRequests().difference(this.redeliveredRequests))
+      this.markUnknown(
+        [request],
+        `The job of ${request} was never delivered again after a fault, so those faults tested nothing. ${LATE_REMEDY}`,
+      );
   }
 
   /** Returns the words that complete "The search ended with …". */
@@ -193,13 +202,17 @@ export class Tally {
     return [...this.#requests].filter((name) => paired.has(name) || this.#singles.has(name));
   }
 
+  #listLateRequests(): Set<string> {
+    return new Set([...this.#lateRedeliveries.values()].flatMap((names) => [...names]));
+  }
+
+  /** Some queues have a lease of hours that cannot be shortened, so one late redelivery among others is only a note. */
   #describeLateRedeliveries(): string[] {
-    if (this.#lateRedeliveries.size === 0) return [];
-    const requests = new Set([...this.#lateRedeliveries.values()].flatMap((names) => [...names]));
+    const requests = this.#listLateRequests().intersection(this.redeliveredRequests);
+    if (requests.size === 0) return [];
     return [
       `Untested: the redelivery of the jobs of ${formatList([...requests])} after ` +
-        `${[...this.#lateRedeliveries.keys()].join(' or ')}, because it did not come in time. ` +
-        "Shorten the queue's leases and backoffs, or raise --operation-timeout.",
+        `${[...this.#lateRedeliveries.keys()].join(' or ')}, because it did not come in time. ${LATE_REMEDY}`,
     ];
   }
 }

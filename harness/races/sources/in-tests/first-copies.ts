@@ -23,7 +23,7 @@ type NeighbourCheck =
   /** The copy tried something that copies may not do, such as calling a real service. */
   | { readonly kind: 'forbidden'; readonly obstacle: string }
   /** The neighbour writes neither in the test nor before the writer, perhaps because its input is invalid. */
-  | { readonly kind: 'never-writes'; readonly hasFailed: boolean };
+  | { readonly kind: 'never-writes' };
 
 /**
  * Sends one copy of each selected request alone, and returns the selection with only the pairs that can be raced. The
@@ -68,18 +68,16 @@ async function tryNeighbours(
     const trial = await session.run([neighbour], ALONE);
     neighbourTrials.push(trial);
     const check = checkNeighbour(trial, original, session);
-    const notRaced = `${neighbour} was not raced with ${state.writer.name}`;
     switch (check.kind) {
       case 'raceable':
         pairs.push(pair);
         break;
       case 'forbidden':
-        tally.markUnknown(pair, `${notRaced}: ${check.obstacle}`);
+        tally.markUnknown(pair, `${neighbour} was not raced with ${state.writer.name}: ${check.obstacle}`);
         break;
       case 'never-writes':
         // No race is possible, so the verdict does not become unknown.
         tally.dropPair(pair);
-        if (check.hasFailed) tally.addNote(`${notRaced}, because it fails if it comes first.`);
         break;
     }
   }
@@ -91,7 +89,7 @@ function checkNeighbour(copy: Trial, original: RecordedRequest, { profile }: App
   if (obstacle !== undefined) return { kind: 'forbidden', obstacle };
   const hasWrittenInTest = original.tables.length > 0;
   if (hasWrittenInTest || profile.noise.hasEffect(copy)) return { kind: 'raceable' };
-  return { kind: 'never-writes', hasFailed: copy.outcomes[0].type === 'failed' };
+  return { kind: 'never-writes' };
 }
 
 /**

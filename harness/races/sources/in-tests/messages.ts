@@ -47,6 +47,12 @@ export function listUnknownReasons(
     ];
   const output = tryReadFile(result.outputFile);
   if (result.exit !== 0) return [explainFailedCommand(result, settings, output)];
+  const { failedTests } = result;
+  if (failedTests.length > 0)
+    return [
+      `The command succeeded, but ${plural(failedTests.length, 'test')} failed, so requests may be missing. ` +
+        `Fix or skip "${failedTests[0]}". The output is in ${result.outputFile}`,
+    ];
   const skippedTaskReasons = explainSkippedTasks(output, result.loadedTasks);
   if (skippedTaskReasons.length > 0) return skippedTaskReasons;
   return hasPairs ? [] : explainMissingPairs(result);
@@ -85,12 +91,6 @@ export function quoteOutput(output: string): string {
   return lastLines === '' ? '' : `The last lines are "${lastLines}". `;
 }
 
-export function listRunNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
-  if (recorder.writeCount > 0 && !hasEndedTest) return [NO_KNOWN_RUNNER];
-  // A failed command gets an unknown reason instead of a note.
-  if (exit !== 0 || failedTests.length === 0) return [];
-  return [
-    `The command succeeded, but ${plural(failedTests.length, 'test')} failed, so requests may be missing. ` +
-      `The first is "${failedTests[0]}".`,
-  ];
+export function listRunNotes({ recorder, hasEndedTest }: RunResult): string[] {
+  return recorder.writeCount > 0 && !hasEndedTest ? [NO_KNOWN_RUNNER] : [];
 }

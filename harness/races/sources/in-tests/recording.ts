@@ -9,16 +9,15 @@
 import type { AppSession } from '../../execution/app-session.ts';
 import type { SearchContext } from '../../search/context.ts';
 import type { PairCoverage } from '../record/coverage.ts';
-import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
+import type { Exchange } from '../record/exchange.ts';
 import { Recorder, type Segment } from '../record/recorder.ts';
-import { type RecordedRequest, isUnfinishedWrite } from '../record/requests.ts';
+import type { RecordedRequest } from '../record/requests.ts';
 import { type Sample, takeSample } from './derived/sample.ts';
 import type { TestStatements } from './statements.ts';
 
 /** Each reason continues the sentence "POST /orders was not raced: …". */
 const UNRACED_REASONS = {
   transaction: 'its writes stay in an open transaction. Let the test commit, and clean up afterwards',
-  unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
   outsideTest: 'no test ended after it, and another run of the tests did not send it again',
 };
 
@@ -96,7 +95,6 @@ export class TestRecording {
     const request = await this.recorder.record(serve, canReadLog);
     if (request.outcome === 'ok' && this.#writesInOpenTransaction(request, canReadLog))
       coverage?.addUnraced(request.name, UNRACED_REASONS.transaction);
-    if (isUnfinishedWrite(request)) coverage?.addUnraced(request.name, UNRACED_REASONS.unfinished);
     const sample = takeSample(request, this.recorder.file, this.#statements.lastRequestStatements);
     this.#samples.push(sample);
     onRequest(sample);

@@ -2,7 +2,6 @@
  * Adds notes to the report of a search inside the user's tests (search.ts), about routes for which a pass means less
  * than the user may think. A note does not change the verdict. The *tally* collects the search's results and notes.
  */
-import { listFew } from '../../../base/words.ts';
 import type { Tally } from '../../search/tally.ts';
 import type { RecordedRequest } from '../record/requests.ts';
 
@@ -25,14 +24,4 @@ export class RoutesWithoutWrites {
     if (routes.length > 0)
       tally.addNote(`Not raced, because no test made them succeed and change data: ${routes.join(', ')}.`);
   }
-}
-
-/** Notes the routes that were raced against themselves, but where a lock always made one request wait for the other. */
-export function noteCopiesQueuedOnLocks(tally: Tally): void {
-  const queuedPairs = tally
-    .toReport()
-    .pairs.filter(({ isQueued, requests: [first, second] }) => isQueued === true && first === second);
-  if (queuedPairs.length === 0) return;
-  const names = listFew(queuedPairs.map(({ requests }) => requests[0]));
-  tally.addNote(`Equal copies only queued on a lock, so a race would need different requests: ${names}.`);
 }

@@ -209,7 +209,10 @@ export class TestRun {
   }
 
   async #handleEndOfTest(title: string, hasFailed: boolean): Promise<void> {
-    if (hasFailed) this.#progress.failedTests.push(title);
+    const { failedTests } = this.#progress;
+    // A runner may try a failed test again, and only the last try counts.
+    if (failedTests.includes(title)) failedTests.splice(failedTests.indexOf(title), 1);
+    if (hasFailed) failedTests.push(title);
     this.#progress.hasEndedTest = true;
     await this.#reportDirectCalls();
     if (this.#recording.hasNewRequests) await this.#raceSegment(title);

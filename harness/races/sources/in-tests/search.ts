@@ -25,7 +25,7 @@ import { couldNotRun } from '../record/senders.ts';
 import { DerivedSearch } from './derived/search.ts';
 import { listRunNotes, listUnknownReasons } from './messages.ts';
 import { RecordedPairSearch } from './recorded-pairs.ts';
-import { RoutesWithoutWrites, noteCopiesQueuedOnLocks } from './route-notes.ts';
+import { RoutesWithoutWrites } from './route-notes.ts';
 import type { EndedTest, Race, RunPlan } from './run-plan.ts';
 import type { RunResult } from './run.ts';
 import { explainServerFailure } from './server-failures.ts';
@@ -85,7 +85,6 @@ class TestsSearch {
     // If nothing could be raced, the reason for that is all that the user needs.
     if (tally.isEmpty && tally.hasUnknownReasons) return;
     this.#derivedSearch.reportUntriedPairs();
-    noteCopiesQueuedOnLocks(tally);
     await reportLimits(search, session);
     this.#routesWithoutWrites.addNoteTo(tally);
   }
@@ -203,9 +202,9 @@ class TestsSearch {
   }
 }
 
-function mayHaveFailedByCopies({ exit, hasRaced, foreign }: RunResult): boolean {
+function mayHaveFailedByCopies({ exit, failedTests, hasRaced, foreign }: RunResult): boolean {
   const wasStoppedByHarness = foreign !== undefined;
-  return exit !== 0 && hasRaced && !wasStoppedByHarness;
+  return (exit !== 0 || failedTests.length > 0) && hasRaced && !wasStoppedByHarness;
 }
 
 /** Returns the files of these tests, or every file if the runner has not named some test's file. */

@@ -162,7 +162,7 @@ export class PairCoverage {
     const { only } = options.settings;
     for (const [name, reason] of this.#unracedReasons) {
       const isSelected = only === undefined || only.flat().includes(name);
-      if (!isSelected || this.#isIgnored(name)) continue;
+      if (!isSelected || profile.ignored.isIgnored(name)) continue;
       if (!this.#racedWriters.has(name)) tally.markUnknown([name], describeUnraced(name, reason));
     }
     // Such a route is untested even if some of its requests were raced.
@@ -233,7 +233,7 @@ export class PairCoverage {
         const pairReasons = unknownReasons.filter((reason) => concernsPair(reason, pair));
         progress.markUnknown(segment, pairReasons);
       } else {
-        tally.finishPair(pair, result.schedules, result.isQueued);
+        tally.finishPair(pair, result.schedules);
         this.#racedWriters.add(state.writer.name);
         this.#racedPairs.add(toRequestsKey(pair));
         if (stateTally.shortenedPairs.has(toRequestsKey(pair))) progress.markPartlyRaced(segment);

@@ -4,20 +4,17 @@
  * recorder (recorder.ts). search.ts races the recorded requests.
  */
 import { UsageError } from '../../../base/errors.ts';
-import { formatList, plural } from '../../../base/words.ts';
+import { plural } from '../../../base/words.ts';
 import type { SystemAccess } from '../../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { Group } from '../../../platform/process/group.ts';
 import type { FileWriters } from '../../execution/file-writers.ts';
 import { explainRefusedConnection, runRecordedCommand } from './command.ts';
-import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 import { RecordingProxy } from './proxy.ts';
 import type { Recorder } from './recorder.ts';
-import { isUnfinishedWrite } from './requests.ts';
 import { assertInteractiveInput, couldNotRun, describeExit, waitForPerson } from './senders.ts';
 
-/** The note about requests that could not be recorded names only so many examples, to stay short. */
-const EXAMPLE_NAMES_MAX = 5;
 const NO_REQUEST_MESSAGE =
   'No request was recorded. Send them to the address in SPLITBRAIN_URL; Vitest overwrites BASE_URL. If the tests ' +
   'run the application themselves, put their command after -- in place of --record.';
@@ -51,17 +48,13 @@ interface RecordingResult {
 export async function recordRequests(options: RecordOptions): Promise<RecordingResult> {
   const { system, recorder, fileWriters, afterRequest, say } = options;
   if (options.command === true) assertInteractiveInput();
-  // Examples of the requests that may write, but were too large or too slow to be recorded.
-  const unfinishedNames = new Set<string>();
   // The proxy cannot handle an error of the recorder. Such an error stops the sender, and is thrown afterwards.
   const recorderFailure = new AbortController();
   const signal = AbortSignal.any([options.signal, recorderFailure.signal]);
   let processes: Group | undefined;
 
   async function recordRequest(forward: () => Promise<Exchange>): Promise<void> {
-    const request = await fileWriters.observe(() => recorder.record(forward));
-    if (isUnfinishedWrite(request) && unfinishedNames.size < EXAMPLE_NAMES_MAX)
-      unfinishedNames.add(request.name);
+    await fileWriters.observe(() => recorder.record(forward));
     say(`recording: ${recorder.progress}`, 'routine');
     await afterRequest?.(processes);
   }
@@ -76,10 +69,12 @@ export async function recordRequests(options: RecordOptions): Promise<RecordingR
   const sending = awaitSender({ ...options, signal }, proxyUrl, (group) => (processes = group));
   const senderProblems = await sending.finally(() => proxy.close());
   recorderFailure.signal.throwIfAborted();
+  const { webSocketCount } = proxy;
   say(`recorded ${recorder.progress}`);
   return {
     unknownReasons: [...senderProblems, ...recorder.explainEmpty(NO_REQUEST_MESSAGE)],
-    notes: listNotes(unfinishedNames, proxy.webSocketCount),
+    notes:
+      webSocketCount === 0 ? [] : [`The messages of ${plural(webSocketCount, 'WebSocket')} were not raced.`],
   };
 }
 
@@ -115,16 +110,4 @@ async function awaitSender(
   return [
     `The recorded command ${describeExit(exit)}, so requests may be missing. Its output is in ${file}.`,
   ];
-}
-
-function listNotes(unfinishedNames: ReadonlySet<string>, webSocketCount: number): string[] {
-  const notes: string[] = [];
-  if (unfinishedNames.size > 0)
-    notes.push(
-      `Requests with a body above ${BODY_MIB_MAX} MiB, or that streamed or kept others waiting for seconds, were ` +
-        `not raced, such as ${formatList([...unfinishedNames])}.`,
-    );
-  if (webSocketCount > 0)
-    notes.push(`The messages of ${plural(webSocketCount, 'WebSocket')} were not raced.`);
-  return notes;
 }

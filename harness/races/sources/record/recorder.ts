@@ -11,7 +11,7 @@ import { formatCount, plural } from '../../../base/words.ts';
 import type { ChangeLog, Position } from '../../../external/change-log.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
-import type { Exchange } from './exchange.ts';
+import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
 import { type ReaderOptions, type RecordedRequest, RequestReader } from './requests.ts';
 import { type RecordedState, StatePicker } from './states.ts';
 
@@ -36,7 +36,7 @@ interface RecorderOptions extends ReaderOptions {
   readonly settle: () => Promise<readonly Reading[]>;
   /** Called with each segment that is lost. */
   readonly onLost: (segment: Segment, reason: string) => void;
-  /** Called with the name of each request whose own changes cannot be undone. */
+  /** Called with the name of each request that may write, but cannot be sent again or undone. */
   readonly onUnraced: (name: string, reason: string) => void;
 }
 
@@ -47,6 +47,10 @@ type LogResult =
 
 /** The start of a request that was recorded without the log. No undo can reach it. */
 const NO_POSITION: Position = [];
+
+const UNFINISHED_REASON =
+  `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB. ` +
+  "To accept that, add the route to the target's ignore";
 
 export class Recorder {
   /** The number of requests in all segments. */
@@ -104,6 +108,7 @@ export class Recorder {
     const request = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requestCount++;
     if (request.outcome === 'refused' || request.outcome === 'failed') this.#unsuccessfulCount++;
+    if (request.outcome === 'unfinished' && request.mayWrite) onUnraced(request.name, UNFINISHED_REASON);
     if (logResult?.kind === 'irreversible')
       onUnraced(request.name, `it ${logResult.action}, which cannot be undone`);
     if (logResult?.kind === 'read' && request.mayWrite) this.#addToSegment(request);

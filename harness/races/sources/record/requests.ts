@@ -55,9 +55,6 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
   readonly dependsOnIndex: number | undefined;
 }
 
-export const isUnfinishedWrite = ({ outcome, mayWrite }: RecordedRequest): boolean =>
-  outcome === 'unfinished' && mayWrite;
-
 export interface ReaderOptions extends NamerOptions {
   /** Tells real changes from changes that are not compared, such as a worker's heartbeat. */
   readonly noise: Noise;

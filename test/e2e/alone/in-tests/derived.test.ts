@@ -45,12 +45,11 @@ describe('derived pairs', () => {
       assert.ok(listPairs(fixed, 'passed').includes(pair), JSON.stringify(fixed.pairs));
     });
 
-  it('should say which routes were never paired, and which copies only queued', async () => {
+  it('should say which routes were never paired', async () => {
     const { code, unpaired, notes, output } = await search('events payment', { LOCK: '1' });
     assert.equal(code, 0, output);
     assert.deepEqual(unpaired, [{ requests: ['POST /ping', 'POST /pong'], table: 'event' }]);
     assert.match(notes.join(), /Never paired, .*: POST \/ping and POST \/pong \(`event`\)\./);
-    assert.match(notes.join(), /only queued .*POST \/payments/);
   });
 
   it('should postpone schedules after slow races, and pass only when it has come back to them', async () => {

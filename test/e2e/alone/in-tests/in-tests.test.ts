@@ -39,7 +39,6 @@ describe('races inside tests', () => {
       [],
     );
     assert.doesNotMatch(fixed.output, /tests again/);
-    assert.equal(fixed.notes.filter((note) => /mutex inside/.test(note)).length, 1);
   }
 
   describe('on MySQL', () => {

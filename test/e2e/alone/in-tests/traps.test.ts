@@ -85,9 +85,17 @@ describe('races inside difficult tests', () => {
   it('should not pass tests that fail by themselves', async () => {
     assert.match((await search('node traps.js plain failing', 2)).doubted, /exit code 1 with no copy sent/);
     assert.match(
-      (await search('node traps.js plain failing || true', 0)).notes.join(),
+      (await search('node traps.js plain failing || true', 2)).doubted,
       /1 test failed.*"failing"/,
     );
+  });
+
+  it('should pass beside a test that is expected to fail @full', () => search('node traps.js plain todo', 0));
+
+  it('should not pass a race behind a mutex, but find one behind a single connection @full', async () => {
+    assert.match((await search('node traps.js mutex', 2)).doubted, /never overlapped, because a mutex/);
+    const { findings, doubts } = await search('node traps.js poolOfOne atomicInPoolOfOne', 1);
+    assert.deepEqual([findings.map(({ origin }) => origin), doubts], [['pool_of_one'], []]);
   });
 
   it('should race work that a request leaves to a timer @full', async () => {

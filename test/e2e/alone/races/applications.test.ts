@@ -66,10 +66,12 @@ describe('races in an application with ten of them', () => {
     assert.match(search.notes.join(), /remember redeem/);
   });
 
-  it('should say that a single instance may hide a race behind its mutex @full', async () => {
-    const search = await searchRaces(TEN_RACES, ['--param=instances=1', ...only('book,book')]);
-    assertPassed(search, ['book,book']);
-    assert.match(search.notes.join(), /one instance, so a mutex/);
+  it('should not pass a single instance that hides a race behind its mutex @full', async () => {
+    const searchAlone = (...flags) => searchRaces(TEN_RACES, ['--param=instances=1', ...flags]);
+    const search = await searchAlone(...only('book,book'));
+    assert.equal(search.code, 2, search.output);
+    assert.match(search.doubts[0].sentence, /^book and book never overlapped, because a mutex/);
+    assertPassed(await searchAlone('--param=fix=all', ...only('deposit,deposit')), ['deposit,deposit']);
   });
 });
 

@@ -16,6 +16,7 @@ const { DATABASE_URL, OUTSIDE_PORT, OUTSIDE_HTTP2_PORT, OUTSIDE_UDP_PORT } = pro
 const openPool = (connectionString = DATABASE_URL) =>
   new pg.Pool({ connectionString, allowExitOnIdle: true });
 const pool = openPool();
+const poolOfOne = new pg.Pool({ connectionString: DATABASE_URL, allowExitOnIdle: true, max: 1 });
 
 /** Creates a table, and returns a function that sends a request to the route of the same name. */
 async function serve(name, handle, columns = 'id serial') {
@@ -56,6 +57,16 @@ const TRAPS = {
   sameAddress: () => refuseSecond('a&2'),
   samePhone: () => refuseSecond('b&1'),
   plain: () => send('plain', ({ add }) => add()),
+  mutex() {
+    let last = Promise.resolve();
+    return send('mutex', ({ addFirst }) => (last = last.then(() => addFirst())));
+  },
+  poolOfOne: () => send('pool_of_one', ({ addFirst }) => addFirst(poolOfOne)),
+  atomicInPoolOfOne: () => send('atomic', ({ add }) => add(poolOfOne).then(() => add(poolOfOne))),
+  todo(context) {
+    context.todo();
+    assert.fail('not written yet');
+  },
   async dropped() {
     await send('dropped', ({ addFirst }) => addFirst());
     await pool.query('DROP TABLE dropped');

@@ -14,6 +14,9 @@ import { type Harness, type TestNode, formatTitle } from './runner.ts';
 interface NodeTest extends TestNode {
   /** Set if the test has failed. */
   readonly error?: unknown;
+  /** A test with either mark may fail without failing its run. */
+  readonly isTodo?: boolean;
+  readonly expectFailure?: unknown;
   createHook(name: string, hook: () => void, options: object): unknown;
 }
 
@@ -51,7 +54,8 @@ function patchTestClass(prototype: NodeTest, harness: Harness, testFile: string)
     // No race may run beside a concurrent test. The last of such tests to end has the requests of all of them raced.
     const hasConcurrentTest = [...runningTests.values()].some((test) => !isAncestor(test, endedTest));
     if (hasConcurrentTest) return runHook();
-    return harness.endTest(formatTitle(endedTest), Boolean(endedTest.error)).then(runHook);
+    const mayFail = endedTest.isTodo === true || Boolean(endedTest.expectFailure);
+    return harness.endTest(formatTitle(endedTest), Boolean(endedTest.error) && !mayFail).then(runHook);
   });
 }
 

@@ -35,6 +35,8 @@ interface VitestTask {
   readonly name: string;
   readonly suite?: VitestTask;
   readonly filepath?: string;
+  /** Set by `test.fails`, which expects the test's function to throw. */
+  readonly fails?: boolean;
 }
 
 type RunnerClass = new () => { onBeforeCollect?(files: string[]): unknown };
@@ -98,10 +100,14 @@ export function createVitestRunner(
 
     /** If a runner has this method, Vitest calls it in place of the test's function, before any `afterEach`. */
     async runTask(test: VitestTask): Promise<void> {
-      let hasFailed = true;
+      let hasFailed = false;
       try {
         await getTestFunction(test)();
-        hasFailed = false;
+      } catch (error) {
+        // A test that skips itself does so by throwing.
+        const isSkipped = Reflect.get(Object(error), 'code') === 'VITEST_PENDING';
+        hasFailed = test.fails !== true && !isSkipped;
+        throw error;
       } finally {
         await harness.endTest(listNames(test).filter(Boolean).join(' > '), hasFailed);
       }

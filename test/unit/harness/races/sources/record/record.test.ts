@@ -53,7 +53,9 @@ describe('recordRequests', () => {
   });
 
   async function record(command, { settle = async () => [], log = {}, ...options } = {}) {
+    const unraced = [];
     const recorder = new Recorder({
+      onUnraced: (name, reason) => unraced.push(`${name}: ${reason}`),
       noise: new AppProfile().noise,
       routes: new RouteNames(new AppProfile().ignored),
       log: {
@@ -78,7 +80,7 @@ describe('recordRequests', () => {
       signal: new AbortController().signal,
       ...options,
     });
-    return { ...recording, ...(await recorder.finishSegment()), secrets: [...recorder.secrets] };
+    return { ...recording, ...(await recorder.finishSegment()), secrets: [...recorder.secrets], unraced };
   }
 
   /** The test sends the requests itself, while the command waits. */
@@ -200,7 +202,7 @@ describe('recordRequests', () => {
     assert.deepEqual(listStarts(recording), ['POST /inner from 0']);
   });
 
-  it('passes on large bodies, and notes that they are not raced', async () => {
+  it('passes on large bodies, and reports that they are not raced', async () => {
     const large = 'x'.repeat(5 * 2 ** 20);
     routes['/export'] = (response) => response.end(large);
     const recording = await recordWhile(async (url) => {
@@ -210,7 +212,7 @@ describe('recordRequests', () => {
     });
     assert.equal(received[2].body.length, large.length);
     assert.deepEqual(listStarts(recording), ['POST /small from 0']);
-    assert.match(recording.notes[0], /above 1 MiB.* such as POST \/export and POST \/upload\.$/);
+    assert.match(recording.unraced.join('\n'), /^POST \/export: .*above 1 MiB.*\nPOST \/upload: [^\n]*$/);
   });
 
   it('responds with 502 if the application hangs up, and gives no pass to a recording without writes', async () => {
