@@ -17,7 +17,7 @@ import {
 } from '../observation/state.ts';
 import { mayWrite } from '../observation/statement.ts';
 import { hasMask, isNumber, isTime } from '../observation/words.ts';
-import type { Evidence } from './evidence.ts';
+import { type Evidence, groupReadTablesFirst } from './evidence.ts';
 
 /** One write that a request has made, and one write that it has not. */
 export interface Halves {
@@ -114,7 +114,9 @@ function findUnusedDebit(
   evidence: Evidence,
 ): Halves | undefined {
   const isDebit = (movement: Movement): boolean => isComputed(movement) && movement.delta < 0;
-  const unwritten = missing.filter((write) => isMissingWrite(write) && !isCounterWrite(write, evidence));
+  const isNeeded = (write: Mismatch): boolean =>
+    !isCounterWrite(write, evidence) && !evidence.profile.bookkeeping.isOptional(write);
+  const unwritten = groupReadTablesFirst(missing.filter(isMissingWrite).filter(isNeeded), evidence).flat();
   for (const madeWrite of made.filter((write) => listMadeMovements(write, evidence).some(isDebit))) {
     const missingWrite = unwritten.find(({ service }) => service === madeWrite.service);
     if (missingWrite !== undefined) return { madeWrite, missingWrite };

@@ -20,7 +20,7 @@ export function isHiddenByMutex(
 }
 
 interface Wait {
-  /** Whether the hold was at a write, and the request has another statement from which that write could be parted. */
+  /** Whether the hold was at a write, and the request also sends a different statement, so that turns would show. */
   readonly mayHideRace: boolean;
   /** Whether, after the hold, a statement of the second request came before the held request's last statement. */
   readonly hasTakenTurns: boolean;
@@ -40,7 +40,7 @@ function inspectWait({ schedule, trial }: Interleaving, orders: readonly Observa
     .slice(trial.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint))
     .filter((statement) => isAtService(statement) && (statement.isAtBreakpoint || statement.turn !== second));
   return {
-    mayHideRace: !breakpoint.isRead && serial.length > 1,
+    mayHideRace: !breakpoint.isRead && new Set(serial.map(({ name }) => name)).size > 1,
     hasTakenTurns: serial
       .slice(serial.indexOf(heldStatement))
       .some(({ name }, index) => name !== fromHold.at(index)?.name),

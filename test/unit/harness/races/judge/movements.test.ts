@@ -70,6 +70,15 @@ describe('a request that stops halfway', () => {
     assert.deepEqual(listNames(views, account('ann', 99), [COUNT, DEBIT]), WARNING);
   });
 
+  it('should not fail a debit whose only missing write is one that the request can do without', () => {
+    const sent = [[0, DEBIT]];
+    const debit = account('ann', 90);
+    const alone = () => run('pay:ok', [debit(), insert('page_view')], sent);
+    const [experiment, profile] = prepareSingle('kill', run('pay:failed', [debit()], sent), alone);
+    profile.bookkeeping.learnOptionalWrites([run('pay:ok', [debit()], sent)], alone());
+    assert.deepEqual(judge(experiment, profile).anomalies.map(name), WARNING);
+  });
+
   it('should fail half a transfer within one hash of Redis', () => {
     const hash = (value) => ({
       ...setKey('bank', 'bank', value),

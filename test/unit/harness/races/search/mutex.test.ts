@@ -34,8 +34,9 @@ describe('a request that waits inside the process of the held request', () => {
     assert.equal(isHidden([READ, WRITE], trials, false), false);
   });
 
-  it('should not count if the two take turns on one connection, or have a single statement', () => {
+  it('should not count if the two take turns on one connection, or send only one kind of statement', () => {
     assert.equal(isHidden([READ, WRITE], [atWrite, [`!${READ}`, READ, WRITE, WRITE]]), false);
     assert.equal(isHidden([WRITE], [[`!${WRITE}`, WRITE]]), false);
+    assert.equal(isHidden([WRITE, WRITE], [[`!${WRITE}`, WRITE, WRITE, WRITE]]), false);
   });
 });
