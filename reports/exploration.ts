@@ -225,20 +225,25 @@ function passLines(report: ExplorationReport, room: number): string[] {
   ];
 }
 
-/** The tested claims, each with its faults. A search can have dozens of fault types, so many are only counted. */
-function testedLines({ claims = [] }: ExplorationReport, room: number): string[] {
-  const describe = (under: readonly string[] | undefined): string =>
-    under !== undefined && under.length > FAULTS_NAMED_MAX
-      ? `under ${plural(under.length, 'fault type')}`
-      : describeUnder(under);
-  const groups = Map.groupBy(
-    claims.filter(({ runs }) => runs > 0),
-    ({ under }) => describe(under),
-  );
-  const clauses = [...groups].map(([under, alike]) =>
-    `${alike.map(({ property }) => `"${property}"`).join(', ')} ${under}`.trimEnd(),
-  );
-  return wrap(clauses.join('; '), room, LINES_MAX.tested);
+/**
+ * The tested claims, each with its faults. A search can have dozens of fault types, so many are only counted.
+ *
+ * @param countsRuns whether to add the number of runs, and begin with the claim that the fewest have tested
+ */
+function testedLines({ claims = [] }: ExplorationReport, room: number, countsRuns = false): string[] {
+  const tested = claims.filter(({ runs }) => runs > 0);
+  if (countsRuns) tested.sort((a, b) => a.runs - b.runs);
+  const groups = Map.groupBy(tested, ({ runs, under }) => {
+    const isLong = under !== undefined && under.length > FAULTS_NAMED_MAX;
+    const faults = isLong ? `under ${plural(under.length, 'fault type')}` : describeUnder(under);
+    return `${countsRuns ? ` in ${plural(runs, 'run')}` : ''} ${faults}`.trimEnd();
+  });
+  const clauses = [...groups].map(([evidence, alike]) => quoteClaims(alike) + evidence);
+  return wrap(clauses.join('; '), room, countsRuns ? LINES_MAX.summary : LINES_MAX.tested);
+}
+
+function quoteClaims(claims: readonly { readonly property: string }[]): string {
+  return claims.map(({ property }) => `"${property}"`).join(', ');
 }
 
 function headWords(report: ExplorationReport): string {
@@ -258,18 +263,11 @@ function searchedWords(report: ExplorationReport): string {
   return [[...done, found].join(', '), ...describeLeaderChanges(report.leaderChanges)].join('; ');
 }
 
-/** The evidence for a pass. The claim that the fewest runs have tested comes first. */
-function claimLines({ claims = [] }: ExplorationReport, room: number): string[] {
-  const byRuns = Map.groupBy(
-    claims.toSorted((a, b) => a.runs - b.runs),
-    ({ runs }) => runs,
-  );
-  const named = (runs: number): string =>
-    (byRuns.get(runs) ?? []).map(({ property }) => `"${property}"`).join(', ');
-  const tested = [...byRuns.keys()].filter(Boolean).map((runs) => `${named(runs)} in ${plural(runs, 'run')}`);
+function claimLines(report: ExplorationReport, room: number): string[] {
+  const untested = report.claims?.filter(({ runs }) => runs === 0) ?? [];
   return [
-    ...labelled('Tested', wrap(tested.join('; '), room, LINES_MAX.summary)),
-    ...labelled('NOT TESTED', wrap(named(0), room, LINES_MAX.summary)),
+    ...labelled('Tested', testedLines(report, room, true)),
+    ...labelled('NOT TESTED', wrap(quoteClaims(untested), room, LINES_MAX.summary)),
   ];
 }
 

@@ -4,7 +4,6 @@
  */
 import { Command, Option } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
-import { mergeResults } from '../../reports/terminal/merged-runs.ts';
 import { plural, printable } from '../base/words.ts';
 import { type Assertion, findReachedAssertions, formatAssertionName } from '../explore/coverage/tally.ts';
 import type { WrittenRun } from '../run/write-run.ts';
@@ -17,6 +16,7 @@ import { annotate, createAnnotations } from '../tasks/common/annotations.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { adaptToSuite } from '../tasks/common/suite-run.ts';
 import { summaryOptions } from '../tasks/common/terminal.ts';
+import { mergeResults } from '../tasks/test/merge-results.ts';
 import { type Series, findUnreached, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
@@ -132,7 +132,10 @@ function createPrinter(
       const { record } = shown;
       const isIncomplete = harnessFailed || verdicts.length < runsMin;
       if (isIncomplete && record.results.valid === true) return;
-      const results = mergeResults([record.results, ...heldResults.filter((one) => one !== record.results)]);
+      const results = mergeResults(record.plan, [
+        record.results,
+        ...heldResults.filter((one) => one !== record.results),
+      ]);
       printRun({ ...shown, record: { ...record, results } }, options);
     },
   };

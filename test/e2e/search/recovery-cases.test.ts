@@ -16,7 +16,7 @@ const SAYS = {
   'stuck-majority replay': /n1, n2 and n3 were cut off from each other/,
   'loss-behind-404': /after acknowledged writes: "status 404.*after the fault kill:all/,
   'violation-before-kill': /violated its claim "linearizable"/,
-  'narrow-claim': /✓ linearizable under partition, pause:/,
+  'narrow-claim': /linearizable \(under partition, pause\)/,
   'known-failure-everywhere': /10 of 10 runs/,
   'kill-tears-append': /The kill tore a write to "log"/,
   'stuck-shard explore': /recovery: key did not recover/,

@@ -12,6 +12,8 @@ interface Case {
   /** Further copies of the folder's files: the source, by destination. */
   readonly copies?: Readonly<Record<string, string>>;
   readonly edits?: readonly (readonly [file: string, old: string | RegExp, replacement: string])[];
+  /** Whether the command prints its default summary. Other tests get that of `--verbose`. */
+  readonly isBrief?: boolean;
   readonly exit: number | readonly number[];
   /** Matches the output, in which each run of white space is one space. */
   readonly says: RegExp;
@@ -24,7 +26,8 @@ export function testCases(folder: string, cases: Readonly<Record<string, Case>>)
       const copy = temporaryDirectory();
       try {
         writeProject(folder, one, copy.path);
-        const { code, stdout, stderr } = await runCommand(one.command.split(' '), { cwd: copy.path });
+        const env = one.isBrief === true ? { SPLITBRAIN_VERBOSE: undefined } : {};
+        const { code, stdout, stderr } = await runCommand(one.command.split(' '), { cwd: copy.path, env });
         const output = (stdout + stderr).replaceAll(/\s+/g, ' ');
         assert.ok([one.exit].flat().includes(code), `exit code ${code}\n${stdout}${stderr}`);
         assert.match(output, one.says);

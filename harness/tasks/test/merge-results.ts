@@ -2,13 +2,15 @@
  * Adds up the runs of a test whose claims need separate runs, for one summary. A summary for each run would tick a
  * claim that the next run has yet to test under its other faults, and call a claim not covered that another run tests.
  */
-import { worst } from '../../harness/history/checker.ts';
-import type { OutcomeCounts } from '../../harness/history/operation.ts';
-import { type ClaimResult, type RunResults, decides } from '../../harness/store/results.ts';
-import { claimWords } from '../words.ts';
+import { sum } from '../../base/collections.ts';
+import { summarize } from '../../run/checks/summary.ts';
+import { worst } from '../../history/checker.ts';
+import type { OutcomeCounts } from '../../history/operation.ts';
+import { type ClaimResult, type RunResults, type TestPlan, decides } from '../../store/results.ts';
+import { claimWords } from '../../../reports/words.ts';
 
 /** No run may have failed. The first run gives the verdict and its reason, so it must be unknown if any run is. */
-export function mergeResults(runs: readonly RunResults[]): RunResults {
+export function mergeResults(plan: TestPlan, runs: readonly RunResults[]): RunResults {
   const [first, ...others] = runs;
   const decidingChecks = runs.flatMap(({ checks, claims }) =>
     checks.filter(({ checker }) => decides(checker, claims)),
@@ -18,7 +20,7 @@ export function mergeResults(runs: readonly RunResults[]): RunResults {
     const earlier = Object.hasOwn(counts, name) ? counts[name] : { ok: 0, fail: 0, info: 0 };
     counts[name] = { ok: earlier.ok + ok, fail: earlier.fail + fail, info: earlier.info + info };
   }
-  return {
+  const merged = {
     ...first,
     claims: first.claims.map((_, index) => mergeClaims(runs.map(({ claims }) => claims[index]))),
     checks: [...Map.groupBy(decidingChecks, ({ checker }) => checker).values()].map(([check]) => check),
@@ -27,7 +29,9 @@ export function mergeResults(runs: readonly RunResults[]): RunResults {
     // The first leader of a run is not a change of leader.
     leaders: first.leaders && [...first.leaders, ...others.flatMap(({ leaders = [] }) => leaders.slice(1))],
     notes: [...new Set(runs.flatMap(({ notes = [] }) => notes))],
+    durationNs: sum(runs.map(({ durationNs }) => durationNs)),
   };
+  return first.valid === true ? { ...merged, summary: summarize(plan, merged) } : merged;
 }
 
 /** @param results of the same claim in each run */
