@@ -6,7 +6,7 @@
  *   operations is unknown.
  * - A function with more errors than the target allows while no fault is in force. That fails the run if the nodes
  *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
- *   run without a verdict. Fewer such errors get a note.
+ *   run without a verdict. Fewer such errors get a note, and so does one burst of them (bursts.ts).
  */
 import { withRoundedMs } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -44,13 +44,14 @@ import { getOrInsert } from '../../harness/base/collections.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { explainMisreport } from '../../harness/history/external/misreports.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
+import { BURST_NS, type Burst, type EndedCall, findLargestBurst } from './bursts.ts';
 
 /** The most kinds of errors that a sentence names. */
 const KINDS_SHOWN = 3;
 /** A fault explains errors for this long after its end, and then until the function has succeeded once. */
 const AFTERMATH_NS = 5e9;
 /** Fewer errors than this, or timeouts within a shorter time, may be a brief stall of the machine. */
-const LEAST = { errors: 10, ns: 2e9 };
+const LEAST = { errors: 10, ns: BURST_NS };
 
 interface ErrorGroup {
   readonly error: string;
@@ -137,19 +138,19 @@ function calmParts(history: History): History[] {
 }
 
 /**
- * The completions that no fault explains, by function.
+ * The calls that no fault explains, by function.
  *
  * @param isByNode whether each node may take its own time to serve again after a fault
  */
-function calmOutcomes(history: History, isByNode: boolean): Map<string, Operation[]> {
+function groupCalmCalls(history: History, isByNode: boolean): Map<string, EndedCall[]> {
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The errors of an instance that did not recover are a finding of the check `recovery`.
   const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
   const isLag = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
   const isCrashed = explainByCrashes(history);
-  const outcomes = calmParts(history).flatMap((part, faultsBefore) => {
+  const calls = calmParts(history).flatMap((part, faultsBefore) => {
     const served = new Set<string>();
-    return pairCalls(part).flatMap(({ completion }) => {
+    return pairCalls(part).flatMap(({ invoke, completion }) => {
       if (completion === undefined || isCrashed(completion) || (faultsBefore > 0 && isLag(completion)))
         return [];
       const { f, node, type } = completion;
@@ -157,10 +158,10 @@ function calmOutcomes(history: History, isByNode: boolean): Map<string, Operatio
       if (type === 'ok') served.add(f).add(place);
       // A function that never succeeds is judged from the first success of any other function.
       const hasBegun = working.has(f) ? served.has(place) : served.size > 0;
-      return hasBegun ? [completion] : [];
+      return hasBegun ? [{ invoke, completion }] : [];
     });
   });
-  return Map.groupBy(outcomes, ({ f }) => f);
+  return Map.groupBy(calls, ({ completion }) => completion.f);
 }
 
 /** The calls of one function that no fault explains. */
@@ -170,6 +171,7 @@ interface CalmCalls {
   readonly erred: readonly Operation[];
   /** The errors that the system reports as its own. */
   readonly own: readonly Operation[];
+  readonly burst: Burst;
   readonly isApplication: boolean;
 }
 
@@ -182,14 +184,29 @@ function listCalmCalls(history: History, answers: Answers, { logs, isExternal }:
     // The drivers of an application are a part of what is tested.
     return isApplication && !isRefusal(outcome) && !isTimeout(outcome);
   };
-  return [...calmOutcomes(history, isExternal === true)].map(([f, outcomes]) => {
+  return [...groupCalmCalls(history, isExternal === true)].map(([f, calls]) => {
+    const outcomes = calls.map(({ completion }) => completion);
     const erred = outcomes.filter((one) => isError(one) && !isClientBug(one) && !answers.has(one));
-    return { f, outcomes, erred, own: erred.filter(isOwn), isApplication };
+    const burst = findLargestBurst(calls, new Set(erred));
+    return { f, outcomes, erred, own: erred.filter(isOwn), burst, isApplication };
   });
 }
 
 function listFailedRequests(logs: CheckContext['logs']): LogEntry[] {
   return Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'request-failed'));
+}
+
+function judgeErrors(calls: CalmCalls, context: CheckContext): Validity {
+  const { f, outcomes, erred, own, burst } = calls;
+  const valid = judgeShare(calls, context);
+  const hasEverWorked = outcomes.some(({ type }) => type === 'ok');
+  if (valid === true || !hasEverWorked || findAllowedShare(context.allowedErrors, f) === 0) return valid;
+  const withoutBurst = (list: readonly Operation[]): Operation[] =>
+    list.filter((one) => !burst.errors.has(one));
+  const rest = { outcomes: withoutBurst(outcomes), erred: withoutBurst(erred), own: withoutBurst(own) };
+  if (judgeShare({ ...calls, ...rest }, context) !== true) return valid;
+  // Errors that go on until the end of the run may be the start of a long outage.
+  return burst.hasEnded || 'unknown';
 }
 
 function judgeShare(calls: CalmCalls, { allowedErrors, isExternal }: CheckContext): Validity {
@@ -213,10 +230,11 @@ function explainErrors(
   logs: CheckContext['logs'],
 ): Problem {
   const [first, last] = [erred[0], erred[erred.length - 1]];
-  const remedy =
-    valid === false
-      ? "The nodes report these errors themselves: see the nodes' logs."
+  const doubt =
+    own.length > 0 && last.time - first.time < BURST_NS
+      ? 'They may be one brief outage, but its end was not seen: raise --time-limit.'
       : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
+  const remedy = valid === false ? "The nodes report these errors themselves: see the nodes' logs." : doubt;
   const kinds = new Set(own.map(({ error = '' }) => kindOf(error)));
   const stack = listFailedRequests(logs).find(
     (entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])),
@@ -285,7 +303,7 @@ export const errors: Checker = {
     const answers = new Answers();
     for (const entry of history) answers.add(entry);
     const calm = groups.length === 0 ? [] : listCalmCalls(history, answers, context);
-    const judged = calm.map((calls) => ({ calls, valid: judgeShare(calls, context) }));
+    const judged = calm.map((calls) => ({ calls, valid: judgeErrors(calls, context) }));
     const found = [false, 'unknown']
       .flatMap((wanted) => judged.filter(({ valid }) => valid === wanted))
       .map(({ calls, valid }) => ({ valid, problem: explainErrors(calls, valid, context.logs) }));

@@ -168,9 +168,11 @@ export class ClusterReuse {
     this.#keyTests.set(workload, result.kind === 'passed' ? 'passed' : 'not-passed');
     if (result.kind === 'passed') return;
 
-    const repetition = result.kind === 'violation' ? await runKeyTest(previous, context) : undefined;
-    if (repetition?.kind === 'passed') this.unknownReason ??= describeRareBug(workload, result);
-    else this.notes.push(describeNoReuse(workload, result));
+    const repetition = result.directory === undefined ? undefined : await runKeyTest(previous, context);
+    if (repetition?.kind !== 'passed') this.notes.push(describeNoReuse(workload, result));
+    else if (result.kind === 'violation') this.unknownReason ??= describeRareBug(workload, result);
+    // The first test lacked only a verdict, as after a stall.
+    else this.#keyTests.set(workload, 'passed');
     await this.#release();
   }
 

@@ -31,6 +31,9 @@ const KEY_TEST = {
   timeLimitMs: 20_000,
 };
 
+/** These checks only count errors. One stall can fill so short a run, so their failure shows no bug. */
+const COUNTING_CHECKS: readonly string[] = ['errors', 'stats'];
+
 /** The latest run on the kept cluster, with a few keys that it has used. */
 export interface PreviousRun {
   readonly scenario: Scenario;
@@ -72,15 +75,17 @@ async function runAndJudge({ scenario, keys }: PreviousRun, context: KeyTestCont
   );
   // The checks count, and not the run's verdict: a claim may need an event that such a short run lacks.
   const { checks, summary } = record.results;
-  const worstCheck =
-    checks.find(({ valid }) => valid === false) ?? checks.find(({ valid }) => valid !== true);
+  const failedCheck = checks.find(
+    ({ checker, valid }) => valid === false && !COUNTING_CHECKS.includes(checker),
+  );
+  const worstCheck = failedCheck ?? checks.find(({ valid }) => valid !== true);
   if (worstCheck === undefined && hasLeftClusterHealthy(record)) return { kind: 'passed' };
 
   const directory = join(store, testbed.target.name, basename(runDirectory));
   cpSync(runDirectory, directory, { recursive: true });
   if (worstCheck === undefined) return { kind: 'inconclusive', summary, directory };
   const isViolation =
-    worstCheck.valid === false && markKnown(summarizeRecord(record), scenario.known).isKnown !== true;
+    failedCheck !== undefined && markKnown(summarizeRecord(record), scenario.known).isKnown !== true;
   const checkSummary = `${worstCheck.checker}: ${worstCheck.summary}`;
   return { kind: isViolation ? 'violation' : 'inconclusive', summary: checkSummary, directory };
 }

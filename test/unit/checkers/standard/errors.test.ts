@@ -1,7 +1,7 @@
 /** The share of errors that no fault explains. */
 import assert from 'node:assert/strict';
 import { errors } from '../../../../checkers/standard/errors.ts';
-import { history } from '../histories.ts';
+import { alone, history } from '../histories.ts';
 
 const STEP_NS = 50e6;
 const FAULT = [
@@ -49,6 +49,44 @@ describe('errors that no fault explains', () => {
   it('should leave an application with many timeouts unknown', () => {
     assert.equal(judge([...calls('no answer within 3000 ms', oneIn(3)), APPLICATION]).valid, 'unknown');
     assert.equal(judge([...calls('no answer within 3000 ms', oneIn(20)), APPLICATION]).valid, true);
+  });
+
+  describe('in a burst', () => {
+    const BUSY = 'status 503: leader changed';
+    const succeed = (count) => Array.from({ length: count }, () => alone(0, 'buy', null)).flat();
+    const stall = (count = 30) =>
+      ['invoke', 'info'].flatMap((type) =>
+        Array.from({ length: count }, (_, at) => [
+          at + 1,
+          type,
+          'buy',
+          null,
+          type === 'info' ? { error: BUSY } : {},
+        ]),
+      );
+    /** All within a fraction of a second. */
+    const judgeQuick = (entries, context = {}) =>
+      errors.check(history(...entries), { logs: {}, isExternal: true, ...context });
+
+    it('should pass one burst, also with a stray error long after it, but not two', () => {
+      const once = [...succeed(20), ...stall(), ...succeed(50)];
+      assert.equal(judgeQuick(once).valid, true);
+      assert.equal(judge([...once, ...stall(1), ...succeed(1)]).valid, true);
+      assert.equal(judgeQuick([...once, ...once]).valid, false);
+      assert.equal(judgeQuick(once, { allowedErrors: 0 }).valid, false);
+    });
+
+    it('should not know about a burst whose end was not seen', () => {
+      const { valid, problems } = judgeQuick([...succeed(20), ...stall()]);
+      assert.equal(valid, 'unknown');
+      assert.match(problems[0].explanation, /one brief outage.*--time-limit/);
+    });
+
+    it('should fail errors that alternate with successes, last long, or never stop, even in a short run', () => {
+      assert.equal(judgeQuick(calls(BUSY, oneIn(3))).valid, false);
+      assert.equal(judge(calls(BUSY, (at) => at > 20 && at < 100)).valid, false);
+      assert.equal(judgeQuick([...alone(0, 'list', null), ...stall()]).valid, false);
+    });
   });
 
   it('should give each node its own time to serve again after a fault', () => {
