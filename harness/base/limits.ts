@@ -34,6 +34,8 @@ export const LIMITS = {
   mysqlRows: limit(1_000_000, 'rows in MySQL'),
   /** In bytes. A longer text does not fit into a string. */
   text: limit(500, 'MiB of JSON', 2 ** 20),
+  /** In bytes. */
+  decodedBody: limit(256, 'MiB in a decoded body', 2 ** 20),
   nesting: limit(500, 'levels of nesting'),
 };
 

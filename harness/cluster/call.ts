@@ -7,6 +7,7 @@
  */
 import type { Agent, ClientRequest } from 'node:http';
 import { tryParseJson } from '../base/attempt.ts';
+import { decodeBody } from '../base/content-coding.ts';
 import { messageOf } from '../base/errors.ts';
 import { isJsonObject, type JsonObject } from '../base/json.ts';
 import { startTimer } from '../base/time.ts';
@@ -76,7 +77,12 @@ export function exchange(
       response.on('data', (chunk: Buffer) => chunks.push(chunk));
       response.on('error', fail);
       response.on('end', () => {
-        finish({ isSent: true, response: { status, headers, text: Buffer.concat(chunks).toString('utf8') } });
+        try {
+          const text = decodeBody(Buffer.concat(chunks), headers['content-encoding']).toString();
+          finish({ isSent: true, response: { status, headers, text } });
+        } catch (error) {
+          fail(error);
+        }
       });
     });
     outgoing.end(body);

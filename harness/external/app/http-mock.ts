@@ -6,7 +6,8 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer, json as readJson } from 'node:stream/consumers';
-import { tryParseJson } from '../../base/attempt.ts';
+import { attempt, tryParseJson } from '../../base/attempt.ts';
+import { decodeBody } from '../../base/content-coding.ts';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { describeValue } from '../../base/mistake.ts';
@@ -16,8 +17,8 @@ import type { System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import { INSTANCE_PORT, formatEvent } from './instance-protocol.ts';
 
-/** The body goes out whole and decoded, whatever the handler's response says about it. */
-const FRAMING_HEADERS = ['content-length', 'content-encoding', 'transfer-encoding'];
+/** The body goes out whole, whatever the handler's response says about it. */
+const FRAMING_HEADERS = ['content-length', 'transfer-encoding'];
 
 type Handler = (request: Request) => Response | Promise<Response>;
 
@@ -76,7 +77,8 @@ async function respond(
   const headers = Object.fromEntries(
     Object.entries(incoming.headersDistinct).map(([name, values = []]) => [name, values.join(', ')]),
   );
-  received.push({ method, path: url.pathname, headers, ...parseContent(url, String(bytes), headers) });
+  const text = String(attempt(() => decodeBody(bytes, headers['content-encoding'])) ?? bytes);
+  received.push({ method, path: url.pathname, headers, ...parseContent(url, text, headers) });
   const hasBody = bytes.length > 0 && method !== 'GET' && method !== 'HEAD';
   const response: unknown = await handler(
     new Request(url, { method, headers, ...(hasBody && { body: bytes }) }),
@@ -86,6 +88,9 @@ async function respond(
   const body = Buffer.from(await response.arrayBuffer());
   for (const [name, value] of response.headers)
     if (!FRAMING_HEADERS.includes(name)) outgoing.appendHeader(name, value);
+  // A response of `fetch` still has the header, although its body is decoded.
+  if (attempt(() => decodeBody(body, response.headers.get('content-encoding'))) === undefined)
+    outgoing.removeHeader('content-encoding');
   outgoing.statusCode = response.status;
   outgoing.end(body);
 }

@@ -2,6 +2,7 @@
  * Reads one HTTP/1 response (RFC 9112) from the bytes of a connection, for direct.ts. It reports what Node's
  * client would, without the streams and the calls into C++ that make that client slow.
  */
+import { decodeBody } from '../../base/content-coding.ts';
 import type { HttpResponse } from '../../cluster/access.ts';
 
 const STATUS_LINE = /^HTTP\/1\.([01]) (\d{3})(?: |$)/;
@@ -40,7 +41,7 @@ export class ResponseReader {
     return this.#expected !== 'status' && this.#expected !== 'header';
   }
 
-  /** Returns the response once it is complete. Throws if the bytes are not HTTP. */
+  /** Returns the response once it is complete. Throws if the bytes are not HTTP, or the body cannot be decoded. */
   read(bytes: Buffer): HttpResponse | undefined {
     const text = bytes.toString('latin1');
     let at = 0;
@@ -132,6 +133,7 @@ export class ResponseReader {
 
   #toResponse(): HttpResponse {
     const body = this.#body.length === 1 ? this.#body[0] : Buffer.concat(this.#body);
-    return { status: this.#status, headers: this.#headers, text: body.toString() };
+    const text = decodeBody(body, this.#headers['content-encoding']).toString();
+    return { status: this.#status, headers: this.#headers, text };
   }
 }

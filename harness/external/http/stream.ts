@@ -3,8 +3,11 @@
  * a slow reader needs the server to feel it.
  */
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
+import { type Readable, pipeline } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { createDecoders, decodeBody } from '../../base/content-coding.ts';
 import { messageOf } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { HttpError } from '../../cluster/access.ts';
 import { onceConnected } from '../../cluster/call.ts';
 
@@ -34,14 +37,23 @@ export function openStream(
 /** Yields the lines that are not blank, or the data of server-sent events. It drops one that was cut off. */
 export async function* readMessages(response: IncomingMessage): AsyncIterable<string> {
   const { statusCode: status = 0, headers } = response;
-  if (status < 200 || status > 299) throw new HttpError({ status, headers, text: await text(response) });
+  const encoding = headers['content-encoding'];
+  if (status < 200 || status > 299)
+    throw new HttpError({ status, headers, text: decodeBody(await buffer(response), encoding).toString() });
+  // The reader of the last stream gets the errors of all.
+  const body = createDecoders(encoding).reduce<Readable>(
+    (source, decoder) => pipeline(source, decoder, () => undefined),
+    response,
+  );
   const hasEvents = /^text\/event-stream/i.test(headers['content-type'] ?? '');
   const data: string[] = [];
   let rest = '';
-  for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+  for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>) {
     const lines = chunk.split('\n');
     lines[0] = rest + lines[0];
     [rest] = lines.splice(-1);
+    if (rest.length > LIMITS.decodedBody.most)
+      throw new Error(`a line of the stream is too long: expected at most ${LIMITS.decodedBody.words}`);
     for (const line of lines.map((each) => (each.endsWith('\r') ? each.slice(0, -1) : each))) {
       if (!hasEvents) {
         if (line.trim() !== '') yield line;
