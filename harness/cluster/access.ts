@@ -179,9 +179,12 @@ export interface CountedTraffic {
 export interface ClientSockets {
   /** Aborted when the client's connection closes. */
   readonly closed: AbortController;
-  /** Runs a step of the client. Sockets that the step opens, now or later, belong to the client. */
-  during<T>(step: string, work: () => Promise<T>): Promise<T>;
-  /** Whether the client has written a byte to a connection since its latest step began, `beyond` some requests. */
+  /**
+   * Runs a step of the client. Sockets that the step opens, now or later, belong to the client. `onDriverRetry` is
+   * called each time that a driver sends the step's request again by itself.
+   */
+  during<T>(step: string, work: () => Promise<T>, onDriverRetry?: () => void): Promise<T>;
+  /** Whether the client's latest step may have written a byte to any connection, `beyond` some requests. */
   hasSent(beyond?: number): boolean;
   /** The sockets that have sent and received since the latest step began, except those that carry HTTP/1. */
   listTraffic(): CountedTraffic[];

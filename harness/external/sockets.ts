@@ -1,78 +1,114 @@
 /**
- * Watches the sockets of clients, to catch drivers that retry by themselves. After a lost answer, such a driver sends
- * the request again, the system carries it out twice, and the history blames the system.
+ * Watches the sockets of clients, to know whether an operation may have sent anything, and whether its driver has sent
+ * a request twice (driver-retries.ts).
  *
- * Node.js announces each socket that it opens, and the asynchronous context tells which client opened it. A request
- * counts as repeated if a connection that had worked ended without an answer to it, and the same bytes then go out on
- * another one. This misses drivers that number their requests, or that have sockets in native code.
+ * Node.js announces each socket that it opens, and the asynchronous context tells which client opened it, and which
+ * operation writes to it. A driver that queues its writes loses that context. So a write also counts for the client
+ * that has opened the socket. A socket is *pooled* once another client has written to it. Its writes count for all
+ * running operations of the kinds that use pooled sockets, because a pool may send one request in another's context.
+ * HTTP/1 needs none of this: each request is announced in its caller's context (exchanges/http.ts).
  *
  * The proxies (clients/proxies.ts) learn here which sockets are in a handshake, and whether clients go round them.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
+import { getOrInsert } from '../base/collections.ts';
 import { withoutStack } from '../base/stack.ts';
 import type { ClientSockets, CountedTraffic } from '../cluster/access.ts';
+import { currentHost } from '../simulator/guard/host.ts';
+import { RetryDetector, type Sender } from './driver-retries.ts';
 import { SocketTraffic } from './exchanges/traffic.ts';
 import { captureUncaught } from './uncaught.ts';
 import { findVisit, outsideVisit } from './visit.ts';
 
-/** Shorter requests are heartbeats, which look alike on every connection. */
-const REQUEST_BYTES_MIN = 18;
-
-const owner = new AsyncLocalStorage<WatchedSockets>();
+const steps = new AsyncLocalStorage<Step>();
+/** By the client or visit that has opened the sockets. A driver reconnects in the context in which it has connected. */
+const detectors = new WeakMap<object, RetryDetector>();
 
 subscribe('net.client.socket', (message) => {
   const { socket } = message as { socket: Socket };
-  const client = owner.getStore();
-  // An operation may use a socket that `setup` has opened.
-  if (client !== undefined || findVisit() !== undefined) watchSocket(socket, client);
+  const opener = steps.getStore()?.client;
+  const origin = opener ?? findVisit();
+  // An operation may use a socket that `setup` or the target's module has opened, but none of a simulated program.
+  if (origin === undefined && currentHost() !== undefined) return;
+  watchSocket(socket, opener, origin && getOrInsert(detectors, origin, () => new RetryDetector()));
 });
 
-function watchSocket(socket: Socket, client: WatchedSockets | undefined): void {
+// HTTP/2 writes to its socket in native code.
+subscribe('http2.client.stream.created', () => void countRequest());
+
+function watchSocket(
+  socket: Socket,
+  opener: WatchedSockets | undefined,
+  retries: RetryDetector | undefined,
+): void {
   const traffic = new SocketTraffic(socket);
-  client?.add(socket, traffic);
+  opener?.add(socket, traffic);
   socket.once('close', () => traffic.close());
   let name: string | undefined;
   socket.once('lookup', (_error, _address, _family, host) => (name = host));
   socket.on('connectionAttempt', (address, port) => {
     traffic.dial(address, name, port);
-    client?.noteDialled([address, name ?? address], port);
+    opener?.noteDialled([address, name ?? address], port);
   });
+  let pool: ClientWatch | undefined;
+  function noteWrite(chunk: string | Uint8Array): void {
+    const context = steps.getStore();
+    const isInFunction = context?.isRunning === true;
+    const sender = isInFunction ? context : (context?.client ?? opener)?.step;
+    // Node's HTTP clients never retry by themselves, in whichever context they write.
+    if (sender !== undefined) retries?.noteWrite(socket, chunk, sender, isInFunction || traffic.carriesHttp);
+    if (traffic.carriesHttp) return;
+    traffic.write(Buffer.byteLength(chunk));
+    for (const step of [sender, opener?.step]) if (step !== undefined) step.requests++;
+    if (sender !== undefined && sender.client !== opener) pool = sender.client.watch;
+    if (pool === undefined) return;
+    pool.pooledWrites++;
+    if (isInFunction) pool.poolUsers.add(context.name);
+  }
   // Node.js resets `write` right after it announces a socket, so wrap that method afterwards.
   queueMicrotask(() => {
     const { bytesWritten } = socket;
-    if (bytesWritten > 0) {
+    if (bytesWritten > 0 && !traffic.carriesHttp) {
       traffic.write(bytesWritten);
-      if (client !== undefined) client.step.requests++;
+      countRequest();
     }
     const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
     socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
-      traffic.write(Buffer.byteLength(chunk));
-      client?.noteWrite(socket, chunk);
+      noteWrite(chunk);
       return write(chunk, ...rest);
     };
   });
 }
 
+/** Counts a request of the calling operation. Returns a function to call if the request has certainly not left. */
+export function countRequest(): () => void {
+  const context = steps.getStore();
+  const step = (context?.isRunning === true ? context : context?.client.step) ?? { requests: 0 };
+  step.requests++;
+  return () => {
+    step.requests--;
+  };
+}
+
 /** Counts and sends a request of the HTTP helpers. */
 export async function sending<T extends { readonly isSent: boolean }>(request: () => Promise<T>): Promise<T> {
-  const step = owner.getStore()?.step ?? { requests: 0 };
-  step.requests++;
+  const takeBack = countRequest();
   const outcome = await request();
-  if (!outcome.isSent) step.requests--;
+  if (!outcome.isSent) takeBack();
   return outcome;
 }
 
-/** The sockets of the HTTP helpers are shared by all clients, and so are not watched. */
-export const unwatched = <T>(open: () => T): T => owner.exit(() => outsideVisit(open));
+/** The sockets of the HTTP helpers are shared by all clients, so their writes count for none. */
+export const unwatched = <T>(open: () => T): T => steps.exit(() => outsideVisit(open));
 
 /** Aborts when the connection of the calling client closes. */
-export const findClientSignal = (): AbortSignal | undefined => owner.getStore()?.closed.signal;
+export const findClientSignal = (): AbortSignal | undefined => steps.getStore()?.client.closed.signal;
 
 /** Creates the error of a failed request. Of a client's errors, which are frequent, only the message is used. */
 export function createRequestError(create: () => Error): Error {
-  return owner.getStore() === undefined ? create() : withoutStack(create);
+  return steps.getStore() === undefined ? create() : withoutStack(create);
 }
 
 /** What the clients of one cluster were seen to do. */
@@ -83,13 +119,17 @@ export class ClientWatch {
   readonly dialled = new Set<string>();
   /** The clients that are within `connect`. */
   readonly connecting = new Set<WatchedSockets>();
+  /** The kinds of operations that have written to a pooled socket. */
+  readonly poolUsers = new Set<string>();
+  /** The number of writes to pooled sockets. */
+  pooledWrites = 0;
   hasSucceeded = false;
   /** Gets the errors of these clients' drivers that nothing has caught. */
   readonly uncaught: (error: unknown) => void;
 
   constructor(uncaught: (error: unknown) => void) {
     this.uncaught = uncaught;
-    captureUncaught((error) => owner.getStore()?.takeUncaught(error) ?? false);
+    captureUncaught((error) => steps.getStore()?.client.takeUncaught(error) ?? false);
   }
 
   /** Warnings for a run's reports. */
@@ -108,50 +148,58 @@ export class ClientWatch {
 }
 
 /** One operation of a client, or its `connect`. */
-interface Step {
+interface Step extends Sender {
   readonly name: string;
+  readonly client: WatchedSockets;
   /** Requests and writes that may have reached a node. */
   requests: number;
-  /** The connections that had received data before this step. Newer ones may repeat a handshake, which is no retry. */
-  readonly working: WorkingSocket[];
-}
-
-interface WorkingSocket {
-  readonly socket: Socket;
-  /** The step's latest request on it, and how many bytes had been read when that was sent. */
-  request: Buffer | string | undefined;
-  bytesRead: number;
+  /** The watch's `pooledWrites` when the step began. */
+  readonly pooledWritesBefore: number;
+  isRunning: boolean;
+  hasSucceeded: boolean;
 }
 
 export class WatchedSockets implements ClientSockets {
-  step: Step = { name: '', requests: 0, working: [] };
+  /** The latest one. */
+  step: Step | undefined;
   readonly closed = new AbortController();
+  readonly watch: ClientWatch;
   readonly #open = new Map<Socket, SocketTraffic>();
-  readonly #watch: ClientWatch;
 
   constructor(watch: ClientWatch) {
-    this.#watch = watch;
+    this.watch = watch;
   }
 
-  async during<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const working: WorkingSocket[] = [];
-    for (const [socket, traffic] of this.#open) {
-      traffic.markStart();
-      if (socket.bytesRead > 0) working.push({ socket, request: undefined, bytesRead: 0 });
-    }
-    this.step = { name, requests: 0, working };
-    if (name === 'connect') this.#watch.connecting.add(this);
+  async during<T>(name: string, work: () => Promise<T>, onDriverRetry?: () => void): Promise<T> {
+    const { watch } = this;
+    for (const traffic of this.#open.values()) traffic.markStart();
+    const step: Step = {
+      name,
+      client: this,
+      requests: 0,
+      pooledWritesBefore: watch.pooledWrites,
+      isRunning: true,
+      hasSucceeded: false,
+      noteRepeat(isByDriver) {
+        if (name !== 'connect') watch.repeated.add(name);
+        if (isByDriver) onDriverRetry?.();
+      },
+    };
+    this.step = step;
+    if (name === 'connect') watch.connecting.add(this);
     try {
-      const result = await owner.run(this, work);
-      this.#watch.hasSucceeded ||= name !== 'connect';
+      const result = await steps.run(step, work);
+      step.hasSucceeded = true;
+      watch.hasSucceeded ||= name !== 'connect';
       return result;
     } finally {
-      this.#watch.connecting.delete(this);
+      step.isRunning = false;
+      watch.connecting.delete(this);
     }
   }
 
   takeUncaught(error: unknown): true {
-    this.#watch.uncaught(error);
+    this.watch.uncaught(error);
     return true;
   }
 
@@ -160,7 +208,12 @@ export class WatchedSockets implements ClientSockets {
   }
 
   hasSent(beyond = 0): boolean {
-    return this.step.requests > beyond;
+    const { step, watch } = this;
+    if (step === undefined) return false;
+    const mayBeInPool = watch.poolUsers.has(step.name) && watch.pooledWrites > step.pooledWritesBefore;
+    // The counters also show what bypasses `write`, as when a driver adds TLS to an open socket.
+    const hasWritten = [...this.#open.values()].some((traffic) => traffic.hasWrittenSinceStart);
+    return step.requests > beyond || hasWritten || mayBeInPool;
   }
 
   listTraffic(): CountedTraffic[] {
@@ -169,30 +222,17 @@ export class WatchedSockets implements ClientSockets {
 
   add(socket: Socket, traffic: SocketTraffic): void {
     this.#open.set(socket, traffic);
-    socket.once('close', () => this.#open.delete(socket));
+    socket.once('close', () => {
+      this.#open.delete(socket);
+      if (traffic.hasWrittenSinceStart && this.step !== undefined) this.step.requests++;
+    });
   }
 
   noteDialled(hosts: readonly string[], port: number): void {
-    for (const host of hosts) this.#watch.dialled.add(`${host}:${port}`);
+    for (const host of hosts) this.watch.dialled.add(`${host}:${port}`);
   }
 
   destroy(): void {
     for (const socket of this.#open.keys()) socket.destroy();
-  }
-
-  noteWrite(socket: Socket, chunk: string | Uint8Array): void {
-    const { step } = this;
-    step.requests++;
-    for (const known of step.working) {
-      if (known.socket === socket) {
-        if (Buffer.byteLength(chunk) < REQUEST_BYTES_MIN) continue;
-        // A driver may reuse its buffer.
-        known.request = typeof chunk === 'string' ? chunk : Buffer.from(chunk);
-        known.bytesRead = socket.bytesRead;
-      } else if (known.request !== undefined) {
-        const isLost = known.socket.destroyed && known.socket.bytesRead === known.bytesRead;
-        if (isLost && Buffer.from(chunk).includes(known.request)) this.#watch.repeated.add(step.name);
-      }
-    }
   }
 }

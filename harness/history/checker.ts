@@ -144,7 +144,8 @@ export type AllowedErrors = number | Readonly<Record<string, number>>;
 export interface Misreport {
   /** The indices of the invocations. `sentence` describes the first of these operations. */
   readonly operations: readonly number[];
-  readonly reported: 'ok' | 'fail';
+  /** `once` is an operation that the client's driver has sent again. `operations` has it once for each retry. */
+  readonly reported: 'ok' | 'fail' | 'once';
   /** Whether the outcome is wrong under every workload, so that the run cannot pass. */
   readonly isCertain: boolean;
   /** Names the function, its place, and what it has reported after which exchange. */

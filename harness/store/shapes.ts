@@ -316,7 +316,7 @@ const resultsShape = z.object({
     .array(
       z.object({
         operations: z.array(z.int()),
-        reported: z.enum(['ok', 'fail']),
+        reported: z.enum(['ok', 'fail', 'once']),
         isCertain: z.boolean(),
         sentence: z.string(),
         remedy: z.string(),

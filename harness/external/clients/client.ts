@@ -207,8 +207,15 @@ class OperationsClient implements Client {
       call.connection = this.#connection = await this.#connected(session);
     }
     const visit: Visit = { access, harmless: 0, log };
+    let isRetried = false as boolean;
+    const onDriverRetry = (): void => {
+      isRetried = true;
+      // A target that keeps its connections tests the driver too, with its retries.
+      const isDriverTested = (this.#driver.connections ?? 'replaced') !== 'replaced';
+      if (log !== undefined && !isDriverTested) this.#observers.exchanges?.noteDriverRetry(log, f);
+    };
     try {
-      return await sockets.during(f, () => this.#call(perform, call, visit));
+      return await sockets.during(f, () => this.#call(perform, call, visit), onDriverRetry);
     } catch (error) {
       if (!(error instanceof NeverSent || error instanceof HttpRefusal)) throw error;
       // On a shared connection, nothing tells whose bytes have left.
@@ -217,7 +224,7 @@ class OperationsClient implements Client {
       visit.isOver = true;
       throw error;
     } finally {
-      if (log?.exchanges.length === 0)
+      if (log !== undefined && (log.exchanges.length === 0 || isRetried))
         for (const traffic of sockets.listTraffic()) addCountedTraffic(log, traffic);
     }
   }

@@ -6,14 +6,15 @@
 import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { constants, gunzipSync } from 'node:zlib';
 import { attempt } from '../../base/attempt.ts';
+import { type ContentEncoding, decodeStart } from '../../base/content-coding.ts';
 import { describeNetworkError } from '../../base/errors.ts';
 import { namesSecretHeader } from '../../base/passwords.ts';
 import { learnFromHeader } from '../../base/secrets/learn.ts';
 import type { HttpRequest } from '../../cluster/access.ts';
 import { type ExchangeOutcome, onceConnected } from '../../cluster/call.ts';
 import { CUT } from '../../history/external/exchange.ts';
+import { countRequest } from '../sockets.ts';
 import { findVisit } from '../visit.ts';
 import { type OpenExchange, type OperationLog, TEXT_MAX, cutText } from './operation-log.ts';
 import { ignoreSocket, joinAddress } from './traffic.ts';
@@ -32,6 +33,8 @@ const USUAL_HEADER = /^(?:host|connection|accept.*|content-.*|transfer-encoding|
 // oxlint-disable-next-line no-control-regex -- a property escape is several times slower
 const NOT_TEXT = /[\0-\x08\v\f\x0E-\x1F\x7F-\x9F]|\uFFFD./;
 const decoder = new TextDecoder();
+/** More is kept than is shown, because a compressed body begins with tables. */
+const START_BYTES = { kept: 4 * TEXT_MAX, decoded: 2 ** 22 };
 
 /** The start of a body that arrives in pieces. */
 class BodyStart {
@@ -39,30 +42,29 @@ class BodyStart {
   #bytes: Buffer | undefined;
   #text: string | undefined;
   #length = 0;
+  #isCut = false;
 
   /** Returns the text so far. */
-  add(piece: string | Uint8Array): string | undefined {
+  add(piece: string | Uint8Array, encoding: ContentEncoding): string | undefined {
     const isFirst = this.#length === 0;
     this.#length += piece.length;
-    if (isFirst && piece.length <= TEXT_MAX) {
+    if (isFirst && piece.length <= TEXT_MAX && encoding === undefined) {
       const text =
         piece instanceof Buffer || typeof piece === 'string' ? piece.toString() : decoder.decode(piece);
       if (isPlainText(text)) return (this.#text = text) || undefined;
     }
-    this.#bytes ??= Buffer.from(this.#text ?? '');
-    if (this.#bytes.length < TEXT_MAX) {
-      const bytes =
-        typeof piece === 'string' ? Buffer.from(piece.slice(0, TEXT_MAX)) : piece.subarray(0, TEXT_MAX);
-      this.#bytes = Buffer.concat([this.#bytes, bytes]).subarray(0, TEXT_MAX);
+    let kept = (this.#bytes ??= Buffer.from(this.#text ?? ''));
+    if (kept.length < START_BYTES.kept) {
+      const end = START_BYTES.kept;
+      const bytes = typeof piece === 'string' ? Buffer.from(piece.slice(0, end)) : piece.subarray(0, end);
+      kept = this.#bytes = Buffer.concat([kept, bytes]).subarray(0, end);
+      const plain = attempt(() => decodeStart(kept, encoding, START_BYTES.decoded)) ?? kept;
+      this.#text = plain.toString('utf8', 0, TEXT_MAX + 1);
+      this.#isCut = plain.length > TEXT_MAX;
     }
-    const isGzip = this.#bytes[0] === 0x1f && this.#bytes[1] === 0x8b;
-    const compressed = this.#bytes;
-    const plain = isGzip
-      ? attempt(() => gunzipSync(compressed, { finishFlush: constants.Z_SYNC_FLUSH }))
-      : undefined;
-    const text = (plain ?? this.#bytes).toString('utf8', 0, TEXT_MAX + 1);
+    const text = this.#text ?? '';
     if (NOT_TEXT.test(text)) return `(${this.#length} bytes of binary data)`;
-    return this.#length > TEXT_MAX ? text.slice(0, TEXT_MAX) + CUT : cutText(text);
+    return this.#isCut ? text.slice(0, TEXT_MAX) + CUT : text;
   }
 }
 
@@ -77,22 +79,28 @@ export class RecordedRequest {
   readonly #exchange: OpenExchange;
   #body: BodyStart | undefined;
   #response: BodyStart | undefined;
+  #bodyEncoding: ContentEncoding;
+  #responseEncoding: ContentEncoding;
+  #onUnsent: (() => void) | undefined;
 
-  constructor(log: OperationLog, address: string, method: string, path: string) {
+  /** @param onUnsent is called if the request ends without a connection */
+  constructor(log: OperationLog, address: string, method: string, path: string, onUnsent?: () => void) {
+    this.#onUnsent = onUnsent;
     this.#log = log;
     this.#exchange = log.begin(address, method, path);
   }
 
   addHeader(name: string, value: unknown): void {
     const lowerName = name.toLowerCase();
+    if (lowerName === 'content-encoding') this.#bodyEncoding = String(value);
     if (USUAL_HEADER.test(lowerName)) return;
     this.#exchange.headers = [...(this.#exchange.headers ?? []), lowerName];
     if (namesSecretHeader(lowerName)) learnFromHeader(lowerName, String(value));
   }
 
-  addBody(piece: unknown): void {
+  addBody(piece: unknown, encoding = this.#bodyEncoding): void {
     if (typeof piece === 'string' || piece instanceof Uint8Array)
-      this.#exchange.body = (this.#body ??= new BodyStart()).add(piece);
+      this.#exchange.body = (this.#body ??= new BodyStart()).add(piece, encoding);
   }
 
   /** @param socket tells the node if the request has named another host, as for a virtual host */
@@ -108,17 +116,20 @@ export class RecordedRequest {
     this.#log.markSent(exchange);
   }
 
-  setStatus(status: number | undefined): void {
+  beginResponse(status: number | undefined, encoding: ContentEncoding): void {
+    this.#responseEncoding = encoding;
     // "100 Continue" is not the response.
     if (status !== undefined && status !== 100) this.#exchange.status = status;
   }
 
   addResponse(piece: unknown): void {
     if (piece instanceof Uint8Array)
-      this.#exchange.response = (this.#response ??= new BodyStart()).add(piece);
+      this.#exchange.response = (this.#response ??= new BodyStart()).add(piece, this.#responseEncoding);
   }
 
   end(error?: unknown): void {
+    if (!this.#exchange.isSent) this.#onUnsent?.();
+    this.#onUnsent = undefined;
     this.#log.end(this.#exchange, error === undefined ? undefined : describeNetworkError(error));
   }
 
@@ -162,15 +173,21 @@ interface Recorded {
 type Method = (...parameters: unknown[]) => unknown;
 
 /** A method for a recorded object. It calls `see`, and then the method of that name in the object's class. */
-function createObserver(name: string, see: (record: RecordedRequest, parameters: unknown[]) => void): Method {
+function createObserver(
+  name: string,
+  see: (record: RecordedRequest, parameters: unknown[], self: object) => void,
+): Method {
   return function (this: Required<Recorded>, ...parameters) {
-    see(this[RECORD], parameters);
+    see(this[RECORD], parameters, this);
     return (Object.getPrototypeOf(this) as Record<string, Method>)[name].apply(this, parameters);
   };
 }
 
-const WRITE = createObserver('write', (record, [piece]) => record.addBody(piece));
-const END = createObserver('end', (record, [piece]) => record.addBody(piece));
+const [WRITE, END] = ['write', 'end'].map((name) =>
+  createObserver(name, (record, [piece], request) =>
+    record.addBody(piece, (request as ClientRequest).getHeader('content-encoding')),
+  ),
+);
 const PUSH = createObserver('push', (record, [piece]) =>
   piece === null ? record.end() : record.addResponse(piece),
 );
@@ -186,7 +203,7 @@ function recordUndiciRequest(request: UndiciRequest & Recorded): void {
   if (log === undefined || request.upgrade) return;
   const origin = typeof request.origin === 'string' ? request.origin : request.origin.origin;
   const address = withPort(origin.slice(origin.indexOf('//') + 2), origin.startsWith('https'));
-  const record = new RecordedRequest(log, address, request.method, request.path);
+  const record = new RecordedRequest(log, address, request.method, request.path, countRequest());
   request[RECORD] = record;
   const { headers } = request;
   for (let at = 0; at + 1 < headers.length; at += 2) record.addHeader(String(headers[at]), headers[at + 1]);
@@ -198,7 +215,7 @@ function recordNodeRequest(request: ClientRequest & Recorded): void {
   const log = findVisit()?.log;
   if (log === undefined || request.hasHeader('upgrade')) return;
   const address = withPort(String(request.getHeader('host') ?? request.host), request.protocol === 'https:');
-  const record = new RecordedRequest(log, address, request.method, request.path);
+  const record = new RecordedRequest(log, address, request.method, request.path, countRequest());
   request[RECORD] = record;
   request.write = WRITE as typeof request.write;
   request.end = END as typeof request.end;
@@ -211,10 +228,17 @@ function recordNodeRequest(request: ClientRequest & Recorded): void {
 }
 
 function recordNodeResponse(record: RecordedRequest, response: IncomingMessage & Recorded): void {
-  record.setStatus(response.statusCode);
+  record.beginResponse(response.statusCode, response.headers['content-encoding']);
   response[RECORD] = record;
   response.push = PUSH as typeof response.push;
   response.on('aborted', () => record.end('aborted'));
+}
+
+/** The headers of undici's responses are buffers that alternate between names and values, or else an object. */
+function findUndiciEncoding(headers: IncomingMessage['headers'] | Buffer[]): ContentEncoding {
+  if (!Array.isArray(headers)) return headers['content-encoding'];
+  const at = headers.findIndex((name, place) => place % 2 === 0 && /^content-encoding$/i.test(String(name)));
+  return at < 0 ? undefined : String(headers[at + 1]);
 }
 
 /** `host:port`. A host has no port if that is the default. */
@@ -232,7 +256,8 @@ interface Message {
 const LISTENERS: Record<string, (message: Message, record: RecordedRequest | undefined) => void> = {
   'undici:request:create': ({ request }) => recordUndiciRequest(request),
   'undici:client:sendHeaders': ({ socket }, record) => record?.markSent(socket),
-  'undici:request:headers': ({ response }, record) => record?.setStatus(response.statusCode),
+  'undici:request:headers': ({ response }, record) =>
+    record?.beginResponse(response.statusCode, findUndiciEncoding(response.headers)),
   'undici:request:trailers': (_, record) => record?.end(),
   'undici:request:error': ({ error }, record) => record?.end(error),
   'http.client.request.created': ({ request }) => recordNodeRequest(request),

@@ -6,10 +6,13 @@
  *
  * A function that has done so once also handles other errors that way. So its successes and refusals after a status
  * from 500 on are then suspect too. Alone, such a status proves nothing, because a server may give it any meaning.
+ *
+ * The history is also wrong if it has one call where a driver has sent two (../driver-retries.ts).
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
 import { atFunction } from '../../base/mistake.ts';
+import { formatList } from '../../base/words.ts';
 import type { Completion, Invocation } from '../../client/client.ts';
 import type { Signatures } from '../../client/signature.ts';
 import {
@@ -33,6 +36,9 @@ const REMEDIES = {
   fail:
     'The request may have taken effect. Throw a Refusal only if the system says that nothing happened, and let other ' +
     'errors propagate.',
+  once:
+    "Turn the driver's retries off, such as with `retryStrategy: null` in ioredis. To test the system together with " +
+    "those retries, set `connections: 'kept'`.",
 };
 
 interface Suspect {
@@ -54,6 +60,7 @@ export class MisreportDetector {
   readonly #signatures: Signatures;
   readonly #concurrency: number;
   readonly #functions = new Map<string, ClientFunction>();
+  readonly #driverRetries: { readonly operation: number; readonly f: string }[] = [];
 
   constructor(signatures: Signatures, concurrency: number) {
     this.#signatures = signatures;
@@ -85,8 +92,30 @@ export class MisreportDetector {
     }
   }
 
+  addDriverRetry(operation: number, f: string): void {
+    this.#driverRetries.push({ operation, f });
+  }
+
   /** @param readHistory is called only if there are suspects, because it unpacks the history */
   conclude(readHistory: () => History): Misreport[] {
+    return [...this.#listFalseOutcomes(readHistory), ...this.#listDriverRetries()];
+  }
+
+  #listDriverRetries(): Misreport[] {
+    if (this.#driverRetries.length === 0) return [];
+    const names = formatList([...new Set(this.#driverRetries.map(({ f }) => `"${f}"`))]);
+    return [
+      {
+        operations: this.#driverRetries.map(({ operation }) => operation),
+        reported: 'once',
+        isCertain: false,
+        sentence: `The client's driver retried ${names} after lost responses, so a call may take effect twice.`,
+        remedy: REMEDIES.once,
+      },
+    ];
+  }
+
+  #listFalseOutcomes(readHistory: () => History): Misreport[] {
     return [...this.#functions].flatMap(([f, known]) =>
       (['ok', 'fail'] as const).flatMap((type) => {
         if (known.suspects[type].every(({ contradiction }) => contradiction === undefined)) return [];

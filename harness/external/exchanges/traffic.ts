@@ -43,6 +43,14 @@ export class SocketTraffic {
     this.#socket = socket;
   }
 
+  get carriesHttp(): boolean {
+    return ignored.has(this.#socket);
+  }
+
+  get hasWrittenSinceStart(): boolean {
+    return this.#socket.bytesWritten > this.#before.written && !this.carriesHttp;
+  }
+
   /** Call for each address that the socket tries. `name` is the host that was looked up, if any. */
   dial(address: string, name: string | undefined, port: number): void {
     this.#addresses = [name ?? address, address].map((host) => joinAddress(host, port));
@@ -56,7 +64,7 @@ export class SocketTraffic {
 
   write(bytes: number): void {
     const log = findVisit()?.log;
-    if (log === undefined || ignored.has(this.#socket)) return;
+    if (log === undefined) return;
     if (this.#share?.log !== log) this.#share = this.#beginShare(log);
     const share = this.#share;
     const isAnswered = this.#countReceived(share) > 0;
@@ -79,7 +87,7 @@ export class SocketTraffic {
   countSinceStart(): CountedTraffic | undefined {
     const sent = this.#socket.bytesWritten - this.#before.written;
     const received = this.#socket.bytesRead - this.#before.read;
-    return sent > 0 && received > 0 && !ignored.has(this.#socket)
+    return sent > 0 && received > 0 && !this.carriesHttp
       ? { addresses: this.#addresses, sent, received }
       : undefined;
   }

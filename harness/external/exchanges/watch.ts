@@ -89,6 +89,11 @@ export class ExchangeWatch implements LogContext {
       this.#store(this.#held.splice(0, LOGS_HELD));
   }
 
+  /** Call each time that a driver has sent this operation's request again by itself. */
+  noteDriverRetry({ operation }: OperationLog, f: string): void {
+    if (operation !== undefined) this.#detector.addDriverRetry(operation, f);
+  }
+
   /** Stores the remaining logs, with those of the functions that have never ended. */
   flush(): void {
     this.#store([...this.#held.splice(0), ...this.#running]);

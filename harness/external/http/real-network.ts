@@ -27,6 +27,6 @@ export const realNetwork: Network = {
     socket.on('error', (error) => receive({ error: messageOf(error) }));
     // An idle connection must not keep the process alive. During a request, the request's timer does.
     socket.unref();
-    return { send: (bytes) => void socket.write(bytes), close: () => void socket.destroy() };
+    return { send: (bytes) => void unwatched(() => socket.write(bytes)), close: () => void socket.destroy() };
   },
 };

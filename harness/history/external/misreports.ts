@@ -4,12 +4,13 @@
  *
  * Such an outcome may be harmless: a poll may return nothing after a timeout, and a read that timed out may count as
  * refused. So an experiment decides. A failed check is repeated with those outcomes as unknown, which is always true.
- * If the check then passes, the client has caused the violation.
+ * If the check then passes, the client has caused the violation. For a driver's retries, the repeated check gets one
+ * more call with an unknown outcome for each of them.
  */
 import { plural } from '../../base/words.ts';
 import type { Misreport, Problem, Verdict } from '../checker.ts';
 import { errorText } from '../errors.ts';
-import { type Call, type History, type Operation, callsAt } from '../operation.ts';
+import { type Call, type History, type Operation, callsAt, isClient } from '../operation.ts';
 import { problemSentence } from '../problem-kind.ts';
 
 /** The kind of each problem that is a bug in the target's client. */
@@ -26,6 +27,21 @@ export function withUnknownOutcomes(history: History, misreports: readonly Misre
     open.delete(entry.process);
     return { ...entry, type: 'info', value: invoke.value, error: entry.error ?? 'no response' };
   });
+}
+
+/** The history, with new indices, in which each retry of a driver is a new process's call with an unknown outcome. */
+export function withDriverRetries(history: History, misreports: readonly Misreport[]): History {
+  const retried = misreports.flatMap(({ operations }) => operations);
+  const retries = Map.groupBy(retried, (index) => index);
+  let process = history.reduce((last, entry) => (isClient(entry) ? Math.max(last, entry.process) : last), 0);
+  const entries = history.flatMap((entry): Operation[] => [
+    entry,
+    ...(retries.get(entry.index) ?? []).flatMap((): Operation[] => {
+      const invoke = { ...entry, process: ++process };
+      return [invoke, { ...invoke, type: 'info', error: 'no response' }];
+    }),
+  ]);
+  return entries.map((entry, index) => ({ ...entry, index }));
 }
 
 /** The first misreported operation that one of these problems names, with its misreport. */
@@ -53,19 +69,23 @@ export function findClientBug({ problems }: Pick<Verdict, 'problems'>): Problem 
  * @param call the misreported operation that this problem names, if any
  */
 export function explainMisreport(
-  { operations, sentence, remedy }: Misreport,
+  { operations, reported, sentence, remedy }: Misreport,
   violation?: Problem,
   call?: Call,
 ): Problem {
   const count = plural(operations.length, 'such outcome');
+  const isRetry = reported === 'once';
+  const correction = isRetry
+    ? `${plural(operations.length, 'retry', 'retries')} taken into account`
+    : `${count} recorded as unknown`;
   const effect =
     violation === undefined
       ? `The run has ${count}.`
-      : `With ${count} recorded as unknown, this violation disappears: ${problemSentence(violation)}`;
-  const error = call?.completion?.error;
+      : `With ${correction}, this violation disappears: ${problemSentence(violation)}`;
+  const error = isRetry ? undefined : call?.completion?.error;
   const refusal = error === undefined ? '' : ` The refusal was "${errorText(error)}".`;
   return {
-    title: 'The client has a bug',
+    title: isRetry ? "The client's driver retries" : 'The client has a bug',
     kind: CLIENT_BUG_KIND,
     sentence,
     explanation: `${remedy} ${effect}${refusal}`,

@@ -6,20 +6,22 @@
  * - the checker throws, or returns something that is not a verdict;
  * - it passes without having examined anything (history/examined.ts);
  * - it fails on a run that was cut short, and the rest of the run might have undone the violation;
- * - it fails only because the user's client has reported a wrong outcome.
+ * - it fails only because the user's client has reported a wrong outcome, or its driver has retried.
  *
  * Nothing here can stop a checker that hangs. check-run.ts does that, by calling this code in another process.
  */
 import { messageOf } from '../../base/errors.ts';
-import type { CheckContext, Checker, Problem, Verdict } from '../../history/checker.ts';
+import type { CheckContext, Checker, Misreport, Problem, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import {
   explainMisreport,
   findNamedMisreport,
+  withDriverRetries,
   withUnknownOutcomes,
 } from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { findAudit } from '../../history/recovery.ts';
+import { problemSentence } from '../../history/problem-kind.ts';
 import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { defined, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
@@ -83,7 +85,8 @@ function withStableName(problem: Problem): Problem {
 /**
  * Returns the checker's verdict, or `unknown` if the user's client has caused the violation. A *misreport* is an
  * outcome that contradicts the client's recorded traffic, such as a success without a response. A failed check is
- * repeated with those outcomes as unknown, to see whether the violation depends on them.
+ * repeated with those outcomes as unknown, to see whether the violation depends on them. If it does not, the check
+ * is repeated once more with the retries of the client's driver as calls.
  */
 async function checkAllowingForClientBugs(
   checker: Checker,
@@ -94,10 +97,51 @@ async function checkAllowingForClientBugs(
   assertVerdict(verdict);
   const { misreports = [] } = context;
   if (verdict.valid !== false || misreports.length === 0) return verdict;
-  const secondVerdict = await checker.check(withUnknownOutcomes(history, misreports), context);
-  assertVerdict(secondVerdict);
-  if (secondVerdict.valid === false) return secondVerdict;
+  const recheck = async (corrected: History): Promise<Verdict> => {
+    const again = await checker.check(corrected, context);
+    assertVerdict(again);
+    return again;
+  };
+  const retries = misreports.filter(({ reported }) => reported === 'once');
+  const outcomes = misreports.filter(({ reported }) => reported !== 'once');
+  const corrected = withUnknownOutcomes(history, outcomes);
+  const secondVerdict = outcomes.length === 0 ? verdict : await recheck(corrected);
+  if (secondVerdict.valid !== false) return blameClient(verdict, secondVerdict, outcomes, history);
+  if (retries.length === 0) return secondVerdict;
+  const thirdVerdict = await recheck(withDriverRetries(corrected, retries));
+  if (thirdVerdict.valid !== false || areRetriedMessages(secondVerdict, thirdVerdict, retries, history))
+    return blameClient(secondVerdict, thirdVerdict, retries, history);
+  // The third verdict has the indices of another history, so only its words can be shown.
+  const remaining =
+    thirdVerdict.problems.map(sanitizeProblem).map(problemSentence).at(0) ?? thirdVerdict.summary;
+  const note = `The retries of the client's driver do not explain this failure. With them, this remains: ${remaining}`;
+  return { ...secondVerdict, notes: [...(secondVerdict.notes ?? []), note] };
+}
 
+/**
+ * Whether all that remains with the retries is duplicates of the messages that were retried. The checkers of queues and
+ * logs assume that no message is sent twice, so another call with the same message does not satisfy them.
+ */
+function areRetriedMessages(
+  without: Verdict,
+  withRetries: Verdict,
+  retries: readonly Misreport[],
+  history: History,
+): boolean {
+  const isDuplicate = ({ kind }: Problem): boolean => kind === 'duplicated message';
+  const isRetried = (problem: Problem): boolean =>
+    findNamedMisreport(retries, [problem], history) !== undefined;
+  const duplicates = without.problems.filter(isDuplicate);
+  return duplicates.length > 0 && duplicates.every(isRetried) && withRetries.problems.every(isDuplicate);
+}
+
+/** @param secondVerdict is that of the history in which the `misreports` are corrected */
+function blameClient(
+  verdict: Verdict,
+  secondVerdict: Verdict,
+  misreports: readonly Misreport[],
+  history: History,
+): Verdict {
   const problems = verdict.problems.map(sanitizeProblem);
   const namedInProblem = findNamedMisreport(misreports, problems, history);
   const provenCause = namedInProblem?.misreport ?? misreports.find(({ isCertain }) => isCertain);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { gzipSync } from 'node:zlib';
+import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { RecordedRequest } from '../../../../harness/external/exchanges/http.ts';
 import { MisreportDetector } from '../../../../harness/external/exchanges/misreports.ts';
 import { OperationLog, TEXT_MAX } from '../../../../harness/external/exchanges/operation-log.ts';
@@ -8,19 +8,27 @@ import { history } from '../../checkers/histories.ts';
 const CONTEXT = { now: () => 0, findNode: (address) => address, noteSent() {}, noteSecretHeader() {} };
 
 describe('a recorded request', () => {
-  function receive(...pieces) {
+  const receive = (...pieces) => receiveEncoded(undefined, ...pieces);
+  function receiveEncoded(encoding, ...pieces) {
     const log = new OperationLog(CONTEXT, 0);
     const record = new RecordedRequest(log, 'n1', 'GET', '/');
+    record.beginResponse(200, encoding);
     for (const piece of pieces) record.addResponse(piece);
     return log.exchanges[0].response;
   }
 
   it('should join the pieces of a body, wherever they are split', () => {
-    for (const bytes of [Buffer.from('{"name":"Zoë 日本"}'), gzipSync('{"name":"Zoë 日本"}')])
+    const text = '{"name":"Zoë 日本"}';
+    const bodies = [
+      [undefined, Buffer.from(text)],
+      ['gzip', gzipSync(text)],
+      ['br', brotliCompressSync(text)],
+    ];
+    for (const [encoding, bytes] of bodies)
       for (let at = 0; at <= bytes.length; at++)
         assert.equal(
-          receive(bytes.subarray(0, at), new Uint8Array(bytes.subarray(at))),
-          '{"name":"Zoë 日本"}',
+          receiveEncoded(encoding, bytes.subarray(0, at), new Uint8Array(bytes.subarray(at))),
+          text,
         );
   });
 
