@@ -89,7 +89,7 @@ function explainViolation(
 
 /** Why the invariant counts as not tested, and the remedy. Undefined if it counts. */
 function findDoubt(outcome: InvariantOutcome): Record<'why' | 'remedy', string> | undefined {
-  const { broken, error, unclear, hasChanged, emptyTables = [] } = outcome;
+  const { broken, error, unclear, isSilent, hasChanged, emptyTables = [] } = outcome;
   if (broken !== undefined) return undefined;
   if (unclear !== undefined)
     return {
@@ -102,12 +102,19 @@ function findDoubt(outcome: InvariantOutcome): Record<'why' | 'remedy', string> 
       why: `it could not be checked at the end of the run: ${error}`,
       remedy: "See the database's log.",
     };
-  if (hasChanged) return undefined;
-  const empty = emptyTables.length === 0 ? '' : `: ${nameTables(emptyTables)} stayed empty`;
-  return {
-    why: `the data that it reads never changed${empty}`,
-    remedy: 'Add operations that change this data, or correct the query.',
-  };
+  if (isSilent)
+    return {
+      why: 'it returns nothing, and has no assertion',
+      remedy: 'Return its condition. If a function that it calls throws at a violation, return true.',
+    };
+  const empty = `${nameTables(emptyTables)} stayed empty`;
+  const remedy = 'Add operations that change this data, or correct the query.';
+  if (!hasChanged)
+    return {
+      why: `the data that it reads never changed${emptyTables.length === 0 ? '' : `: ${empty}`}`,
+      remedy,
+    };
+  return emptyTables.length === 0 ? undefined : { why: `it reads data that is missing: ${empty}`, remedy };
 }
 
 function nameTables(tables: readonly string[]): string {
@@ -124,26 +131,20 @@ function explainDoubt(outcome: InvariantOutcome): Problem[] {
   ];
 }
 
-/** What limits the evidence of an invariant that held. */
-function listNotes(outcome: InvariantOutcome): string[] {
-  const { name, broken, isSilent, emptyTables, refuted } = outcome;
-  if (broken !== undefined || findDoubt(outcome) !== undefined) return [];
+/** Such a check has read a moment that never was, or has had an error, so it is no violation. */
+function noteRetries({ name, refuted }: InvariantOutcome): string[] {
+  if (refuted === undefined) return [];
   return [
-    isSilent && 'returns nothing, so it may check nothing. Return its condition, or true.',
-    emptyTables && `reads ${nameTables(emptyTables)}, which stayed empty.`,
-    refuted && `held only on a second try in ${plural(refuted.count, 'check')}: ${refuted.why}.`,
-  ].flatMap((words) => (words === undefined ? [] : `The invariant "${name}" ${words}`));
+    `The invariant "${name}" held only on a second try in ${plural(refuted.count, 'check')}: ${refuted.why}.`,
+  ];
 }
 
-/** One note for all invariants, because an outage keeps them all from the database. */
-function describeSkipped(outcomes: readonly InvariantOutcome[], made: number): string[] {
+/** An outage keeps all invariants from the database. The last check must reach it. */
+function describeSkipped(outcomes: readonly InvariantOutcome[]): string {
   const all = outcomes.flatMap(({ skipped }) => skipped ?? []);
+  if (all.length === 0) return '';
   const count = all.reduce((sum, skipped) => sum + skipped.count, 0);
-  const checks = plural(count + made, 'check');
-  return all
-    .slice(0, 1)
-    .map(({ why }) => why.replace(/\.$/, ''))
-    .map((why) => `Invariants could not read the data in ${count} of ${checks}: ${why}.`);
+  return ` ${plural(count, 'more check')} could not read the data: ${all[0].why.replace(/\.$/, '')}.`;
 }
 
 /** Fails if an invariant on the data of an application was violated. `unknown` if one was not tested. */
@@ -160,12 +161,12 @@ export const invariants: Checker & Named<'invariants'> = {
     const problems = violations.length > 0 ? violations : outcomes.flatMap(explainDoubt);
     const checks = outcomes.reduce((sum, outcome) => sum + outcome.checks, 0);
     const evidence = outcomes.map((outcome) => [outcome.name, findDoubt(outcome)?.why ?? true] as const);
-    const notes = [...outcomes.flatMap(listNotes), ...describeSkipped(outcomes, checks)];
+    const notes = problems.length === 0 ? outcomes.flatMap(noteRetries) : [];
     return {
       valid: violations.length === 0 && (problems.length === 0 || 'unknown'),
       summary:
         problems.at(0)?.sentence ??
-        `${plural(entries.length, 'invariant')} held in ${plural(checks, 'check')}.`,
+        `${plural(entries.length, 'invariant')} held in ${plural(checks, 'check')}.${describeSkipped(outcomes)}`,
       problems,
       examined: {
         judged: checks + violations.length,

@@ -7,7 +7,8 @@
  * middle of a run still fails its checks.
  *
  * A correct read may return nothing for an empty key, and a correct `cas` anything when it matches. A system that has
- * lost all data or matches always then looks like a slip. So such results get a note, and the checkers judge them.
+ * lost all data or matches always then looks like a slip. So the checkers judge such results, and a run
+ * with many of them cannot pass.
  */
 import { inspect } from 'node:util';
 import { UsageError } from '../base/errors.ts';
@@ -19,7 +20,7 @@ import { LEAST_MS, LEAST_TIMES, type TargetBugWatch } from './mistakes.ts';
 import type { Shape, Signatures } from './signature.ts';
 import { attempt } from '../base/attempt.ts';
 
-/** Fewer doubtful results get no note, unless a violation has ended the run. */
+/** Fewer doubtful results are not reported, unless a violation has ended the run. */
 const DOUBTFUL_TIMES = 10;
 
 /** In `{ conflict: false }`, false means yes. */
@@ -81,7 +82,7 @@ export class ResultValidator {
   }
 
   /**
-   * Throws a UsageError if a function is still suspected when the run ends. Returns notes on the doubtful ones.
+   * Throws a UsageError if a function is still suspected when the run ends. Describes the doubtful ones.
    *
    * @param isCutShort whether a violation has ended the run, which a single slip may have caused
    */

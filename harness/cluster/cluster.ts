@@ -240,6 +240,8 @@ export interface Cluster extends Partial<Parts> {
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
+  /** Why a run on this cluster cannot pass, each with the remedy. */
+  readonly caveats?: readonly string[];
   /** The faults that the runtime supports, but cannot inject into this system. Each has a reason or a remedy. */
   readonly lacks?: Lacks | undefined;
   /** Internal: present if sockets and timers are simulated only for work that is passed to this function. */

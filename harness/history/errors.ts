@@ -34,6 +34,11 @@ export function isTimeout({ error }: Pick<Operation, 'error'>): boolean {
   return typeof error === 'string' && TIMEOUT.test(error);
 }
 
+/** Whether the error says that the system could not take the request, whatever its content. */
+export function isUnavailable({ error }: Pick<Operation, 'error'>): boolean {
+  return typeof error === 'string' && [TIMEOUT, NOT_SENT, /^status 50[234]\b/].some((one) => one.test(error));
+}
+
 export function isClientBug({ error }: Pick<Operation, 'error'>): boolean {
   return typeof error === 'string' && error.startsWith(CLIENT_BUG);
 }

@@ -33,7 +33,7 @@ import { type TestRequest, type StartedRun, CLIENTS_AND_NEMESIS } from './test-r
 /** What is known of a run when its cluster has stopped. */
 export interface Recording extends Pick<
   DriveOutcome,
-  'faults' | 'problems' | 'notes' | 'passNotes' | 'stopped' | 'watched' | 'misreports' | 'leaders'
+  'faults' | 'problems' | 'notes' | 'passNotes' | 'caveats' | 'stopped' | 'watched' | 'misreports' | 'leaders'
 > {
   /** Milliseconds since the epoch at time 0 of the history. Absent if the test never began. */
   readonly startedMs?: number;

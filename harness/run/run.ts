@@ -80,7 +80,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   writeRunJson(directory, RUN_FILES.plan, plan);
 
   const recording = await recordHistory(request, log, exchangeSpool);
-  const { faults, startedMs, passNotes, error } = recording;
+  const { faults, startedMs, passNotes, caveats, misreports, error } = recording;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = [];
   if (error !== undefined || signal.aborted) gaps.push('history');
@@ -104,7 +104,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   const stopped = signal.aborted ? undefined : recording.stopped;
   const problems = [...recording.problems, ...log.problems];
   const judged = buildResults(
-    { plan, target, history, logs, checks, faults, stopped, problems, passNotes },
+    { plan, target, history, logs, checks, faults, stopped, problems, passNotes, caveats, misreports },
     { ...recording, gaps },
   );
 

@@ -440,6 +440,8 @@ export interface RunResults {
   readonly watched?: readonly string[];
   /** The outcomes that the client has reported although its exchanges do not support them, if any. */
   readonly misreports?: readonly Misreport[];
+  /** What the run has seen outside its history that rules out a pass, with the remedy. */
+  readonly caveats?: readonly string[];
   /** The first leader, and each node that took over. Absent if no node was seen to lead, and in older results. */
   readonly leaders?: readonly Leadership[] | undefined;
   /** Nanoseconds from the first operation to the last. */

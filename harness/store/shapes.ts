@@ -323,6 +323,7 @@ const resultsShape = z.object({
       }),
     )
     .optional(),
+  caveats: z.array(z.string()).optional(),
   leaders: z.array(z.object({ node: z.string(), time: z.number() })).optional(),
   shown: shownShape.optional(),
   durationNs: z.number(),

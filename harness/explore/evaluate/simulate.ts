@@ -217,7 +217,7 @@ export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: numb
   const logs = downgradeExpectedErrors(run.logs, run.faults);
   const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
   const checks = await checkInThisThread({ ...run, logs }, testbed.target, checkers, timeoutMs);
-  const plan = { ...run.plan, final: run.scenario.final };
+  const plan = { ...run.plan, final: run.scenario.final, operations: run.scenario.operations };
   const judgement = judgeRun({ ...run, plan, target: testbed.target, checks });
   return { ...judgement, problems: judgement.problems.map(formatProblem) };
 }

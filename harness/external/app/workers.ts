@@ -20,10 +20,11 @@ export class Workers {
     this.#unconnected = listNodes(roles, ({ runs }) => runs === 'background');
   }
 
-  get notes(): string[] {
+  get caveats(): string[] {
     return this.#unconnected.map(
       (node) =>
-        `The worker ${node} never connected to a service at the address that it was given, so it was not tested.`,
+        `The worker ${node} never connected to a service at the address that it was given, so it was not tested. ` +
+        'Make it use that address, or remove the worker.',
     );
   }
 

@@ -26,6 +26,7 @@ import {
 } from '../../history/external/exchange.ts';
 import type { Misreport } from '../../history/checker.ts';
 import { type History, type Operation, callsAt } from '../../history/operation.ts';
+import { isRead } from '../../history/reads.ts';
 import type { OperationLog } from './operation-log.ts';
 
 /** The first successes of a function show which of its requests decide an operation. */
@@ -153,12 +154,17 @@ export class MisreportDetector {
     const { value, returns } = Object.hasOwn(this.#signatures, f)
       ? this.#signatures[f]
       : { value: undefined, returns: undefined };
-    const onlyWrites = value !== undefined && returns === undefined;
+    const [{ invoke }] = callsAt([first.operation], history);
+    // A poll may return nothing after a timeout, and a read that timed out may count as refused.
+    const isAlwaysWrong =
+      type === 'ok'
+        ? isRead(invoke) || (invoke.value !== null && returns === undefined)
+        : value !== undefined && returns === undefined;
     return {
       operations: [...new Set([first.operation, ...recorded])],
       reported: type,
-      // In another protocol, the bytes may have been a handshake.
-      isCertain: type === 'fail' && onlyWrites && first.contradiction.traffic === undefined,
+      // In another protocol, the bytes may have been a handshake, or a driver may have sent them again unseen.
+      isCertain: isAlwaysWrong && first.contradiction.traffic === undefined,
       sentence:
         `The client's function "${f}"${atFunction(known.code)} reported ${reported}: ` +
         `${describeExchange(first.contradiction)}.`,

@@ -19,7 +19,9 @@ export interface ExchangeSink {
 
 export interface ExchangeFindings {
   readonly misreports: readonly Misreport[];
-  /** What limits a pass. */
+  /** Why the run cannot pass. */
+  readonly caveats: readonly string[];
+  /** What a pass does not cover. */
   readonly notes: readonly string[];
 }
 
@@ -56,6 +58,8 @@ export class ExchangeWatch implements LogContext {
     { readonly isInstant: () => boolean; readonly wereAllDead: boolean }
   >();
   #operations = 0;
+  #hasFailure = false;
+  #hasSuccessDuringKill = false;
 
   constructor(system: SystemAccess, now: () => number, detector: MisreportDetector, sink?: ExchangeSink) {
     this.#system = system;
@@ -84,7 +88,8 @@ export class ExchangeWatch implements LogContext {
   end(log: OperationLog, invocation: Invocation, completion: Completion | undefined, code: unknown): void {
     log.settle();
     if (completion !== undefined) this.#detector.add(invocation, completion, log, code);
-    if (this.#reached.size === 0 && completion?.type === 'ok') this.#addUnseen(log);
+    if (completion?.type !== 'ok') this.#hasFailure = true;
+    else if (this.#reached.size === 0) this.#addUnseen(log);
     if (this.#running.delete(log) && this.#held.push(log) >= 2 * LOGS_HELD)
       this.#store(this.#held.splice(0, LOGS_HELD));
   }
@@ -100,13 +105,14 @@ export class ExchangeWatch implements LogContext {
     this.#running.clear();
   }
 
-  conclude(readHistory: () => History): ExchangeFindings {
+  /** @param hasLeader whether the system is known to have a leader, to which a client may send everything */
+  conclude(readHistory: () => History, hasLeader: boolean): ExchangeFindings {
     const untouched = this.#findUntouchedCluster();
-    if (untouched !== undefined) return { misreports: [untouched], notes: [] };
+    if (untouched !== undefined) return { misreports: [untouched], caveats: [], notes: [] };
     const misreports = this.#detector.conclude(readHistory);
-    // A false success counts as service under faults. A false refusal only makes the checks stricter.
-    const successes = misreports.flatMap(({ reported, sentence }) => (reported === 'ok' ? sentence : []));
-    return { misreports, notes: [...successes, ...this.#describeUnreachedNodes()] };
+    const hasFewOperations = this.#operations < OPERATIONS_PER_NODE_MIN * this.#system.entries.length;
+    const reach = this.#reached.size === 0 ? this.#judgeUnseenClient() : this.#judgeUnreachedNodes(hasLeader);
+    return { misreports, caveats: [], notes: [], ...(!hasFewOperations && reach) };
   }
 
   #store(logs: readonly OperationLog[]): void {
@@ -130,6 +136,7 @@ export class ExchangeWatch implements LogContext {
     const start = this.#startsUnseen.get(log);
     if (start === undefined || log.operation === undefined) return;
     this.#unseen.operations.push(log.operation);
+    if (this.#system.entries.some((node) => this.#system.isKilled(node))) this.#hasSuccessDuringKill = true;
     if (start.isInstant()) this.#unseen.instant++;
     if (start.wereAllDead && this.#areAllDead()) this.#unseen.amongDead++;
   }
@@ -155,21 +162,27 @@ export class ExchangeWatch implements LogContext {
     return this.#foreign.size === 0 ? '' : ` (the requests went to ${listFew([...this.#foreign])})`;
   }
 
-  #describeUnreachedNodes(): string[] {
-    const { entries } = this.#system;
-    if (this.#operations < OPERATIONS_PER_NODE_MIN * entries.length) return [];
-    if (this.#reached.size === 0)
-      return [
-        `No request was seen to reach a node${this.#describeForeign()}. Check that the client talks to the cluster; ` +
-          'splitbrain cannot follow a proxy, a native driver or a child process.',
-      ];
-    const unreached = entries.filter((node) => !this.#reached.has(node));
+  /** A client whose requests cannot be seen shows by its errors that it depends on the cluster. */
+  #judgeUnseenClient(): Partial<ExchangeFindings> {
+    const unseen = `No request was seen to reach a node${this.#describeForeign()}`;
+    if (this.#hasFailure || !this.#hasSuccessDuringKill)
+      return { notes: [`${unseen}: splitbrain cannot follow a proxy, a native driver or a child process.`] };
+    const remedy =
+      'Check that the client talks to the cluster. If it does, add kill:all to the faults to show that.';
+    return { caveats: [`${unseen}, and no operation failed although nodes were killed. ${remedy}`] };
+  }
+
+  #judgeUnreachedNodes(hasLeader: boolean): Partial<ExchangeFindings> {
+    const unreached = this.#system.entries.filter((node) => !this.#reached.has(node));
     // A foreign address may lead to any node.
-    if (unreached.length === 0 || this.#foreign.size > 0) return [];
-    const reached = formatList(entries.filter((node) => this.#reached.has(node)));
-    return [
-      `Some nodes got no request: ${formatList(unreached)}. Their responses were not tested, because the client ` +
-        `sent everything to ${reached || formatList([...this.#reached])}.`,
-    ];
+    if (unreached.length === 0 || this.#foreign.size > 0) return {};
+    const finding =
+      `Some nodes got no request: ${formatList(unreached)}. ` +
+      `The client sent everything to ${formatList([...this.#reached].sort())}.`;
+    // A client that has used several nodes chooses among them, as by the shard of a key.
+    if (hasLeader || this.#reached.size > 1) return { notes: [finding] };
+    const remedy =
+      'Send each request to the address in `reach`. If only a primary serves clients, name it with `leads`.';
+    return { caveats: [`${finding} ${remedy}`] };
   }
 }

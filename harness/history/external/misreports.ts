@@ -44,6 +44,12 @@ export function withDriverRetries(history: History, misreports: readonly Misrepo
   return entries.map((entry, index) => ({ ...entry, index }));
 }
 
+/** The history in which false successes have unknown outcomes. A false refusal only makes the checks stricter. */
+export function withoutFalseSuccesses(history: History, misreports: readonly Misreport[] = []): History {
+  const successes = misreports.filter(({ reported }) => reported === 'ok');
+  return successes.length === 0 ? history : withUnknownOutcomes(history, successes);
+}
+
 /** The first misreported operation that one of these problems names, with its misreport. */
 export function findNamedMisreport(
   misreports: readonly Misreport[],

@@ -3,6 +3,7 @@
  * recorded during the run. A run calls this at its end, and `splitbrain check` when it checks a stored run again.
  */
 import { defined } from '../../base/json.ts';
+import { withoutFalseSuccesses } from '../../history/external/misreports.ts';
 import { countOutcomes } from '../../history/operation.ts';
 import type { RunResults, TestPlan } from '../../store/results.ts';
 import { summarize } from './summary.ts';
@@ -20,7 +21,7 @@ export function buildResults(
   evidence: Evidence & { readonly plan: TestPlan },
   details: RunDetails,
 ): RunResults {
-  const { plan, target, history, faults } = evidence;
+  const { plan, target, history, faults, caveats } = evidence;
   const judgement = judgeRun(evidence);
   const { valid, checks, claims, service, shown } = judgement;
   const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = details;
@@ -33,10 +34,10 @@ export function buildResults(
     claims,
     checks,
     faults,
-    counts: countOutcomes(history),
+    counts: countOutcomes(withoutFalseSuccesses(history, misreports)),
     service,
     shown,
-    ...defined({ startedMs, watched, misreports, leaders }),
+    ...defined({ startedMs, watched, misreports, caveats, leaders }),
     durationNs: history.at(-1)?.time ?? 0,
     ...defined({ stopped }),
     ...(notes.length > 0 && { notes }),

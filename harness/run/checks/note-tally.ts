@@ -1,6 +1,6 @@
 /**
- * Sums up the notes (notes.ts) of the many runs of a search or a suite, as in "In 3 of 10 runs: No failover happened:
- * …".
+ * Sums up the notes (notes.ts) of the many runs of a search or a suite, as in "In 3 of 10 runs: The supervisor
+ * restarted …".
  *
  * The same note differs from run to run in its numbers and details. So notes are grouped by their *template*, which is
  * the text without those parts, and the first run's text stands for the group.

@@ -1,6 +1,6 @@
 /**
- * Notes are sentences that change no verdict, but that the reader of a pass must see: what a run could not test, and
- * what it has excused. An example is "No failover happened: …".
+ * Notes are sentences that change no verdict: what a run has excused, what its runtime cannot test, and what may explain
+ * its failure. A note never takes a pass back. Whatever makes a pass wrong or empty belongs in verdicts.ts.
  *
  * `listNotes` derives them from the record of one run, for verdicts.ts. It reads no files, so a simulation in memory
  * has the same notes. note-tally.ts sums up the notes of many runs. Each `describe…` function returns one note or none.
@@ -13,7 +13,6 @@ import {
   MILD_FAULTS,
   NO_INNER_RACES,
   SERVICES,
-  type ServiceUse,
   backgroundEntries,
 } from '../../history/external/background.ts';
 import type { CheckContext, Validity } from '../../history/checker.ts';
@@ -35,15 +34,14 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
   const { target, history, logs, checks } = run;
   const isExternal = target.system !== undefined;
   // Only an application's history has this entry.
-  const serviceUse = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value;
+  const isApplication = backgroundEntries(history, SERVICES).length > 0;
   return [
     // A node program's timeouts say nothing, because the simulator loses its messages even without a fault.
-    ...(isExternal ? describeTimeouts(run) : []),
-    ...(serviceUse === undefined ? [] : describeSimulatedDatabase(run, valid)),
+    ...(isExternal && valid !== true ? describeTimeouts(run) : []),
+    ...(isApplication ? describeSimulatedDatabase(run, valid) : []),
     ...(isExternal ? describeUnobservedFailover(run) : []),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
-    ...(valid === true ? describeUnusedServices(serviceUse ?? {}) : []),
   ];
 }
 
@@ -56,12 +54,6 @@ function describeSimulatedDatabase({ plan, target: { system } }: NotedRun, valid
   // In a suite, a run with a known failure may count as a pass too.
   const mayPass = valid === true || plan.known !== undefined;
   return mayPass ? [NO_INNER_RACES] : [];
-}
-
-function describeUnusedServices(serviceUse: ServiceUse): string[] {
-  return Object.entries(serviceUse)
-    .filter(([, wasUsed]) => !wasUsed)
-    .map(([name]) => `No instance connected to the service "${name}" at the address that it was given.`);
 }
 
 /**
@@ -111,15 +103,17 @@ function describeTimeouts(run: NotedRun): string[] {
 
 /**
  * If the leader of real nodes is unknown, faults hit single nodes in turn, and wait for other nodes to take over their
- * keys. Returns a note if none of those faults has seen that happen.
+ * keys. Returns a note if the other nodes have served every time without that, as those of a leaderless system do.
  */
 function describeUnobservedFailover({ faults }: NotedRun): string[] {
   const holds = faults.flatMap(({ hold }) => hold ?? []);
-  const sawNothing = holds.every(({ leader, isObserved }) => leader === undefined && isObserved === false);
+  const sawNothing = holds.every(
+    ({ leader, isObserved, isReached }) => leader === undefined && isObserved === false && isReached,
+  );
   if (holds.length === 0 || !sawNothing) return [];
   return [
-    `No failover was observed: in ${plural(holds.length, 'attack')} on single nodes, no key stopped working and was ` +
-      'then served by other nodes. Add `leads` to the system, or set `hasNoElections` if it has no leaders.',
+    `No failover was observed: the other nodes served all keys during ${plural(holds.length, 'attack')} on single ` +
+      'nodes. Add `leads` to the system, or set `hasNoElections` if it has no leaders.',
   ];
 }
 

@@ -6,7 +6,8 @@
  * - the checker throws, or returns something that is not a verdict;
  * - it passes without having examined anything (history/examined.ts);
  * - it fails on a run that was cut short, and the rest of the run might have undone the violation;
- * - it fails only because the user's client has reported a wrong outcome, or its driver has retried.
+ * - it fails only because the user's client has reported a wrong outcome, or its driver has retried;
+ * - it passes, but the client has reported successes that are certainly false.
  *
  * Nothing here can stop a checker that hangs. check-run.ts does that, by calling this code in another process.
  */
@@ -96,6 +97,7 @@ async function checkAllowingForClientBugs(
   const verdict = await checker.check(history, context);
   assertVerdict(verdict);
   const { misreports = [] } = context;
+  if (verdict.valid === true) return rejectFalseSuccesses(verdict, misreports);
   if (verdict.valid !== false || misreports.length === 0) return verdict;
   const recheck = async (corrected: History): Promise<Verdict> => {
     const again = await checker.check(corrected, context);
@@ -153,6 +155,16 @@ function blameClient(
   const cause = provenCause ?? misreports.find(({ reported }) => reported === 'ok') ?? misreports[0];
   const problem = explainMisreport(cause, problems.at(0), namedInProblem?.call);
   return { valid: 'unknown', summary: cause.sentence, problems: [problem] };
+}
+
+/**
+ * A client that turns errors into successes hides them from every checker, and from the run, which then neither waits
+ * for a recovery nor retries a final read. So no check can pass.
+ */
+function rejectFalseSuccesses(verdict: Verdict, misreports: readonly Misreport[]): Verdict {
+  const cause = misreports.find(({ reported, isCertain }) => reported === 'ok' && isCertain);
+  if (cause === undefined) return verdict;
+  return { valid: 'unknown', summary: cause.sentence, problems: [explainMisreport(cause)] };
 }
 
 /** Throws a TypeError unless a checker has returned a well-formed verdict. */

@@ -8,6 +8,8 @@
  */
 import { type Environment, describeVariables } from '../../base/environment.ts';
 import { formatList } from '../../base/words.ts';
+import { type History, isClient } from '../../history/operation.ts';
+import { isRead } from '../../history/reads.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
@@ -91,6 +93,30 @@ export function explainNothingTested(
   const untestedClaim = claims.find(({ why }) => why !== undefined);
   if (untestedClaim === undefined) return `${lack}, because none of them applies to this history`;
   return `${lack}; "${untestedClaim.property}": ${untestedClaim.why}`;
+}
+
+interface RunWithHistory extends Omit<JudgedRun, 'checks'> {
+  readonly plan: JudgedRun['plan'] & { readonly operations?: unknown };
+  readonly history: History;
+}
+
+/** Without an acknowledged write, every read of the initial state is right, and no fault has anything to lose. */
+export function explainNoWrite({ plan, target, history }: RunWithHistory): string | undefined {
+  if (!findRunTraits(plan).hasClients) return undefined;
+  const isWrite = (entry: History[number]): boolean => isClient(entry) && !isRead(entry);
+  if (history.some((entry) => entry.type === 'ok' && isWrite(entry))) return undefined;
+  if (history.some(isWrite)) return 'no write was acknowledged, so there was nothing to lose; see the errors';
+  // A repro lists its operations, and its bug may need no write. A workload may have none either.
+  const { operations = {} } = target.workloads.find(({ name }) => name === plan.workload) ?? {};
+  const hasWrites = Object.keys(operations).some((f) => !isRead({ f, value: null }));
+  return hasWrites && plan.operations === undefined
+    ? "no write was sent, so there was nothing to lose; raise --time-limit, or check the workload's generator"
+    : undefined;
+}
+
+/** Turns a caveat into a reason. Each caveat begins with an ordinary word, and not with a name. */
+export function toClause(caveat: string): string {
+  return caveat.charAt(0).toLowerCase() + caveat.slice(1).replace(/\.$/, '');
 }
 
 /** A target that does not claim to recover violates no claim by staying down, but it does not pass either. */

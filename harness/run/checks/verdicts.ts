@@ -8,6 +8,8 @@
  * - a checker examined nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
  * - no claim was tested (claims.ts), or no check of the workload decides (unknown-reasons.ts);
  * - acknowledged writes were not read back by the final reads, so they may be lost;
+ * - no write was acknowledged;
+ * - the run has a *caveat*: it has seen something outside its history, such as a worker that never connected;
  * - the system hardly served its clients (service.ts), or did not recover;
  * - a fault was injected or healed, and no probe confirmed that;
  * - the run has not shown what its plan requires (requirements.ts);
@@ -15,8 +17,14 @@
  * - the run was cut short (drive/cut.ts), or the harness had a problem.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
-import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
-import { findClientBug } from '../../history/external/misreports.ts';
+import {
+  type CheckContext,
+  type Misreport,
+  type Problem,
+  type Validity,
+  worst,
+} from '../../history/checker.ts';
+import { findClientBug, withoutFalseSuccesses } from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
@@ -44,6 +52,8 @@ import {
   describeUnmetRequirements,
   explainNothingTested,
   explainNoRecovery,
+  explainNoWrite,
+  toClause,
   explainOtherEnvironment,
   describeUnconfirmedFaults,
 } from './unknown-reasons.ts';
@@ -59,6 +69,8 @@ export interface Evidence {
     > & {
       /** False if shrinking has removed the final operations, which read the data back after the faults. */
       readonly final?: boolean;
+      /** Present if the run's operations are listed, as in a repro, and not generated. */
+      readonly operations?: unknown;
     };
   readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers'>;
   readonly history: History;
@@ -69,6 +81,10 @@ export interface Evidence {
   readonly stopped?: EarlyStop | undefined;
   /** Failures of the harness, such as logs that could not be collected. */
   readonly problems: readonly Problem[];
+  /** The outcomes that the client has reported although its exchanges do not support them. */
+  readonly misreports?: readonly Misreport[] | undefined;
+  /** Sentences that say why the run cannot pass, and that may explain its failure. */
+  readonly caveats?: readonly string[] | undefined;
   /** Notes that matter only if the run passes. */
   readonly passNotes?: readonly string[] | undefined;
 }
@@ -95,8 +111,9 @@ const SERVICE_WITHOUT_CLIENTS: ServiceJudgement = {
 };
 
 /** Judges a run whose checkers have finished. It only reads `evidence`, so a stored run can be judged again. */
-export function judgeRun(evidence: Evidence): Judgement {
-  const { plan, history, faults, stopped } = evidence;
+export function judgeRun(recorded: Evidence): Judgement {
+  const evidence = { ...recorded, history: withoutFalseSuccesses(recorded.history, recorded.misreports) };
+  const { plan, history, faults, stopped, caveats = [] } = evidence;
   const cut = findCut(history);
   const ranToItsEnd = stopped === undefined && cut === undefined;
   const hadFinalReads = ranToItsEnd && plan.final !== false;
@@ -110,11 +127,13 @@ export function judgeRun(evidence: Evidence): Judgement {
   const unknownReasons = [
     plan.originalEnvironment && explainOtherEnvironment(plan.originalEnvironment),
     cut?.why,
+    ...caveats.map(toClause),
     ...describeUnconfirmedFaults(faults),
     describeUnmetRequirements(plan, runEvidence),
     explainNothingTested(evidence, claims),
     poorServiceReason,
     explainNoRecovery(checks, claims),
+    explainNoWrite(evidence),
   ].filter((reason) => reason !== undefined);
   const decidingChecks = checks.filter((check) => decides(check.checker, claims));
   const unknownCheck = decidingChecks.find(({ valid }) => valid === 'unknown');
@@ -130,7 +149,11 @@ export function judgeRun(evidence: Evidence): Judgement {
     whyIncomplete: stopped?.why ?? whyNoPass,
     whyNotReadBack: couldReadBack ? findUnreadWrites(decidingChecks) : undefined,
   });
-  const notes = [...(valid === true ? (evidence.passNotes ?? []) : []), ...listNotes(evidence, valid)];
+  const notes = [
+    ...(valid === true ? (evidence.passNotes ?? []) : []),
+    ...(valid === false ? caveats : []),
+    ...listNotes(evidence, valid),
+  ];
   return {
     valid,
     checks: sortForHeadline(checks, evidence),

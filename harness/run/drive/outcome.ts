@@ -5,13 +5,14 @@
 import { defined } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
 import { NO_LEADS } from '../../external/probes.ts';
+import { hasLeadsFunction } from '../kind.ts';
 import type { LiveRun } from './live-run.ts';
 import type { DriveOutcome } from './request.ts';
 
 /**
  * Adds the problems that are known only at the end to the run, and returns the run's outcome.
  *
- * @param clientWarnings sentences about the results that the clients have returned
+ * @param clientWarnings sentences about results of the clients that cannot be trusted
  */
 export function concludeRun(run: LiveRun, clientWarnings: readonly string[] = []): DriveOutcome {
   if (run.request.signal.aborted) run.addProblem('Interrupted', 'The run was stopped before its time limit.');
@@ -22,19 +23,21 @@ export function concludeRun(run: LiveRun, clientWarnings: readonly string[] = []
 
 function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): DriveOutcome {
   const { lacks } = run.cluster;
-  const notes = [...clientWarnings, ...listClusterNotes(run)];
+  const hasLeader = hasLeadsFunction(run.request.target) || run.failovers.leaders.hasSeenLeader;
   // `exchanges` has recorded the requests and responses of an external system's clients.
-  const { misreports = [], notes: passNotes = [] } =
-    run.clients.exchanges?.conclude(() => run.recorder.operations) ?? {};
+  const findings = run.clients.exchanges?.conclude(() => run.recorder.operations, hasLeader);
+  const { misreports = [], notes: passNotes = [] } = findings ?? {};
+  const caveats = [...clientWarnings, ...(findings?.caveats ?? []), ...(run.cluster.caveats ?? [])];
   return {
     ...(misreports.length > 0 && { misreports }),
     ...(passNotes.length > 0 && { passNotes }),
+    ...(caveats.length > 0 && { caveats }),
     startedMs: run.startedMs,
     faults: [...run.nemesis.records],
     leaders: run.failovers.listLeaders(),
     actualSchedule: run.nemesis.injectedSchedule,
     problems: [...run.problems],
-    notes,
+    notes: listClusterNotes(run),
     keyPrefix: run.cluster.system?.keyPrefix ?? '',
     ...defined({ lacks, watched: run.watchedInvariants, stopped: run.earlyStopper.violation }),
   };

@@ -88,6 +88,8 @@ export interface DriveOutcome {
   readonly notes: readonly string[];
   /** Sentences for the user that are shown only if the run passes. */
   readonly passNotes?: readonly string[];
+  /** Sentences that say why the run cannot pass, and that may explain its failure. */
+  readonly caveats?: readonly string[];
   /** Outcomes that a client reported although its recorded requests and responses contradict them. */
   readonly misreports?: readonly Misreport[];
   /** The faults that could not be injected into this system, each with the reason. */

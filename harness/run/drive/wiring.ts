@@ -47,7 +47,7 @@ export function createServiceRecord(
 ): ServiceRecord | undefined {
   const { mayFail = [] } = workload;
   const repeatable = listRepeatable(workload);
-  return plan.audit && new ServiceRecord({ mayFail, repeatable }, faults);
+  return plan.audit && new ServiceRecord({ mayFail, repeatable, inherited: workload.repeatable }, faults);
 }
 
 export function createNemesis(parts: BaseParts): Nemesis {

@@ -10,7 +10,7 @@ import type { Invocation } from '../../client/client.ts';
 import { type Generator, fromFunction, onThreads } from '../../generator/index.ts';
 import type { Operation, ProcessId } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
-import { isRead } from './reads.ts';
+import { isRead } from '../../history/reads.ts';
 
 /** Only this many client threads read, because each of them opens a connection to each node. */
 const READERS_MAX = 8;

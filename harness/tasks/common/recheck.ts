@@ -99,6 +99,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
     startedMs,
     watched,
     misreports,
+    caveats,
     harnessProblems: problems,
     gaps = [],
   } = run.results;
@@ -122,7 +123,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
       : await checkInThisThread({ ...recorded, plan }, target, checkers, timeoutMs);
   const placed = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
   const checks = await addStatements(placed, run.directory, { history, startedMs });
-  return { plan, target, history, logs, checks, faults, stopped, problems };
+  return { plan, target, history, logs, checks, faults, stopped, problems, misreports, caveats };
 }
 
 /** A failed check if a simulated node crashed or blocked the harness's process. The history cannot show that. */

@@ -9,7 +9,7 @@ import { type Operation, isClient } from '../../../history/operation.ts';
 import type { Outage } from '../../../history/recovery.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { ServiceRecord } from '../../phases/audit/service-record.ts';
-import { isRead } from '../../phases/reads.ts';
+import { isRead } from '../../../history/reads.ts';
 import type { UnreadKey } from '../../phases/unread-keys.ts';
 import type { OperationSink } from '../interpreter.ts';
 import type { LiveRun } from '../live-run.ts';

@@ -7,7 +7,7 @@
  */
 import { defined } from '../../../base/json.ts';
 import type { Invocation } from '../../../client/client.ts';
-import { describeErrorKind } from '../../../history/errors.ts';
+import { describeErrorKind, isUnavailable } from '../../../history/errors.ts';
 import type { Operation, ProcessId } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { Activity } from '../../phases/audit/activity.ts';
@@ -82,7 +82,8 @@ export class Visit implements OperationSink {
     const isAtServingNode = servingNode === undefined || servingNode === node;
     // A demand with a symptom only has to stop failing in that way. A follower's refusal does not show that.
     const hasLostSymptom = demand.symptom !== undefined && describeErrorKind(completion) !== demand.symptom;
-    if (serviceRecord.isServed(completion) || (isAtServingNode && hasLostSymptom)) {
+    const hasResponded = demand.isTentative === true && !isUnavailable(completion);
+    if (serviceRecord.isServed(completion) || (isAtServingNode && (hasLostSymptom || hasResponded))) {
       this.#successes++;
       open.markMet(demand);
     } else {

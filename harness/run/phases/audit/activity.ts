@@ -29,6 +29,8 @@ export interface Failures {
   invoke: Operation;
   /** How many of the failed operations ran while no fault was active. */
   faultFreeCount: number;
+  /** How many of the failures no fault can explain, because none had begun or ended since the last success. */
+  unprovokedCount: number;
 }
 
 /** The outcomes of one kind of operation: in total, on one key, at one node, or on one key at one node. */
@@ -43,13 +45,15 @@ export class Tally {
     this.failing = undefined;
   }
 
-  addFailure(invoke: Operation, failure: Operation, { kind, isFaultFree }: FailureDetails): void {
-    this.failing ??= { firstByKind: new Map(), last: failure, invoke, faultFreeCount: 0 };
+  addFailure(invoke: Operation, failure: Operation, details: FailureDetails): void {
+    const { kind, isFaultFree, faultChangedNs } = details;
+    this.failing ??= { firstByKind: new Map(), last: failure, invoke, faultFreeCount: 0, unprovokedCount: 0 };
     const { failing } = this;
     if (!failing.firstByKind.has(kind)) failing.firstByKind.set(kind, failure);
     failing.last = failure;
     failing.invoke = invoke;
     if (isFaultFree) failing.faultFreeCount++;
+    if ((this.served?.time ?? 0) >= faultChangedNs) failing.unprovokedCount++;
   }
 }
 
@@ -58,6 +62,8 @@ interface FailureDetails {
   readonly kind: string;
   /** Whether no fault was active while the operation ran. */
   readonly isFaultFree: boolean;
+  /** When a fault last began or ended, or 0 before the first fault that could break something. */
+  readonly faultChangedNs: number;
 }
 
 /** The last two different nodes that have served a key within one period without faults. */

@@ -7,7 +7,8 @@
  * *final reads*, with which the workload reads each key at the end, and the successful operations that the workload
  * calls `repeatable`. Any other invocation is demanded only if the clients' own attempts have kept failing, and it only
  * has to stop failing in that way. For example, a second `release` of a lock may be refused, but must not keep timing
- * out.
+ * out. A copy of a workload with another generator may have values that work only once, so the repeats of its inherited
+ * `repeatable` operations are *tentative*: any response meets them, unless it says that the system is unavailable.
  */
 import type { Random } from '../../../base/random.ts';
 import { describeErrorKind, isRefused } from '../../../history/errors.ts';
@@ -39,6 +40,8 @@ export interface Demand {
   readonly node: NodeId | undefined;
   /** Whether the operation is a final read. Only such repeats may join the history. */
   readonly isFinalRead?: boolean;
+  /** Whether any outcome meets the demand, except one that says that the system is unavailable. */
+  readonly isTentative?: boolean;
   /** The kind of failure that the clients kept getting. If it is present, any other outcome meets the demand. */
   readonly symptom?: string;
   /**
@@ -144,9 +147,12 @@ export class Demands {
     const finalRead = (key ?? activity.findKey(served?.key))?.finalRead;
     if (finalRead !== undefined) return { ...scope, invoke: finalRead, isFinalRead: true };
     if (served !== undefined && record.isRepeatable(activity)) return { ...scope, invoke: served };
-    if (failing === undefined || !this.#suggestsDamage(activity, failing, served)) return undefined;
-    const symptom = describeErrorKind(failing.last);
-    return { ...scope, invoke: failing.invoke, symptom, successfulInvoke: served };
+    if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
+      const symptom = describeErrorKind(failing.last);
+      return { ...scope, invoke: failing.invoke, symptom, successfulInvoke: served };
+    }
+    const isTentative = served !== undefined && record.isTentativelyRepeatable(activity);
+    return isTentative ? { ...scope, invoke: served, isTentative } : undefined;
   }
 
   /** Whether these failures of the clients' own attempts look like lasting damage. */

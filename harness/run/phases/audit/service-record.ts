@@ -4,7 +4,7 @@
  * what must work again (demands.ts). Before the audit, the workload's *final operations* read every key.
  *
  * A *refusal* is a response that declines a request. A refusal may be normal, as when a shop is sold out. The record
- * does not use status codes to decide that: it learns from the history which refusals also occur without faults.
+ * does not use status codes to decide that: it learns from the history which refusals are normal (normal-refusals.ts).
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import type { Json } from '../../../base/json.ts';
@@ -14,9 +14,10 @@ import { PROGRESS_STOP } from '../../../history/progress.ts';
 import { MAY_FAIL } from '../../../history/stalls.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { toKeyId } from '../key-id.ts';
-import { isRead } from '../reads.ts';
+import { isRead } from '../../../history/reads.ts';
 import type { Workload } from '../../target/workload.ts';
 import { Activity, KeyRecord, Tally } from './activity.ts';
+import { NormalRefusals } from './normal-refusals.ts';
 
 interface NodeCounts {
   /** The number of the node's successes before the first fault. */
@@ -32,6 +33,11 @@ export interface FaultState {
   readonly isFaultFree: () => boolean;
   /** Whether a fault has begun that could break something. */
   readonly hasHadFault: () => boolean;
+}
+
+interface RecordedWorkload extends Pick<Workload, 'mayFail' | 'repeatable'> {
+  /** The operations that were `repeatable` in the workload from which this one was copied with another generator. */
+  readonly inherited?: readonly string[] | undefined;
 }
 
 /** A completed operation, with the places in the record that it belongs to. */
@@ -54,10 +60,10 @@ export class ServiceRecord {
   readonly #invoked = new Map<ProcessId, Operation>();
   /** The keys with an acknowledged write, by `toKeyId`. */
   readonly #written = new Set<string>();
-  /** The kinds of refusal that come from the data and not from a fault, as when a shop is sold out. */
-  readonly #normalRefusals = new Set<string>();
+  readonly #normalRefusals = new NormalRefusals();
   readonly #mayFail: readonly string[];
   readonly #repeatable: readonly string[];
+  readonly #inherited: readonly string[];
   readonly #faults: FaultState;
   /** When a fault last began or ended. */
   #faultChangedNs = 0;
@@ -66,11 +72,9 @@ export class ServiceRecord {
   /** Whether the workload's final operations have begun. */
   #isFinal = false;
 
-  constructor(
-    { mayFail = [], repeatable = [] }: Pick<Workload, 'mayFail' | 'repeatable'>,
-    faults: FaultState,
-  ) {
+  constructor({ mayFail = [], repeatable = [], inherited = [] }: RecordedWorkload, faults: FaultState) {
     this.#repeatable = repeatable;
+    this.#inherited = inherited;
     this.#mayFail = [...MAY_FAIL, ...mayFail];
     this.#faults = faults;
   }
@@ -97,6 +101,11 @@ export class ServiceRecord {
     return this.#repeatable.includes(f);
   }
 
+  /** Whether a repeat of this operation must get a response, although the system may reject it as a duplicate. */
+  isTentativelyRepeatable({ f }: Activity): boolean {
+    return this.#inherited.includes(f);
+  }
+
   /**
    * Whether the operation `f` has worked, at this node or at any node, and has been failing since in a way that is not
    * normal. If so, even a refusal counts as a failure to recover.
@@ -120,12 +129,13 @@ export class ServiceRecord {
     return completion.type === 'ok' || (isRefused(completion) && this.#mayFail.includes(completion.f));
   }
 
-  /**
-   * Whether this is a normal refusal. A kind of refusal is normal if it has occurred before any fault, or if it has
-   * once followed a success on the same key without a fault beginning or ending in between.
-   */
+  /** Whether the refusal comes from the data and not from a fault, as when a shop is sold out. */
   isNormalRefusal(failure: Operation): boolean {
-    return isRefused(failure) && this.#normalRefusals.has(describeErrorKind(failure));
+    const activities = this.#activities.values().filter(({ f }) => f === failure.f);
+    return this.#normalRefusals.has(
+      failure,
+      activities.flatMap(({ keys }) => keys.values()),
+    );
   }
 
   /** Takes each entry of the history, and each operation that the audit repeats outside the history. */
@@ -177,8 +187,9 @@ export class ServiceRecord {
 
   #addFailure({ invoke, completion, keyRecord, tallies, isFaultFree }: Call): void {
     const kind = describeErrorKind(completion);
-    if (isRefused(completion) && this.#isUnrelatedToFaults(keyRecord)) this.#normalRefusals.add(kind);
-    for (const tally of tallies) tally.addFailure(invoke, completion, { kind, isFaultFree });
+    if (isRefused(completion) && this.#isUnrelatedToFaults(keyRecord)) this.#normalRefusals.add(completion);
+    const faultChangedNs = this.#hasHadFault ? this.#faultChangedNs : 0;
+    for (const tally of tallies) tally.addFailure(invoke, completion, { kind, isFaultFree, faultChangedNs });
   }
 
   #addServed(call: Call): void {
@@ -188,6 +199,7 @@ export class ServiceRecord {
     const showsNormalService = isAcknowledged && isFaultFree && !this.#isFinal;
     if (showsNormalService && completion.node !== undefined)
       activity.addFaultFreeSuccess(keyRecord, completion.node, this.#faultChangedNs);
+    if (keyRecord.failing !== undefined) this.#normalRefusals.addEndedSeries(keyRecord.failing);
     for (const tally of tallies) tally.addSuccess(invoke);
     if (isAcknowledged) this.#addAcknowledgement(call);
   }

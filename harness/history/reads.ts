@@ -1,15 +1,15 @@
 /**
- * Recognises the operations that only read, without knowing the workload. After the faults, such operations are safe to
- * repeat: at each replica (replica-reads.ts), and in the recovery audit (audit/demands.ts).
+ * Recognises the operations that only read, without knowing the workload. Such operations are safe to repeat after the
+ * faults, and they leave nothing that a fault could lose.
  */
-import type { Json } from '../../base/json.ts';
-import type { Operation } from '../../history/operation.ts';
+import type { Json } from '../base/json.ts';
+import type { Operation } from './operation.ts';
 
 /** Operations such as `dequeue` are not listed, because they change what they read. */
 const READ_FUNCTIONS = ['read', 'get', 'scan', 'contains'];
 
 /** Whether the operation only reads: by its name, or as a transaction with only reads, such as `[['r', 1, null]]`. */
-export function isRead({ f, value }: Operation): boolean {
+export function isRead({ f, value }: Pick<Operation, 'f' | 'value'>): boolean {
   const isReadMicroOp = (microOp: Json): boolean => Array.isArray(microOp) && microOp[0] === 'r';
   return READ_FUNCTIONS.includes(f) || (f === 'txn' && Array.isArray(value) && value.every(isReadMicroOp));
 }
