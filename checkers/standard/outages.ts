@@ -36,7 +36,7 @@ export function explainAudit(audit: Marked<AuditResult>, history: History): Find
 
 function explainOutages(
   outages: readonly Outage[],
-  { time, value: { limitMs } }: Marked<AuditResult>,
+  { time, value: { limitMs, otherKeyCount } }: Marked<AuditResult>,
   faults: readonly FaultSpan[],
 ): Finding['problem'] {
   const [first] = outages.toSorted((a, b) => a.failedNs - b.failedNs);
@@ -49,13 +49,17 @@ function explainOutages(
   const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
   const onset = first.away === undefined ? describeOnset(first, faults) : '';
   const outage = `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * NANOS_PER_MS)}`;
+  const others =
+    otherKeyCount === undefined
+      ? ''
+      : ` More keys may be stuck: the audit gave up with ${formatCount(otherKeyCount)} more left to try.`;
   const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
   const lanes: Lane[] =
     nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));
   return {
     title,
     kind,
-    sentence: `${outage}, ${situation}: "${error}".${onset}`,
+    sentence: `${outage}, ${situation}: "${error}".${onset}${others}`,
     explanation: `${rule} If the system needs more time, raise --recovery-limit.`,
     operations: outages.flatMap(({ operation }) => operation ?? []).slice(0, KEYS_NAMED_MAX),
     // The cause lies between the last success and the first failure.

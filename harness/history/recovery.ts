@@ -84,6 +84,8 @@ export type AuditResult = {
   /** How long a failing operation was retried. */
   readonly limitMs: number;
   readonly outages: readonly Outage[];
+  /** The number of further keys that had not served again when the audit gave up. Absent if there were none. */
+  readonly otherKeyCount?: number;
   /** The keys with an acknowledged write that no final operation has reached, although none is known to be failing. */
   readonly unread: readonly Json[];
   /** The operations that the audit sent. */

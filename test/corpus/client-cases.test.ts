@@ -12,7 +12,7 @@ import { argumentsIn, corpusDirectory, expectedRows } from './corpus.ts';
 const FOLDER = '../cases/clients';
 
 const WORDS = {
-  'one-node': /Some nodes got no request: n2 and n3/,
+  'one-node': /some nodes got no request: n2 and n3/,
   'plain-fetch': /PASS/,
   'swallowed-error': /function "read" .* a success that no node can have given/,
   'timeout-as-refusal':

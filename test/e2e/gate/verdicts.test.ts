@@ -82,13 +82,13 @@ describe('the verdict of a simulated application', () => {
       exit: 1,
       says: /"never oversold" is violated/,
     },
-    'should say that an invariant returns nothing': {
+    'should not pass an invariant that returns nothing': {
       command: simulate(
         'invariant-slips',
         '--rate 30 --nemesis statements:delay --time-limit 2s --param style=noreturn',
       ),
-      exit: 0,
-      says: /"never oversold" returns nothing/,
+      exit: 2,
+      says: /"never oversold" was not tested, because it returns nothing/,
     },
     'should not pass an invariant that does not await its query': {
       command: simulate(
@@ -159,10 +159,10 @@ describe('the verdict of a simulated application', () => {
       exit: 2,
       says: /refunded once/,
     },
-    'should name a table of an invariant that stayed empty': {
+    'should not pass an invariant whose table stayed empty': {
       command: simulate('other-schema', '--rate 30 --nemesis none --time-limit 1s'),
-      exit: 0,
-      says: /the table sale, which stayed empty/,
+      exit: 2,
+      says: /the table sale stayed empty/,
     },
     'should fail that invariant if the table is written': {
       command: simulate('other-schema', '--rate 30 --nemesis none --time-limit 1s --param schema=public'),

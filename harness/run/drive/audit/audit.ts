@@ -20,6 +20,7 @@ import type { AuditPlan } from '../../../store/results.ts';
 import { Demands } from '../../phases/audit/demands.ts';
 import { plansRemoval } from '../../phases/audit/plan.ts';
 import type { ServiceRecord } from '../../phases/audit/service-record.ts';
+import { toKeyId } from '../../phases/key-id.ts';
 import type { LiveRun } from '../live-run.ts';
 import { makeNodeNecessary } from './necessity.ts';
 import { describeOutage } from './outages.ts';
@@ -81,11 +82,14 @@ class Audit {
     // Unread keys are listed only if no outage or early stop explains them.
     const unread = wasStopped || outages.length > 0 ? [] : this.#readBack.listUnread();
     const { attempts, firstUnrecordedNs } = this.#retries;
+    const listed = wasStopped ? [] : outages.slice(0, LISTED_MAX);
+    const otherKeyCount = this.#countOtherOpenKeys(listed);
     return {
       beganNs,
       ...(wasStopped && { wasStopped }),
       limitMs: this.#plan.limitMs,
-      outages: wasStopped ? [] : outages.slice(0, LISTED_MAX),
+      outages: listed,
+      ...(otherKeyCount > 0 && { otherKeyCount }),
       unread: unread.slice(0, LISTED_MAX).map(({ key }): Json => key ?? null),
       attempts,
       keyCount: new Set(this.#record.nodes.values().flatMap(({ readBack }) => readBack)).size,
@@ -94,6 +98,18 @@ class Audit {
       servedWithout: this.#servedWithout,
       ...defined({ repeatedNs: firstUnrecordedNs }),
     };
+  }
+
+  /** A round of retries ends after a few failures, so the outages may be only some of the keys that are stuck. */
+  #countOtherOpenKeys(outages: readonly Outage[]): number {
+    if (outages.length === 0) return 0;
+    const open = [
+      ...this.#readBack.listUnread(),
+      ...this.#retries.abandoned.map(({ demand }) => demand.invoke),
+    ];
+    const toKeyIds = (all: readonly { readonly key?: Json | undefined }[]): Set<string> =>
+      new Set(all.map(({ key }) => toKeyId(key)));
+    return toKeyIds(open).difference(toKeyIds(outages)).size;
   }
 
   /** Parts 2 to 4 of the audit. Returns the outages of the first part that finds any. */

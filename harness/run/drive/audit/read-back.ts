@@ -55,7 +55,7 @@ export class ReadBack {
     if (limitMs === 0) return [];
     return this.listUnread().flatMap(({ key, failure }) => {
       const hasFailedInRetry = failure !== undefined && failure.time >= begunNs;
-      return hasFailedInRetry ? [this.#describeOutage(key, failure)] : [];
+      return hasFailedInRetry ? [this.#describeOutage(key, failure, begunNs)] : [];
     });
   }
 
@@ -86,14 +86,16 @@ export class ReadBack {
     await run.interpret(final, { timeoutMs: run.finalPhase.timeoutMs, sink: { record } });
   }
 
-  #describeOutage(key: UnreadKey['key'], failure: Operation): Outage {
+  #describeOutage(key: UnreadKey['key'], failure: Operation, begunNs: number): Outage {
     const activity = this.#record.activities.find(
       (candidate) => candidate.f === failure.f && candidate.findKey(key)?.failing !== undefined,
     );
     const keyRecord = activity?.findKey(key);
-    // The error at the node that should serve says more than a follower's refusal.
+    // The error at the node that should serve says more than a follower's refusal, unless it predates the retries.
     const servingNode = activity && findServingNode(this.#run, activity, this.#nodes);
     const tallyAtServingNode = servingNode === undefined ? undefined : keyRecord?.nodes.get(servingNode);
-    return { ...describeFailure(tallyAtServingNode?.failing?.last ?? failure, keyRecord), isUnread: true };
+    const atServingNode = tallyAtServingNode?.failing?.last;
+    const quoted = atServingNode !== undefined && atServingNode.time >= begunNs ? atServingNode : failure;
+    return { ...describeFailure(quoted, keyRecord), isUnread: true };
   }
 }

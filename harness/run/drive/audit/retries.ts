@@ -43,6 +43,8 @@ export class Retries {
   attempts = 0;
   /** When the first unrecorded operation began. Undefined if all operations were recorded. */
   firstUnrecordedNs: number | undefined;
+  /** The demands that were still open when the retries gave up, whether or not the last round had tried them. */
+  abandoned: readonly UnmetDemand[] = [];
   #rounds = 0;
   readonly #run: LiveRun;
   readonly #record: ServiceRecord;
@@ -59,6 +61,7 @@ export class Retries {
   async retry(demands: readonly Demand[], options: RetryOptions): Promise<UnmetDemand[]> {
     const { time, clientsStopped, isSimulated } = this.#run;
     const open = new OpenDemands(demands);
+    this.abandoned = [];
     const mayStayOpen = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
     const isOver = (): boolean => open.size <= mayStayOpen || clientsStopped.aborted;
     // On real nodes, reads that time out cost seconds for each key, so a visit ends as early as it can. In the
@@ -83,7 +86,10 @@ export class Retries {
         pauseMs = PAUSE_MS.first;
         continue;
       }
-      if (isLastRound) return open.listFailed();
+      if (isLastRound) {
+        this.abandoned = open.listAll();
+        return open.listFailed();
+      }
       this.#announceLongWait(pauseMs, firstDemand, options);
       await time.sleep(pauseMs, clientsStopped);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max);

@@ -72,13 +72,13 @@ describe('the client of a server', () => {
   for (const [runtime, command] of Object.entries({ 'sim @full': simulated, process: real }))
     testCases('clients', {
       [`should record the HTTP helpers on ${runtime}, and name the nodes without a request`]: {
-        command: command('helpers'),
+        command: `${command('helpers')} --param leads=true`,
         exit: 0,
         says: /PASS .* Some nodes got no request: n2 and n3\./,
         check: assertWritesRecorded,
       },
       [`should record node:http on ${runtime}`]: {
-        command: command('http'),
+        command: `${command('http')} --param leads=true`,
         exit: 0,
         says: /PASS/,
         check: assertWritesRecorded,
@@ -118,13 +118,13 @@ describe('the client of a server', () => {
       says: /PASS/,
     },
     'should ask for leads only if the system may have elections @full': {
-      command: simulated('helpers', '--nemesis kill:leader,pause --verbose'),
+      command: simulated('fetch', '--nemesis kill:leader,pause --verbose'),
       edits: [['target.ts', 'hasNoElections: true,', '']],
       exit: [0, 2],
       says: /has no `leads` function/,
     },
     'should not ask for leads despite hasNoElections @full': {
-      command: simulated('helpers', '--nemesis kill:leader,pause --verbose'),
+      command: simulated('fetch', '--nemesis kill:leader,pause --verbose'),
       exit: [0, 2],
       says: /^(?!.*has no `leads` function).*Claims/,
     },
@@ -136,6 +136,11 @@ describe('the client of a server', () => {
       ],
       exit: [0, 1],
       says: /^(?!.*power loss).*damaged disks/,
+    },
+    'should not pass a client that sends everything to one node, if no leader is known @full': {
+      command: simulated('helpers'),
+      exit: 2,
+      says: /some nodes got no request: n2 and n3\. .* name it with `leads`/,
     },
     'should blame a success that no node can have given': {
       command: simulated('swallowed-error'),

@@ -25,9 +25,16 @@ describe('the checker invariants', () => {
     assert.equal(judge({ unclear: 'it threw' }).valid, 'unknown');
     assert.partialDeepStrictEqual(judge({ skipped: { count: 2, why: 'refused' } }), {
       valid: true,
-      notes: ['Invariants could not read the data in 2 of 5 checks: refused.'],
+      summary: '1 invariant held in 3 checks. 2 more checks could not read the data: refused.',
     });
     assert.equal(judge({}).notes, undefined);
+  });
+
+  it('should be unknown if an invariant returns nothing, or reads a table that stayed empty', () => {
+    const [silent, empty] = [judge({ isSilent: true }), judge({ emptyTables: ['sale'] })];
+    assert.deepEqual([silent.valid, empty.valid], ['unknown', 'unknown']);
+    assert.match(silent.problems[0].explanation, /returns nothing.* Return its condition/);
+    assert.match(empty.summary, /the table sale stayed empty/);
   });
 
   it('should fail with the rows, and the operation that they mention', () => {

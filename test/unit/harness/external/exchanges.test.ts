@@ -57,7 +57,7 @@ describe('the detector of misreports', () => {
       const log = new OperationLog(CONTEXT, 2 * place);
       for (const fields of exchanges)
         Object.assign(log.begin('n1', f === 'read' ? 'GET' : 'PUT', '/a'), fields);
-      const value = f === 'read' ? null : 1;
+      const value = f === 'write' ? 1 : null;
       detector.add({ f, value }, { type, value: result }, log, undefined);
       return [
         [0, 'invoke', f, value],
@@ -82,6 +82,15 @@ describe('the detector of misreports', () => {
       assert.deepEqual([operations, others], [[2 * calls.length - 2], []]);
       assert.match(sentence, /\/a to n1 → no response: timed out\.$/);
     });
+
+  it('should be certain of a false read or write over HTTP, but not of a poll or of another protocol', () => {
+    const isCertain = (f, exchange) => detect([f, 'ok', null, exchange])[0].isCertain;
+    assert.deepEqual(
+      [isCertain('read', LOST), isCertain('write', LOST), isCertain('poll', LOST)],
+      [true, true, false],
+    );
+    assert.equal(isCertain('write', { ...LOST, traffic: { sent: 9, received: 0, roundTrips: 1 } }), false);
+  });
 
   const correct = {
     'a value from a cache': [['read', 'ok', 5, LOST]],

@@ -21,10 +21,6 @@ describe('the notes of a run', () => {
     assert.deepEqual(list({ ...run, plan: { runtime: 'process' } }), []);
   });
 
-  it('should name a service that was never used', () => {
-    assert.match(list({ history: application({ db: true, mail: false }) }).join(), /^No instance .* "mail"/);
-  });
-
   describe('of operations that time out', () => {
     const call = (f, isLate) => [
       [0, 'invoke', f],

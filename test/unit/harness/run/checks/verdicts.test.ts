@@ -53,6 +53,51 @@ const judged = (evidence: Partial<Evidence> = {}): Judgement =>
 const KILLS = { nemesis: 'kill', intervalMs: 3000 };
 const claim = (checker: string, under: Claim['under']): Claim => ({ property: 'a promise', checker, under });
 
+describe('a run whose checks have passed', () => {
+  const call = (type, f, value) =>
+    [entry('invoke'), entry(type)].map((one, index) => ({ ...one, index, f, value }));
+
+  it('should be unknown with a caveat, which a failure shows as a note', () => {
+    const caveats = ['The worker never connected.'];
+    assert.partialDeepStrictEqual(judged({ caveats }), {
+      valid: 'unknown',
+      unknownReasons: ['the worker never connected'],
+    });
+    assert.partialDeepStrictEqual(judged({ caveats, checks: [check('a', false)] }), {
+      valid: false,
+      notes: caveats,
+    });
+  });
+
+  it('should be unknown if only transactions without a write have succeeded', () => {
+    const judge = (type) =>
+      judged({ history: [...call(type, 'txn', [['w', 1, 1]]), ...call('ok', 'txn', [['r', 1, null]])] });
+    assert.match(judge('fail').unknownReasons.join(), /^no write was acknowledged/);
+    assert.equal(judge('ok').valid, true);
+  });
+
+  it('should be unknown if it has sent no write of its workload, unless its operations are listed', () => {
+    const target = { workloads: [{ name: 'w', operations: { read: '', write: '' }, checkers: [] }] };
+    assert.match(judged({ target, plan: { workload: 'w' } }).unknownReasons.join(), /^no write was sent/);
+    assert.equal(judged({ target, plan: { workload: 'w', operations: [] } }).valid, true);
+  });
+
+  it('should not count false successes as service', () => {
+    const run = { plan: KILLS, faults: [fault(true)], history: call('ok', 'poll', null) };
+    assert.equal(judged(run).valid, true);
+    assert.equal(judged({ ...run, misreports: [{ reported: 'ok', operations: [0] }] }).valid, 'unknown');
+  });
+
+  it('should have no check that passes after a success that is certainly false', async () => {
+    const checker = { name: 'a', check: () => ({ valid: true, summary: '', problems: [] }) };
+    const judge = async (isCertain) => {
+      const misreports = [{ reported: 'ok', operations: [0], isCertain, sentence: 'False.', remedy: '' }];
+      return (await runChecker(checker, call('ok', 'write', 1), { misreports, timeoutMs: 1000 })).valid;
+    };
+    assert.deepEqual([await judge(true), await judge(false)], ['unknown', true]);
+  });
+});
+
 describe('verdicts with assertions', () => {
   const stopped = (checker) => ({ checker, operation: 0, time: 0, why: 'it broke' });
 

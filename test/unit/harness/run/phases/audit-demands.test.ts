@@ -137,6 +137,36 @@ describe('the demands of the audit', () => {
       assert.equal(run.record.hasStoppedWorking('buy'), true);
     });
 
+  describe('on a key that keeps giving a normal refusal', () => {
+    function refuse({ passing = 5, afterFault = 20, beforeFault = 0 }) {
+      const run = startRun();
+      run.perform('buy', 'y', 'n1');
+      run.perform('buy', 'y', 'n1', { ...REFUSED, times: beforeFault });
+      for (let count = 0; count < passing; count++) {
+        run.perform('buy', 'x', 'n1', REFUSED);
+        run.perform('buy', 'x', 'n1');
+      }
+      run.injectAndHeal();
+      run.perform('buy', 'x', 'n1', { ...REFUSED, times: afterFault });
+      return run.listDemands();
+    }
+
+    it('should have the key if such refusals have always passed, and began with a fault', () =>
+      assert.deepEqual(refuse({}), ['buy x anywhere']));
+
+    it('should spare it if they are few, have hardly been seen to pass, or also last without a fault', () => {
+      for (const options of [{ afterFault: 19 }, { passing: 4 }, { beforeFault: 20 }])
+        assert.deepEqual(refuse(options), []);
+    });
+  });
+
+  it('should have the inherited operations of a copy with another generator', () => {
+    const run = startRun({ inherited: ['write'] });
+    for (const f of ['write', 'buy']) run.perform(f, 'x', 'n1');
+    run.injectAndHeal();
+    assert.deepEqual(run.listDemands(), ['write x anywhere']);
+  });
+
   it('should have a value that has succeeded beside a value that fails, which may be bad itself', () => {
     const run = startRun({});
     run.perform('write', 'x', 'n1');
