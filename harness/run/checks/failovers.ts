@@ -10,17 +10,22 @@ import { NO_LEADER } from '../../cluster/fault.ts';
 import { listRequestedFaults } from '../../history/faults.ts';
 import type { History } from '../../history/operation.ts';
 import type { FaultRecord, Hold, Shown } from '../../store/results.ts';
+import type { Target } from '../target/target.ts';
 import { FAILOVER, NO_TAKEOVER, SKIPPED_WITHOUT_LEADER } from './requirements.ts';
 
 interface AttackedRun {
   readonly plan: { readonly nodes: readonly string[] };
+  readonly target: Pick<Target, 'mayMiss'>;
   readonly history: History;
   readonly faults: readonly FaultRecord[];
 }
 
 type Attack = Hold & { readonly victims: readonly string[] };
 
-export function collectFailoverEvidence({ plan, history, faults }: AttackedRun): Shown {
+export function collectFailoverEvidence({ plan, target, history, faults }: AttackedRun): Shown {
+  // A target that says that it needs all of these nodes owes no failover.
+  const needsAllNodes = target.mayMiss?.(plan.nodes.length) === 0;
+  if (needsAllNodes && hasAttackedLeader(faults, plan.nodes)) return { met: [FAILOVER] };
   const attacks = listAttacks(faults);
   // If the leader is unknown, it is enough that the system has served without each node, since one of them led.
   const survived = attacks.filter(({ isReached }) => isReached);

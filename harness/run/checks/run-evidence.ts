@@ -17,6 +17,7 @@ import {
   confirmedFamilies,
   decides,
 } from '../../store/results.ts';
+import type { Target } from '../target/target.ts';
 import { listFamilyNames } from '../faults/nemesis-spec.ts';
 import { type ClaimsRequest, findListedFaults, listClaimsMet } from './claims.ts';
 import { collectFailoverEvidence } from './failovers.ts';
@@ -33,7 +34,7 @@ import {
 
 interface CheckedRun extends Pick<RunResults, 'checks' | 'claims' | 'faults'> {
   readonly plan: Pick<TestPlan, 'nodes' | 'workload' | 'nemesis' | 'claims'>;
-  readonly target: ClaimsRequest['target'];
+  readonly target: ClaimsRequest['target'] & Pick<Target, 'mayMiss'>;
   readonly history: History;
 }
 

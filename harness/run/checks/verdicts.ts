@@ -72,7 +72,7 @@ export interface Evidence {
       /** Present if the run's operations are listed, as in a repro, and not generated. */
       readonly operations?: unknown;
     };
-  readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers'>;
+  readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers' | 'mayMiss'>;
   readonly history: History;
   readonly logs: CheckContext['logs'];
   readonly checks: readonly CheckResult[];

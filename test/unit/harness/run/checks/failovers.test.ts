@@ -6,8 +6,8 @@ const attack = (node, hold) => ({
   kind: node,
   hold: { event: 'failover', waitedMs: 5000, ...hold },
 });
-const collect = (...faults) =>
-  collectFailoverEvidence({ plan: { nodes: ['n1', 'n2'] }, history: [], faults });
+const RUN = { plan: { nodes: ['n1', 'n2'] }, target: {}, history: [] };
+const collect = (...faults) => collectFailoverEvidence({ ...RUN, faults });
 
 describe('the evidence of a failover', () => {
   const inVain = attack('n1', { leader: 'n1', isReached: false });
@@ -19,6 +19,11 @@ describe('the evidence of a failover', () => {
     });
     const succeeded = attack('n1', { leader: 'n1', successor: 'n2', isReached: true });
     assert.deepEqual(collect(inVain, succeeded).met, ['failover']);
+  });
+
+  it('should need only the attack if the target says that it cannot miss a node', () => {
+    const meets = (faults) => collectFailoverEvidence({ ...RUN, target: { mayMiss: () => 0 }, faults }).met;
+    assert.deepEqual([meets([inVain]), meets([])], [['failover'], []]);
   });
 
   it('should need service without each node if the leader is unknown', () => {
