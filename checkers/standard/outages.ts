@@ -11,6 +11,8 @@ import { showKey } from '../../harness/history/words.ts';
 
 const KEYS_NAMED_MAX = 5;
 const ERROR_MAX = 160;
+/** With fewer successes, a node may have been a leader without the run noticing that the system has one. */
+const SERVED_BEFORE_MIN = 10;
 
 export type Finding = {
   readonly valid: false | 'unknown';
@@ -133,9 +135,20 @@ export function describeOnset(
   return ` That began after the fault ${name} at ${spanWords(last.start)}${others}.`;
 }
 
-/** The note about the nodes that no client has seen working since the faults. */
-export function noteSilentNodes({ nodes }: AuditResult): string[] {
-  const silent = nodes.filter(({ after, isFollower }) => after === 0 && !isFollower).map(({ node }) => node);
-  if (silent.length === 0) return [];
-  return [`Some nodes were not seen to recover: ${formatList(silent)} served no operation after the faults.`];
+/**
+ * A server's final reads go to each node. A node that used to serve and has served none of them is either stuck or a
+ * deposed leader, and only a known leader tells which.
+ */
+export function explainSilentNodes({ nodes, keyCount }: AuditResult): Finding[] {
+  const silent = nodes
+    .filter(({ before, after, isFollower }) => before >= SERVED_BEFORE_MIN && after === 0 && !isFollower)
+    .map(({ node }) => node);
+  if (silent.length === 0 || keyCount === 0) return [];
+  const problem = {
+    title: 'Some nodes were not seen to recover',
+    sentence: `${formatList(silent)} served operations before the faults, and none after them.`,
+    explanation: "See the nodes' logs. If only the leader serves clients, add `leads` to the system.",
+    nodes: silent,
+  };
+  return [{ valid: 'unknown', problem }];
 }

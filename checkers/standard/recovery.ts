@@ -29,7 +29,7 @@ import {
 import { faultSpans } from '../../harness/history/faults.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords } from './errors.ts';
-import { type Finding, describeOnset, explainAudit, noteSilentNodes } from './outages.ts';
+import { type Finding, describeOnset, explainAudit, explainSilentNodes } from './outages.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
 const AFTER_FAULT_NS = 1e9;
@@ -195,7 +195,7 @@ export const recovery: Checker = {
   prefixClosed: true,
   applies: (history) =>
     waitsIn(history).length > 0 || (findUnhealthy(history) ?? findWholeAudit(history)) !== undefined,
-  check(history): Verdict {
+  check(history, { isExternal }): Verdict {
     const waits = waitsIn(history);
     const unhealthy = findUnhealthy(history);
     const audit = findWholeAudit(history);
@@ -206,13 +206,15 @@ export const recovery: Checker = {
         .map((wait) => (wait.value.lags === undefined ? stillStuck : stillLagging)(wait, history)),
       ...(audit === undefined ? [] : explainAudit(audit, history)),
     ];
-    const notes = audit === undefined || findings.length > 0 ? [] : noteSilentNodes(audit.value);
+    // The run has waited for each instance of an application, and sends a node program's final reads to any node.
+    const isServer = isExternal === true && !isApplicationRun(history);
+    if (findings.length === 0 && isServer && audit !== undefined)
+      findings.push(...explainSilentNodes(audit.value));
     return {
       valid: worst(findings.map(({ valid }) => valid)),
       summary: findings.at(0)?.problem.sentence ?? summarizeRecovery(waits, audit?.value),
       problems: findings.map(({ problem }) => problem),
       examined: { judged: Math.max(waits.length, Number(audit !== undefined)), what: 'recoveries' },
-      ...(notes.length > 0 && { notes }),
     };
   },
 };

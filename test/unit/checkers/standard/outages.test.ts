@@ -17,7 +17,8 @@ const kill = (id: number) =>
     ['nemesis', 'info', f, { id, kind: 'all' }],
     ['nemesis', 'info', f, 'done'],
   ]);
-const check = (...entries) => recovery.check(history(...entries), { logs: {}, timeoutMs: 1000 });
+const check = (...entries) =>
+  recovery.check(history(...entries), { logs: {}, timeoutMs: 1000, isExternal: true });
 const audit = (result = {}) =>
   check(...alone(0, 'write', 1), ...kill(0), ...kill(1), [
     'nemesis',
@@ -67,15 +68,20 @@ describe('the outcome of an audit', () => {
     assert.match(summary, /on the key 3, so acknowledged writes may be lost/);
   });
 
-  it('should name a node that served nothing, unless it is a follower', () => {
-    const nodes = [
-      { node: 'n1', after: 5, isFollower: false },
-      { node: 'n2', after: 0, isFollower: true },
-      { node: 'n3', after: 0, isFollower: false },
-    ];
-    assert.deepEqual(audit({ nodes }).notes, [
-      'Some nodes were not seen to recover: n3 served no operation after the faults.',
-    ]);
+  it('should be unknown if a node of a server has stopped serving, unless it is a follower', () => {
+    const judge = (node, keyCount = 4) =>
+      audit({ keyCount, nodes: [{ node: 'n3', before: 10, after: 0, isFollower: false, ...node }] });
+    assert.partialDeepStrictEqual(judge({}), {
+      valid: 'unknown',
+      summary: 'n3 served operations before the faults, and none after them.',
+    });
+    for (const { valid } of [
+      judge({ isFollower: true }),
+      judge({ after: 1 }),
+      judge({ before: 0 }),
+      judge({}, 0),
+    ])
+      assert.equal(valid, true);
   });
 
   it('should not apply if the audit was stopped', () => {
