@@ -1,6 +1,6 @@
 /**
- * Decides whether a run has met the requirement `FAILOVER` (requirements.ts). Most bugs of a replicated system show only
- * after another node has taken over, so a system that never fails over has passed nothing.
+ * Decides whether a run has met the requirement `FAILOVER` (requirements.ts). Most bugs of a replicated system show
+ * only after another node has taken over, so a system that never fails over has passed nothing.
  *
  * Only *held* faults count: those that stayed active while the run waited for a failover, and whose `hold` says how the
  * wait ended.

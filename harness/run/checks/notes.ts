@@ -1,6 +1,6 @@
 /**
- * Notes are sentences that change no verdict: what a run has excused, what its runtime cannot test, and what may explain
- * its failure. A note never takes a pass back. Whatever makes a pass wrong or empty belongs in verdicts.ts.
+ * Notes are sentences that change no verdict: what a run has excused, what its runtime cannot test, and what may
+ * explain its failure. A note never takes a pass back. Whatever makes a pass wrong or empty belongs in verdicts.ts.
  *
  * `listNotes` derives them from the record of one run, for verdicts.ts. It reads no files, so a simulation in memory
  * has the same notes. note-tally.ts sums up the notes of many runs. Each `describe…` function returns one note or none.
