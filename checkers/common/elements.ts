@@ -141,10 +141,15 @@ export function readsExamined(judged: number): Examined {
   return { judged, what: 'reads', remedy };
 }
 
+/** The items of a list or a set. Undefined for any other value. */
+export function itemsIn(value: Json): readonly Json[] | undefined {
+  if (Array.isArray(value)) return value as readonly Json[];
+  return isJsonObject(value) ? setElements(value) : undefined;
+}
+
 /** The elements that a call returned. Throws a UsageError if its result is neither a list nor a set. */
 export function elementsIn({ completion: { f, index, value } }: Answered): readonly Json[] {
-  if (Array.isArray(value)) return value as readonly Json[];
-  const elements = isJsonObject(value) ? setElements(value) : undefined;
+  const elements = itemsIn(value);
   if (elements !== undefined) return elements;
   throw new UsageError(`operation ${index}: expected ${f} to return a list or a set, got ${show(value)}`);
 }

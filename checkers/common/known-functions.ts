@@ -7,6 +7,7 @@ import type { CheckContext, Checker, LeftOut, Verdict } from '../../harness/hist
 import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { formatList } from '../../harness/base/words.ts';
+import { markRefusals } from './refusals.ts';
 import { compareResponses } from './responses.ts';
 import { leftOutOf, pairAllCalls } from './calls.ts';
 
@@ -38,7 +39,8 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
   return {
     ...rest,
     ignoring: (...more) => workloadChecker({ ...rules, harmless: [...harmless, ...more] }),
-    check(history, context) {
+    check(given, context) {
+      const history = markRefusals(given);
       const { known = [], others = [] } = Object.groupBy(pairAllCalls(history), ({ invoke: { f } }) =>
         isKnown(f) ? 'known' : 'others',
       );

@@ -26,11 +26,14 @@ const UPDATES = [
   'push',
   'insert',
   'transfer',
+  'increment',
+  'decrement',
 ];
+const SUMMING = ['add', 'increment', 'decrement'];
 /** Responses that only say "done". Go fills unused fields with the first two. */
 const ACKNOWLEDGEMENTS: readonly Json[] = [0, '', 'ok', 'OK'];
 /** Fewer responses may equal their requests by chance, as the first sum of a counter does. */
-export const REPEATS_MIN = 10;
+const REPEATS_MIN = 10;
 
 const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
 const isStep = (step: Json): boolean => isList(step) && STEPS.has(step[0]);
@@ -87,6 +90,9 @@ interface Tally {
   repeats: number;
   changes: number;
   first?: Problem;
+  /** The first response, and whether any other differs from it. */
+  response?: Json;
+  varies?: boolean;
 }
 
 /** Follows a history batch by batch. */
@@ -100,9 +106,13 @@ export class ResponseCheck {
     const requests = this.#requests;
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at];
-      const { type, process, value, key } = entry;
+      const { type, process, f, value, key } = entry;
       if (typeof process !== 'number') continue;
-      if (type === 'invoke') requests[process] = value === null && key === undefined ? undefined : entry;
+      if (type === 'invoke') {
+        const isByOne = value === null && (f === 'increment' || f === 'decrement');
+        const isBare = value === null && key === undefined;
+        requests[process] = isByOne ? { ...entry, value: 1 } : isBare ? undefined : entry;
+      }
       const request = type === 'ok' ? requests[process] : undefined;
       if (request !== undefined) this.#compare(request, entry);
     }
@@ -113,6 +123,7 @@ export class ResponseCheck {
     if (how !== undefined) this.#violation ??= explain(request, response, how);
     const tally = request.value === null ? undefined : this.#tallies.get(request.f);
     if (tally === undefined) return;
+    tally.varies ||= !equal((tally.response ??= response.value), response.value);
     if (equal(request.value, response.value)) tally.repeats++;
     else if (hasSameShape(request.value, response.value) && !ACKNOWLEDGEMENTS.includes(response.value)) {
       if (isList(request.value) && request.value.every(isStep)) return;
@@ -126,9 +137,22 @@ export class ResponseCheck {
     }
   }
 
-  /** The updates whose responses may be results, such as the new sum of a counter. */
-  listWithResults(): readonly string[] {
-    return [...this.#tallies].filter(([, { changes }]) => changes > 0).map(([f]) => f);
+  /**
+   * The first update whose responses may be results, such as the new sum of a counter, and a sentence that shows one.
+   * Responses that are all the same, such as a count of 1 row, only say "done".
+   */
+  findResults(): { readonly f: string; readonly example: string } | undefined {
+    for (const [f, { first, varies, changes, repeats }] of this.#tallies) {
+      // Equal sums are what a counter returns that loses additions.
+      const isConstant = varies !== true && changes + repeats > 1 && !SUMMING.includes(f);
+      if (first !== undefined && !isConstant) return { f, example: first.sentence ?? '' };
+    }
+    return undefined;
+  }
+
+  /** A response that contradicts the key or the steps of its request. */
+  get violation(): Problem | undefined {
+    return this.#violation;
   }
 
   /** Why the history cannot pass. `shouldRepeat` can excuse a function whose responses look like repetitions. */

@@ -4,10 +4,18 @@
  */
 import type { Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
+import type { Json } from '../../harness/base/json.ts';
+import { show } from '../../harness/history/words.ts';
 
 /** The largest difference that is put down to rounding. */
 export const ROUNDING_MAX = 1e-6;
 const NOISY = /^-?(?=[\d.]{14})\d+\.\d{9}/;
+
+/** A value that arithmetic does not take, for an error. One that looks like a number gets the reason. */
+export function showNonNumber(value: Json): string {
+  const isTooLong = typeof value === 'string' && /^-?(?:\d*\.)?\d{1001}|^-?[\d.]+e-?\d{4,}$/.test(value);
+  return isTooLong ? `${show(value)}, which has more than 1,000 digits` : show(value);
+}
 
 /** Whether the value has the long tail of digits that floating point leaves. */
 export function looksRounded(value: unknown): value is number {

@@ -149,7 +149,7 @@ async function searchHistory(
   } = options;
   const { model } = loaded;
   guarded(model, 'init', undefined, () => model.init(init));
-  const parts = partsOf(await record(history), model, options);
+  const parts = partsOf(await record(history, model), model, options);
   const settings = { algorithm, init, memoryBytes, witness, explain, explainMs, without };
   const outcomes = await searchParts(parts, { loaded, settings, timeoutMs, threads, onProgress }).catch(
     (error: unknown) => {
@@ -171,8 +171,8 @@ async function searchHistory(
   };
 }
 
-function record(history: HistorySource): Calls | Promise<Calls> {
-  return Symbol.iterator in history ? recordCalls(history) : recordBatches(history);
+function record(history: HistorySource, model: Model): Calls | Promise<Calls> {
+  return Symbol.iterator in history ? recordCalls(history, model) : recordBatches(history, model);
 }
 
 /** Splits the calls into parts. It is a separate function so that `recorded` can be freed while they are searched. */
@@ -239,7 +239,8 @@ async function verdictOn(history: History, options: CheckOptions): Promise<Verdi
   const { valid, examined } = result;
   const verdict = { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };
   // A user's model sees both request and response, and gives them its own meaning.
-  return typeof loaded.reference === 'string' ? compareResponses(verdict, history) : verdict;
+  const readsResults = typeof loaded.reference !== 'string' || loaded.reference === 'add-and-get';
+  return readsResults ? verdict : compareResponses(verdict, history);
 }
 
 /** The result for programs: the number of keys by verdict, and the keys that are not valid. */

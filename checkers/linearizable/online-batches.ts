@@ -88,7 +88,7 @@ export class BatchedLinearizability extends OnlineLinearizability {
   /** Whether the entries of one key have no order. Undefined if deciding takes too many steps. */
   #fails(entries: History): boolean | undefined {
     const { model, split = true } = this.#options;
-    const recorded = recordCalls(entries);
+    const recorded = recordCalls(entries, model);
     requireKnown(recorded, model);
     const calls = withoutSilent(recorded, model);
     for (const part of split ? splitCalls(calls, model) : [{ key: undefined, calls }]) {

@@ -13,7 +13,9 @@ import { canonical, type Json } from '../../harness/base/json.ts';
 import { getOrInsert } from '../../harness/base/collections.ts';
 import type { OnlineCheck, Violation } from '../../harness/history/checker.ts';
 import { isClient, type Operation } from '../../harness/history/operation.ts';
+import { Refusals } from '../common/refusals.ts';
 import { guarded } from '../models/guard.ts';
+import { isBuiltIn } from '../models/index.ts';
 import type { ModelOperation } from '../models/operation.ts';
 import { LiveFrontier, type SuspendedFrontier } from './frontier/live-frontier.ts';
 import { modelOfKey, type StartedModel } from './split.ts';
@@ -113,14 +115,17 @@ export class OnlineLinearizability implements OnlineCheck {
   readonly #active = new Set<LiveKey>();
   /** The open call of each process, with its key. */
   readonly #open = new Map<number, { readonly call: PendingCall; readonly key: LiveKey }>();
+  readonly #refusals: Refusals | undefined;
   #calls = 0;
 
   constructor(options: OnlineOptions) {
     this.#options = options;
+    if (isBuiltIn(options.model)) this.#refusals = new Refusals();
     guarded(options.model, 'init', undefined, () => options.model.init(options.init));
   }
 
-  add(entry: Operation): Violation | undefined {
+  add(given: Operation): Violation | undefined {
+    const entry = this.#refusals?.mark(given) ?? given;
     if (!isClient(entry)) return undefined;
     if (entry.type === 'invoke') this.#invoke(entry);
     else return this.#complete(entry);

@@ -5,6 +5,9 @@
 import { type Operation, isClient, requireNumber } from '../../harness/history/operation.ts';
 import { ABSENT, type CallColumns, Calls, newColumns, NEVER, resized } from './calls.ts';
 import { unpairedError } from '../common/calls.ts';
+import { Refusals } from '../common/refusals.ts';
+import { isBuiltIn } from '../models/index.ts';
+import type { Model } from '../models/model.ts';
 import { Values } from '../common/values.ts';
 
 const INITIAL_CAPACITY = 256;
@@ -21,17 +24,20 @@ export class CallRecorder {
   readonly #failed: number[] = [];
   /** The open call of each process. Every entry looks here, and an array is faster than a map. */
   readonly #open: (number | undefined)[] = [];
+  readonly #refusals: Refusals | undefined;
 
   /** @param expected the number of calls to make room for at once */
-  constructor(expected = 0) {
+  constructor(expected = 0, model?: Model) {
+    if (model !== undefined && isBuiltIn(model)) this.#refusals = new Refusals();
     this.#columns = newColumns(Math.max(INITIAL_CAPACITY, expected));
   }
 
   add(entry: Operation): void {
     if (!isClient(entry)) return;
     requireNumber(entry, 'index');
-    if (entry.type === 'invoke') this.#invoke(entry, entry.process);
-    else this.#complete(entry, entry.process);
+    const marked = this.#refusals?.mark(entry) ?? entry;
+    if (entry.type === 'invoke') this.#invoke(marked, entry.process);
+    else this.#complete(marked, entry.process);
   }
 
   addBatch(entries: readonly Operation[]): void {
@@ -86,16 +92,22 @@ export class CallRecorder {
 /**
  * The calls of a history that comes in batches, without those that failed. Only one batch is in memory at a time.
  */
-export async function recordBatches(batches: AsyncIterable<readonly Operation[]>): Promise<Calls> {
-  const recorder = new CallRecorder();
+export async function recordBatches(
+  batches: AsyncIterable<readonly Operation[]>,
+  model?: Model,
+): Promise<Calls> {
+  const recorder = new CallRecorder(0, model);
   for await (const batch of batches) recorder.addBatch(batch);
   return recorder.calls();
 }
 
 /** The calls of a history, without those that failed. */
-export function recordCalls(history: Iterable<Operation>): Calls {
+export function recordCalls(history: Iterable<Operation>, model?: Model): Calls {
   // Each call has two entries, except the few that never completed.
-  const recorder = new CallRecorder(Array.isArray(history) ? (history.length >> 1) + INITIAL_CAPACITY : 0);
+  const recorder = new CallRecorder(
+    Array.isArray(history) ? (history.length >> 1) + INITIAL_CAPACITY : 0,
+    model,
+  );
   for (const entry of history) recorder.add(entry);
   return recorder.calls();
 }

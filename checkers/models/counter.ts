@@ -5,14 +5,14 @@
 import { isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { refuseRounded } from '../common/rounding.ts';
+import { refuseRounded, showNonNumber } from '../common/rounding.ts';
 import { counterMonitor } from '../linearizable/monitors/counter.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
 
 function number(value: Json): Decimal {
   if (isDecimal(value)) return value;
-  throw new UsageError(`a counter value must be a number, not ${show(value)}`);
+  throw new UsageError(`a counter value must be a number, not ${showNonNumber(value)}`);
 }
 
 /** The model of a counter. It starts with the number `init`, or 0. */

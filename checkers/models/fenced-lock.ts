@@ -9,6 +9,7 @@ import { compare, isDecimal, type Decimal } from '../../harness/base/decimal.ts'
 import { UsageError } from '../../harness/base/errors.ts';
 import { fencedLockMonitor } from '../linearizable/monitors/lock/fenced.ts';
 import { show } from '../../harness/history/words.ts';
+import { showNonNumber } from '../common/rounding.ts';
 import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -21,7 +22,9 @@ interface FencedLock {
 function acquire(last: Decimal | null, { result }: ModelOperation): FencedLock | undefined {
   if (result === undefined) return { held: true, token: last };
   if (!isDecimal(result)) {
-    throw new UsageError(`the acquire of a fenced lock must return its token, a number, not ${show(result)}`);
+    throw new UsageError(
+      `the acquire of a fenced lock must return its token, a number, not ${showNonNumber(result)}`,
+    );
   }
   return last === null || compare(result, last) > 0 ? { held: true, token: result } : undefined;
 }

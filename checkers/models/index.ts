@@ -1,6 +1,7 @@
 /**
  * The built-in models by name, one line each.
  */
+import { addAndGet } from './add-and-get.ts';
 import { bank } from './bank.ts';
 import { casRegister } from './cas-register.ts';
 import { counter } from './counter.ts';
@@ -40,9 +41,14 @@ export const models = {
   'priority-queue': priorityQueue,
   set,
   counter,
+  'add-and-get': addAndGet,
   'list-append': listAppend,
   'multi-list': multiList,
   bank,
   znodes,
   etcd,
 } as const satisfies Readonly<Record<string, Model>>;
+
+export function isBuiltIn(model: Model): boolean {
+  return Object.values<Model>(models).includes(model);
+}

@@ -10,7 +10,7 @@
 import type { Examined } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { errorOfModel } from './guard.ts';
-import { models } from './index.ts';
+import { isBuiltIn } from './index.ts';
 import { Choice, type Model, Rejection } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -70,7 +70,7 @@ export function countObserving(
 /** The `examined` field of a check against a model. */
 export function examinedAnswers(judged: number, model: Model): Examined {
   const reads = 'reads, or other operations that observe the state, complete with `ok`';
-  const remedy = Object.values<Model>(models).includes(model)
+  const remedy = isBuiltIn(model)
     ? `Writes alone cannot show a violation. Make sure that ${reads}.`
     : `The model ${model.name} rejected nothing, not even the wrong results that splitbrain tried. Make its step ` +
       `return undefined or reject('why') for an impossible result, and make sure that ${reads}.`;

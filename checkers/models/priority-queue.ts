@@ -7,13 +7,13 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { describeAccess, elementOf, elementsOf, mayGive } from './elements.ts';
 import { priorityQueueMonitor } from '../linearizable/monitors/priority-queue/monitor.ts';
-import { show } from '../../harness/history/words.ts';
+import { showNonNumber } from '../common/rounding.ts';
 import { defineModel } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
 function number(element: Json): Decimal {
   if (isDecimal(element)) return element;
-  throw new UsageError(`a priority queue holds numbers, not ${show(element)}`);
+  throw new UsageError(`a priority queue holds numbers, not ${showNonNumber(element)}`);
 }
 
 /** Inserts an element into ascending ones. */

@@ -15,7 +15,8 @@ export function transactionReader<Step>(
       const step = toStep(f, typeof key === 'string' ? key : canonical(key), value);
       if (step !== undefined) return step;
     }
-    throw new UsageError(`txn takes a list of ${forms}, not ${show(item)}`);
+    const remedy = Array.isArray(item) ? '' : ' (if values are [key, steps], add --key tuple)';
+    throw new UsageError(`txn takes a list of ${forms}, not ${show(item)}${remedy}`);
   };
   return ({ argument, result }) => {
     const steps = result ?? argument;

@@ -12,11 +12,13 @@
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
+import { markRefusals } from '../common/refusals.ts';
 import { firstSliceMs, Turns } from '../common/turns.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { GAVE_UP, DEFAULT_MEMORY_BYTES, DEFAULT_TIMEOUT_MS } from '../linearizable/deadline.ts';
 import { guarded, ModelError, withPlace } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
+import { isBuiltIn } from '../models/index.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -213,7 +215,7 @@ export function checkSequential(history: History, options: SequentialOptions): S
   const { model, init, timeoutMs = DEFAULT_TIMEOUT_MS, memoryBytes = DEFAULT_MEMORY_BYTES } = options;
   const begun = performance.now();
   const remainingMs = (): number => begun + timeoutMs - performance.now();
-  const calls = clientCalls(history);
+  const calls = clientCalls(isBuiltIn(model) ? markRefusals(history) : history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
   const concluded = (found: Found, key: Json): SequentialResult => {
     const examined = examinedAnswers(

@@ -17,6 +17,7 @@ import type { SearchLimits } from '../linearizable/search.ts';
 import { casRegister } from '../models/cas-register.ts';
 import { missed } from '../models/register.ts';
 import { pairOf } from '../models/model.ts';
+import { markRefusals } from '../common/refusals.ts';
 import { byKey, clientCalls, type ClientCall } from './client-calls.ts';
 import { linearization } from './linearization.ts';
 
@@ -209,7 +210,7 @@ export function versionedKeys(
   history: History,
   { init = null, cas = false }: VersionOptions = {},
 ): VersionedKey[] {
-  const keys = byKey(clientCalls(history));
+  const keys = byKey(clientCalls(markRefusals(history)));
   const byValue = keys.map(({ key, calls }) => versionsByValue(key, calls, init, cas));
   const deadline = performance.now() + SEARCH_MS;
   const limits = { memoryBytes: SEARCH_BYTES, remainingMs: () => deadline - performance.now() };

@@ -22,13 +22,12 @@ import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
-import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
 import { hasAnswer, moments, readsExamined, type Answered } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
-import { refuseRounded } from '../common/rounding.ts';
+import { refuseRounded, showNonNumber } from '../common/rounding.ts';
 import { blame } from '../common/blame.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
@@ -108,10 +107,12 @@ interface WrongRead {
 
 export function numberIn(value: Json, index: number): Decimal {
   if (isDecimal(value)) return value;
-  throw new UsageError(`operation ${index}: a counter value must be a number, not ${show(value)}`);
+  throw new UsageError(`operation ${index}: a counter value must be a number, not ${showNonNumber(value)}`);
 }
 
 const SIGNS: Readonly<Record<string, number>> = { add: 1, increment: 1, decrement: -1 };
+/** The functions that change a counter. */
+export const COUNTING: readonly string[] = Object.keys(SIGNS);
 
 /** The number that a call adds. Undefined for a read. */
 function amountOf({ f, value, index }: Operation): Decimal | undefined {
@@ -121,7 +122,7 @@ function amountOf({ f, value, index }: Operation): Decimal | undefined {
   return sign > 0 ? amount : negate(amount);
 }
 
-function additionsIn(calls: readonly Call[]): Addition[] {
+export function additionsIn(calls: readonly Call[]): Addition[] {
   return calls.flatMap(({ invoke, completion }) => {
     const amount = amountOf(invoke);
     return amount === undefined ? [] : { invoke, completion, amount };
@@ -189,7 +190,7 @@ export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
   return perKey({
     name: 'counter',
     prefixClosed: true,
-    functions: [...Object.keys(SIGNS), 'read'],
+    functions: [...COUNTING, 'read'],
     judge: (calls) => judgeWithBlankReads(calls, { f: 'read', empty: 0 }, (variant) => judge(variant, init)),
   });
 }

@@ -12,13 +12,14 @@ import { FINAL_READ } from '../../harness/history/words.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import { blame } from '../common/blame.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
-import { numberIn } from './counter.ts';
+import { additionsIn, COUNTING, numberIn } from './counter.ts';
 import { answered, callsOf, hasAnswer, returnOf, unexpected, type Answered } from '../common/elements.ts';
 import { FinalReads } from './final-reads.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
-import { workloadChecker, type Rules, type WorkloadChecker } from '../common/known-functions.ts';
+import type { Rules, WorkloadChecker } from '../common/known-functions.ts';
+import { perKey } from '../common/per-key.ts';
 import { ADDS, addsIn, membersOf, type Member } from './set-full.ts';
-import { asAddition, explainSum, tallyOf } from '../common/sums.ts';
+import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export { FINAL_READ };
 
@@ -50,7 +51,7 @@ function onEveryNode(
       ),
     };
   };
-  return workloadChecker({
+  return perKey({
     ...rules,
     judge: (calls, context) =>
       judgeWithBlankReads(calls, { f: FINAL_READ, empty }, (variant) => judgeNodes(variant, context)),
@@ -133,13 +134,12 @@ function judgeElements(calls: readonly Call[], finals: readonly Answered[], timi
 }
 
 /** The sums that a final read may show: all acknowledged additions, plus any of those with an unknown outcome. */
-function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum: Decimal): boolean } {
+function possibleSums(adds: readonly Addition[]): { readonly words: string; has(sum: Decimal): boolean } {
   let least: Decimal = 0;
   let greatest: Decimal = 0;
   const steps: number[] = [];
-  for (const { invoke, completion } of adds) {
+  for (const { amount, completion } of adds) {
     if (completion?.type === 'fail') continue;
-    const amount = numberIn(invoke.value, invoke.index);
     const isCertain = completion?.type === 'ok';
     if (isCertain || compare(amount, 0) < 0) least = plus(least, amount);
     if (isCertain || compare(amount, 0) > 0) greatest = plus(greatest, amount);
@@ -159,18 +159,26 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
   };
 }
 
-const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'], empty: 0 };
+const COUNTER = {
+  name: 'eventual-counter',
+  functions: [...COUNTING, FINAL_READ],
+  harmless: ['read'],
+  empty: 0,
+};
 
-/** Checks an eventually consistent counter. `add` may be negative. Fails if a final read is not a possible sum. */
+/**
+ * Checks an eventually consistent counter. It takes `add`, which may be negative, `increment` and `decrement`. Fails if
+ * a final read is not a possible sum.
+ */
 export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, finals) => {
-  const adds = callsOf(calls, 'add');
+  const adds = additionsIn(calls);
   const sums = possibleSums(adds);
   const wrong = finals
     .map((read) => ({ read, value: numberIn(read.completion.value, read.completion.index) }))
     .filter(({ value }) => !sums.has(value));
   const impossible = finding('impossible', wrong, ({ read, value }) => ({
     title: `Final read of ${value} was impossible`,
-    ...explainSum(tallyOf(read, 0, adds.map(asAddition))),
+    ...explainSum(tallyOf(read, 0, adds)),
     ...blame('impossible sum', read, `returned ${value}, which is not the sum of the additions`),
     mismatch: { expected: sums.words, got: String(value) },
   }));

@@ -14,18 +14,20 @@ import { blame } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { workloadChecker } from '../common/known-functions.ts';
+import { COUNTING } from './counter.ts';
 import { eventualCounter, eventualSet, FINAL_READ } from './eventual.ts';
 import { ADDS } from './set-full.ts';
 
 /** Half of Maelstrom's pause. */
 const PAUSE_SECONDS = 5;
+const UPDATES = [...ADDS, ...COUNTING];
 
 /** The index of the first entry after the last pause, if no addition follows. Otherwise Infinity. */
 function findFinalPhase(entries: History): number {
   let start = Infinity;
   for (const [at, { type, f, time, index }] of entries.entries()) {
     if (type !== 'invoke' || at === 0) continue;
-    if (ADDS.includes(f)) start = Infinity;
+    if (UPDATES.includes(f)) start = Infinity;
     else if (time - entries[at - 1].time >= PAUSE_SECONDS * NANOS_PER_SECOND) start = index;
   }
   return start;
@@ -52,7 +54,7 @@ function withFinalReads(checker: Checker, empty: Json): Checker {
             'and check a file with timestamps, such as history.edn.',
         );
       }
-      return verdict.valid === true && !marked.some(({ type, f }) => type === 'ok' && ADDS.includes(f))
+      return verdict.valid === true && !marked.some(({ type, f }) => type === 'ok' && UPDATES.includes(f))
         ? undecided('No addition succeeded', 'Look at the errors of the additions.')
         : verdict;
     },

@@ -8,6 +8,8 @@
  * - It is lost if it never comes out, though its enqueue had succeeded before a client found the queue empty. A drain
  *   finds that, and so does a dequeue that returns nil or fails because the queue is empty.
  *
+ * A call may enqueue or dequeue a batch: a list that is not itself an element (queue-batches.ts).
+ *
  * A dequeue that crashed may have taken an element. So if no more elements are missing than dequeues crashed, it is
  * unknown whether any is lost. It is unknown as well if the queue was not empty in the end.
  */
@@ -21,7 +23,6 @@ import { plural } from '../../harness/base/words.ts';
 import {
   Element,
   Elements,
-  elementsIn,
   hasAnswer,
   moments,
   returnOf,
@@ -32,6 +33,7 @@ import { finding, undecided, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame, earlierWords } from '../common/blame.ts';
+import { Batches } from './queue-batches.ts';
 
 export interface TotalQueueOptions {
   /** Whether the queue may deliver an element again. Default: false. */
@@ -77,34 +79,34 @@ function meansEmpty(reason: Json): boolean {
   );
 }
 
-function foundEmpty({ invoke, completion }: Call): boolean {
+function foundEmpty(call: Call, batches: Batches): boolean {
+  const { invoke, completion } = call;
   if (completion === undefined || invoke.f === 'enqueue') return false;
   const { type, value, error } = completion;
-  if (type === 'ok') return invoke.f === 'drain' || value === null;
+  if (type === 'ok') return invoke.f === 'drain' || !hasAnswer(call) || batches.listTaken(call).length === 0;
   // Some clients put the reason into the value. A failure without any reason is Jepsen's way to say "empty".
   const reason = error ?? (equal(value, invoke.value) ? null : value);
   return type === 'fail' && invoke.f === 'dequeue' && (reason === null || meansEmpty(reason));
 }
 
 /** Walks through the history, and counts what is enqueued and dequeued. */
-function follow(calls: readonly Call[], emptyFrom: number): readonly Message[] {
+function follow(calls: readonly Call[], batches: Batches, emptyFrom: number): readonly Message[] {
   const messages = new Elements(Message);
   for (const { call, isReturn } of moments(calls)) {
-    const { f, value } = call.invoke;
-    if (f === 'enqueue') {
-      if (!isReturn) messages.of(value).enqueue(call, emptyFrom);
+    if (call.invoke.f === 'enqueue') {
+      if (!isReturn)
+        for (const element of batches.listAdded(call)) messages.of(element).enqueue(call, emptyFrom);
     } else if (isReturn && hasAnswer(call)) {
-      const taken = f === 'drain' ? elementsIn(call) : [call.completion.value];
-      for (const element of taken) messages.of(element).take(call);
+      for (const element of batches.listTaken(call)) messages.of(element).take(call);
     }
   }
   return messages.all();
 }
 
 /** How many elements crashed calls may have taken. */
-function takenUnseen(calls: readonly Call[]): number {
+function takenUnseen(calls: readonly Call[], { areDequeued }: Batches): number {
   const crashed = calls.filter(({ completion }) => (completion?.type ?? 'info') === 'info');
-  return crashed.some(({ invoke: { f } }) => f === 'drain')
+  return crashed.some(({ invoke: { f } }) => f === 'drain' || (f === 'dequeue' && areDequeued))
     ? Infinity
     : crashed.filter(({ invoke: { f } }) => f === 'dequeue').length;
 }
@@ -142,14 +144,18 @@ function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
   };
 }
 
-function judge(calls: readonly Call[], { atLeastOnce = false }: TotalQueueOptions): Verdict {
-  const empty = calls.findLast(foundEmpty);
-  const messages = follow(calls, empty?.invoke.index ?? -1);
+function judge(
+  calls: readonly Call[],
+  batches: Batches,
+  { atLeastOnce = false }: TotalQueueOptions,
+): Verdict {
+  const empty = calls.findLast((call) => foundEmpty(call, batches));
+  const messages = follow(calls, batches, empty?.invoke.index ?? -1);
   const sum = (numberOf: (message: Message) => number): number =>
     messages.reduce((total, message) => total + Math.max(0, numberOf(message)), 0);
   const due = messages.filter(({ dueCount, takenCount }) => dueCount > takenCount);
   const repeated = messages.filter(({ surplus }) => surplus !== undefined);
-  const unseen = takenUnseen(calls);
+  const unseen = takenUnseen(calls, batches);
   const isLost = sum(({ dueCount, takenCount }) => dueCount - takenCount) > unseen;
   const counts = {
     enqueued: sum(({ confirmedCount }) => confirmedCount),
@@ -183,11 +189,23 @@ function judge(calls: readonly Call[], { atLeastOnce = false }: TotalQueueOption
   return { ...undecided(`${plural(missing, 'element')} did not come out`, why, counts), examined };
 }
 
+/** Where lists go in and come out, they may be elements or batches. A violation must not depend on that. */
+function judgeLists(calls: readonly Call[], options: TotalQueueOptions): Verdict {
+  const batches = new Batches(calls);
+  const verdict = judge(calls, batches, options);
+  if (verdict.valid !== false || !batches.areAmbiguous) return verdict;
+  if (judge(calls, new Batches(calls, true), options).valid === false) return verdict;
+  return undecided(
+    'The history fails if its lists are elements, but not if they are batches',
+    'Record a batch as one enqueue for each element, or a list that is one element as an object.',
+  );
+}
+
 function checkerWith(options: TotalQueueOptions): WorkloadChecker {
   return perKey({
     name: 'total-queue',
     functions: ['enqueue', 'dequeue', 'drain'],
-    judge: (calls) => judge(calls, options),
+    judge: (calls) => judgeLists(calls, options),
   });
 }
 

@@ -10,6 +10,15 @@ import { describeCorpus, requireExitCodes, rowsWithMore } from './corpus.ts';
  * never read. The registers are read once, as nil, which Knossos's rule leaves out.
  */
 const UNREAD = ['counter.edn.gz', 'nil-read-a.json', 'nil-read-b.json'];
+/** These are unknown too: their only write timed out, so no acknowledged write was tested. */
+const UNACKNOWLEDGED = [
+  'index-first.json',
+  'index-last.json',
+  'object-tag.edn',
+  'err-2.log',
+  'err-4.log',
+  'err-6.log',
+];
 
 describe('splitbrain check', () => {
   describeCorpus('histories as they are saved', {
@@ -18,7 +27,7 @@ describe('splitbrain check', () => {
         rowsWithMore('formats').map(({ file, path, arguments: args, exit }) => ({
           path,
           args: args.replace(/\S+\.ts\b/, (model) => `'${join(dirname(path), model)}'`),
-          exit: UNREAD.includes(file) ? '2' : exit,
+          exit: [...UNREAD, ...UNACKNOWLEDGED].includes(file) ? '2' : exit,
         })),
       );
     },

@@ -123,8 +123,9 @@ export function checkCommand(): Command {
     .addOption(
       new Option(
         '--key <place>',
-        'where each operation has its key: in a key field, in a [key, value] tuple, or nowhere (default: detected)',
-      ).choices(['field', 'tuple', 'none']),
+        'where each operation has its key: in a key field, in a [key, value] tuple, as its value (the name of a ' +
+          'lock), or nowhere (default: detected)',
+      ).choices(['field', 'tuple', 'value', 'none']),
     )
     .option(
       '--field <field=name>',
@@ -141,11 +142,24 @@ export function checkCommand(): Command {
       'skip these operations, such as ping,compact. They must not change the state; repeatable',
       collect,
     )
+    .option(
+      '--ignore-results <functions>',
+      'updates whose results mean nothing to the check, such as the revision that a put returns; repeatable',
+      collect,
+    )
+    .option(
+      '--skip-lines <pattern>',
+      'skip the lines that match this regular expression, because they are no operations',
+    )
     .addOption(
       new Option(
         '--nil-reads <meaning>',
         'what a read of nil means: either the object was absent, or the value is unknown (the read is then skipped)',
       ).choices(NIL_MEANINGS),
+    )
+    .option(
+      '--overlap-ties',
+      'accept a pass that needs calls with equal times to overlap, even those of one client',
     )
     .option('--only-key <value>', 'check only the operations of this key')
     .addOption(

@@ -1,5 +1,6 @@
 /** Reads the options of `splitbrain check`, and refuses those that have no effect. */
 import { Option } from 'commander';
+import { attempt } from '../../base/attempt.ts';
 import { exactNumber, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
 import type { Assumptions } from '../../../checkers/index.ts';
@@ -31,6 +32,8 @@ interface TextOptions {
   readonly field?: readonly string[];
   readonly rename?: readonly string[];
   readonly ignore?: readonly string[];
+  readonly ignoreResults?: readonly string[];
+  readonly skipLines?: string;
   readonly wfrKeys?: boolean;
   readonly sequentialKeys?: boolean;
   readonly linearizableKeys?: boolean;
@@ -57,10 +60,11 @@ export function parseCheckOptions(typed: CheckArguments): CheckOptions {
   const timeoutMs = parseDurationOption('--timeout', given.timeout);
   if (timeoutMs === 0) throw new UsageError('--timeout: expected a time longer than 0');
   if (given.init !== undefined) assertCompleteValue('--init', given.init);
-  const { consistency: _consistency, anomalies: _anomalies, rename, ignore, ...rest } = given;
+  const { consistency: _consistency, anomalies: _anomalies, rename, ignore, ignoreResults, ...rest } = given;
   const options = defined({
     ...rest,
-    ...parseNameOptions(rename, ignore),
+    ...parseNameOptions(rename, ignore, ignoreResults),
+    skipLines: ifGiven(given.skipLines, parsePattern),
     fields: given.field && parseFields(given.field),
     format: ifGiven(given.format, findFormat)?.name,
     memoryBytes: ifGiven(given.memory, parseMemory),
@@ -230,6 +234,14 @@ function parseNumber(flag: string, text: string, expected: string): number {
   const number = text.trim() === '' ? NaN : Number(text);
   if (Number.isFinite(number)) return number;
   throw new UsageError(`${flag}: "${text}" is not a number; expected ${expected}`);
+}
+
+function parsePattern(text: string): RegExp {
+  const pattern = attempt(() => new RegExp(text));
+  if (pattern !== undefined) return pattern;
+  throw new UsageError(
+    `--skip-lines: "${text}" is not a regular expression; expected for example '^#|"stage"'`,
+  );
 }
 
 function parseTotal(text: string): Decimal {

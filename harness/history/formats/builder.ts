@@ -51,10 +51,12 @@ export interface BuildOptions extends FormatOptions, TranslationOptions {
   /** Whether the check depends on the order of each client's operations. Checks of transactions always do. */
   readonly needsClients?: boolean;
   /** The process that keeps its own order where equal times let only one do so. */
-  readonly keptProcess?: number;
+  readonly keptProcess?: number | 'all';
   /** Whether the last cell of a table without a final line end is known to be cut off. */
   readonly isCut?: boolean;
   readonly timeless?: boolean;
+  /** Lines that are no operations. */
+  readonly skipLines?: RegExp;
 }
 
 /** What another reading of the file might decide otherwise. */
@@ -66,15 +68,14 @@ export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLi
   readonly entries: number;
 }
 
-const COARSE =
-  'times are too coarse: several clients ended a call and began the next at the same time; ' +
-  'such calls were assumed to overlap, as in Porcupine, which can hide a violation';
-
 export class HistoryBuilder {
   readonly source: SourceName;
   readonly options: BuildOptions;
   /** Set by the parser; see `Doubts`. */
   cutLine: number | undefined;
+  /** Why the history cannot pass as it was read. */
+  doubt: string | undefined;
+  readonly #hints = new Set<string>();
   readonly #dialect: Dialect;
   readonly #order: EntryOrder | undefined;
   readonly #numbers: ProcessNumbers = new ProcessNumbers((process): boolean => this.#processes.has(process));
@@ -128,18 +129,23 @@ export class HistoryBuilder {
       processes: this.#processes,
       timeless: options.timeless === true,
       note: this.note,
+      hint: this.hint,
     });
   }
 
   /** Notes for the user on how the file was read, one sentence each: a torn last line, missing times, … */
   get notes(): string[] {
+    return [...this.#notes];
+  }
+
+  /** Notes that may explain a violation, and do not weaken a pass. */
+  get hints(): readonly string[] {
     const { overlapLine } = this.#disorder;
-    if (this.doubts.unordered.length > 0) return [...this.#notes, COARSE];
-    if (overlapLine === undefined) return [...this.#notes];
+    if (overlapLine === undefined) return [...this.#hints];
     const overlap =
       'some operations have overlapping timestamps but are sequential in the file (first on line ' +
       `${overlapLine}): the file's order was used; --order time sorts them by time`;
-    return [...this.#notes, overlap];
+    return [...this.#hints, overlap];
   }
 
   get doubts(): Doubts {
@@ -180,6 +186,11 @@ export class HistoryBuilder {
     return this.#count > 0 || (f !== undefined && (type ?? start) !== undefined);
   }
 
+  /** Whether the file shows the unit of its times. */
+  get isUnitKnown(): boolean {
+    return (this.#calls ?? this.#times).isUnitKnown;
+  }
+
   get isTimed(): boolean {
     return this.#fields.areTimed;
   }
@@ -192,6 +203,16 @@ export class HistoryBuilder {
   /** Adds a note for the user. A repeated note appears once. */
   readonly note = (sentence: string): void => void this.#notes.add(sentence);
 
+  /** One history's writes may explain the reads of another, or contradict them. */
+  noteSeveral(sign: string, remedy = ''): void {
+    if (this.doubt !== undefined) return;
+    this.doubt = `The file may contain several histories: ${sign}. Check each separately${remedy}.`;
+    this.hint(`${sign}; if the file contains several histories, check each separately`);
+  }
+
+  /** Adds a note that matters only if the history fails. */
+  readonly hint = (sentence: string): void => void this.#hints.add(sentence);
+
   noteTorn(line: number): void {
     this.note(`line ${line} is incomplete (the program that wrote it may have been killed) and was skipped`);
   }
@@ -203,6 +224,10 @@ export class HistoryBuilder {
         line,
         `expected an operation as a map, got ${JSON.stringify(given).slice(0, 60)}`,
       );
+    }
+    if (this.#dialect !== 'own' && this.#translation.isRemark(given)) {
+      this.note('entries of the type info without a process are no operations, and were skipped');
+      return;
     }
     let entry: Entry = given;
     if (this.#dialect !== 'own' && this.#translation.see(given, line)) {
@@ -376,11 +401,9 @@ export class HistoryBuilder {
     const latest = this.#strayIndex ?? this.#firstIndex + position - 1;
     if (index !== latest + 1 || this.#strayIndex !== undefined) this.#stray(index, latest, line);
     if (index === this.#firstIndex && position > 0 && type === 'invoke') {
-      this.note(
-        `index ${index} is repeated on line ${line}; if the file contains several histories, check each separately`,
-      );
+      this.noteSeveral(`index ${index} is repeated on line ${line}`, ', or else add --field index=');
     } else if (index !== position)
-      this.note('indices do not count from 0: entries were numbered by position');
+      this.hint('indices do not count from 0: entries were numbered by position');
   }
 
   /**

@@ -264,7 +264,7 @@ class CsvParser implements HistoryParser {
 
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
-const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>)$)/i;
+const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
 
 /** An exponent needs a point or a sign, because `12e34` may be a hexadecimal id. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+(?:e[+-]?\d+)?|e[+-]\d+)?$/i;
@@ -286,6 +286,8 @@ function asInCells(token: string): string {
 function valueOf(cell: string): Json | undefined {
   if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
   if (/^[-\d]/.test(cell)) return numberOrText(cell);
+  // The NULL of PostgreSQL's COPY and of MySQL. In lower case, it is a line end.
+  if (cell.startsWith('\\')) return cell === '\\N' ? null : cell;
   if (/^[a-z<]/i.test(cell)) return /^[tf]/i.test(cell) ? cell.length === 'true'.length : null;
   // `="007"` keeps Excel from changing a cell.
   if (cell.startsWith('=')) return /^="[^"]*"$/.test(cell) ? valueOf(cell.slice(2, -1)) : cell;

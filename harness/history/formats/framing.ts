@@ -3,7 +3,8 @@
  * Docker, Kubernetes, the system's log or a build server may have put a prefix before each line. All this is removed
  * before the history's own format is parsed, so that every format can be read from a log.
  *
- * Only known prefixes are removed, and only lines that cannot be part of an operation in any format.
+ * Only known prefixes are removed, and only lines that cannot be part of an operation in any format, or that the user
+ * names with `--skip-lines`.
  */
 import type { HistoryBuilder } from './builder.ts';
 import type { HistoryParser } from './format.ts';
@@ -122,7 +123,10 @@ export class FramedParser implements HistoryParser {
         `${block.zeros} NUL bytes at the end of the file (typical after a power failure) were skipped`,
       );
     }
-    const isFramed = this.#frame.above > 0 || this.#frame.prefixes.length > 0;
+    const isFramed =
+      this.#frame.above > 0 ||
+      this.#frame.prefixes.length > 0 ||
+      this.#builder.options.skipLines !== undefined;
     this.#parser.take(isFramed ? this.#unframed(block) : block);
   }
 
@@ -133,16 +137,18 @@ export class FramedParser implements HistoryParser {
     this.#parser.end();
   }
 
-  #unframed({ text, torn }: TextBlock): TextBlock {
+  #unframed({ text, torn, continues }: TextBlock): TextBlock {
     const lines = text.split('\n').map((line) => this.#inner(line));
-    return new TextBlock(Buffer.from(lines.join('\n')), torn);
+    return new TextBlock(Buffer.from(lines.join('\n')), torn, 0, continues);
   }
 
   #inner(line: string): string {
     this.#line += 1;
     const { above, prefixes } = this.#frame;
     const inner = without(prefixes, line);
-    const isAround = this.#line <= above || MARK.test(inner) || (prefixes.length > 0 && isWords(inner));
+    const isSkipped = this.#builder.options.skipLines?.test(line) === true;
+    const isAround =
+      isSkipped || this.#line <= above || MARK.test(inner) || (prefixes.length > 0 && isWords(inner));
     if (!isAround) return inner;
     if (inner.trim() !== '') this.#passedOver += 1;
     return '';

@@ -1,7 +1,7 @@
 /**
  * Jepsen's independent tuples. In some of its histories, a client's value `[k, v]` means the value v of the key k. No
  * field of the file says so. Either the user says it, or the reads show it: a read that is invoked with `[k, nil]`
- * names its key, because a read of a single object is invoked without a value.
+ * names its key, because a read of a single object is invoked without a value. So does a transaction `[k, steps]`.
  *
  * Splitting a single object into several would hide violations. So a value stays whole if it may be something else,
  * such as the argument of a compare-and-set, or a value with the name of the client that read or wrote it.
@@ -51,6 +51,14 @@ function isPair(value: Json): value is [Json, Json] {
   return Array.isArray(value) && value.length === 2;
 }
 
+/** Whether the value is surely a transaction, and not a list that a plain read or write happens to have. */
+export function hasSteps(value: Json): boolean {
+  return Array.isArray(value) && value.length > 0 && value.every(isStep);
+}
+
+const isStep = (step: Json): boolean =>
+  Array.isArray(step) && step.length === 3 && ['r', 'w', 'append'].includes(step[0] as string);
+
 /** Functions without an argument. If their invocation has a value, that value names a key. */
 export const ASKING: ReadonlySet<string> = new Set([
   'read',
@@ -71,13 +79,17 @@ export class TupleSearch {
 
   /** Takes the next client invocation. Returns whether values are tuples, as soon as that is certain. */
   take({ process, f, value, key }: Operation): boolean | undefined {
-    if (key !== undefined || f === 'txn' || !isPair(value) || value[0] === null) return false;
+    if (key !== undefined || !isPair(value) || value[0] === null) return false;
+    const name = canonical(value[0]);
+    const isTransaction = !Array.isArray(value[0]) && hasSteps(value[1]);
+    if (f === 'txn' && !isTransaction) return false;
     if (f === 'cas' && !isPair(value[1])) return false;
-    if (ASKING.has(f)) {
+    // The id of a transaction would not recur.
+    if (isTransaction) this.#isNamed ||= this.#processOf.has(name);
+    else if (ASKING.has(f)) {
       if (value[1] !== null) return false;
       this.#isNamed = true;
     }
-    const name = canonical(value[0]);
     const isOwn =
       (this.#keyOf.get(process) ?? name) === name && (this.#processOf.get(name) ?? process) === process;
     this.#isShared ||= !isOwn;

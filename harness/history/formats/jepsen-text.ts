@@ -116,14 +116,10 @@ class JepsenTextParser implements HistoryParser {
         : 'an operation without a logger prefix';
       throw this.#malformed(`expected ${expected}, as in the lines before, got ${shown(line)}`);
     }
-    if (this.#isTestOver) {
-      this.#builder.note(
-        'the log has more operations after the end of a test: if it contains several tests, check each separately',
-      );
-    }
+    if (this.#isTestOver) this.#builder.noteSeveral('the log has more operations after the end of a test');
     const fields = this.#fields(columns, line);
     if (torn && fields['type'] === 'ok' && MAY_GO_ON.test(columns)) {
-      this.#builder.note(
+      this.#builder.hint(
         `line ${this.#line} does not end with a newline: if it was cut off, its value may be incomplete`,
       );
     }

@@ -67,7 +67,16 @@ export interface HistoryStream {
   /** What the reader has learnt about the file. Complete after the last operation. */
   readonly info: Pick<
     HistoryBuilder,
-    'timeless' | 'notes' | 'clients' | 'doubts' | 'isTimed' | 'areJepsens' | 'paths'
+    | 'timeless'
+    | 'notes'
+    | 'hints'
+    | 'doubt'
+    | 'clients'
+    | 'doubts'
+    | 'isTimed'
+    | 'isUnitKnown'
+    | 'areJepsens'
+    | 'paths'
   >;
   /**
    * All operations in order, in batches of some thousand. Can be iterated once. Throws a UsageError with file, line,
@@ -143,8 +152,8 @@ export function readHistory(path: string, options: ReadOptions = {}): Promise<Re
   return withHistory(path, options, async (stream) => {
     const history: Operation[] = [];
     for await (const batch of stream.operations) for (const operation of batch) history.push(operation);
-    const { notes, timeless } = stream.info;
-    return { history, notes, format: stream.format, ...(timeless && { timeless }) };
+    const { notes, hints, timeless } = stream.info;
+    return { history, notes: [...notes, ...hints], format: stream.format, ...(timeless && { timeless }) };
   });
 }
 
@@ -157,7 +166,9 @@ interface Parsing {
 
 /** Detects the format, unless it is given, and makes the parser. */
 export function beginParsing(text: string, source: SourceName, options: ReadOptions): Parsing {
-  const head = text.slice(0, HEAD_LENGTH);
+  const { skipLines } = options;
+  const lines = text.slice(0, HEAD_LENGTH).split('\n');
+  const head = lines.map((line) => (skipLines?.test(line) === true ? '' : line)).join('\n');
   if (head.trim() === '') {
     throw new UsageError(
       `${source.name}: the file is empty; expected a history (${FORMAT_NAMES.join(', ')})`,

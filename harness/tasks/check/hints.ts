@@ -4,18 +4,22 @@
  *
  * Also finds the mistakes that make a broken system look right: no write succeeded, or no value was recorded.
  */
+import { itemsIn } from '../../../checkers/common/elements.ts';
 import { show } from '../../history/words.ts';
 import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
-import { WRITING } from '../../history/formats/fields/vocabulary.ts';
-import { ASKING } from '../../history/formats/independent.ts';
+import { UPDATING } from '../../history/formats/fields/vocabulary.ts';
+import { ASKING, hasSteps } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
-import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
-import { hasSteps, TRANSACTIONAL, type Batches, type Transform, type Subject } from './reading/transforms.ts';
+import { canonical, equal, type Json } from '../../base/json.ts';
+import { suspectBatches, suspectSets } from './reading/collections.ts';
+import { TRANSACTIONAL, type Batches, type Transform, type Subject } from './reading/transforms.ts';
 import { findWrapping, type Access, type Wrapping } from './reading/wrapped-reads.ts';
 
 interface ReadAs extends Subject {
   readonly isInitGiven: boolean;
   readonly isKeyGiven: boolean;
+  /** Whether the user said, with `--key field`, that values are to be read unchanged. */
+  readonly areValuesWhole: boolean;
   readonly isNilSettled: boolean;
 }
 
@@ -59,12 +63,21 @@ export class HistoryHead implements Transform {
     return all.flatMap((hint) => hint(calls, this.#read) ?? []);
   }
 
+  get excuse(): string | undefined {
+    if (this.#read.areValuesWhole) return undefined;
+    const calls = pairCalls(this.#entries);
+    return suspectBatches(calls, this.#read) ?? suspectSets(calls);
+  }
+
   findWrapping(): Wrapping | undefined {
     return findWrappedValues(pairCalls(this.#entries), this.#read);
   }
 }
 
-/** Notes that no write succeeded. It looks at entries only up to the first one that may have changed something. */
+/** Functions that change nothing. Any other function may be a write. */
+const READING: ReadonlySet<string> = new Set([...ASKING, 'contains', 'children', 'final-read', 'final-poll']);
+
+/** Notices that no write succeeded. It looks at entries only up to the first one that may have changed something. */
 export class FailedWrites implements Transform {
   #invoked = 0;
   #failed = 0;
@@ -77,23 +90,25 @@ export class FailedWrites implements Transform {
     }
   }
 
-  get notes(): readonly string[] {
-    if (this.#hasSucceeded || this.#invoked === 0) return [];
+  get doubt(): string | undefined {
+    if (this.#hasSucceeded || this.#invoked === 0) return undefined;
     const what =
       this.#failed === this.#invoked
-        ? `every write failed (${this.#invoked})`
-        : `no write is known to have succeeded (${this.#failed} of ${this.#invoked} failed)`;
-    return [`${what}, so this history cannot show whether the system keeps what it acknowledges`];
+        ? `Every write failed (${this.#invoked})`
+        : `No write is known to have succeeded (${this.#failed} of ${this.#invoked} failed)`;
+    return (
+      `${what}, so this history cannot show whether the system keeps what it acknowledges. ` +
+      'Look at the errors of the writes.'
+    );
   }
 
   #take({ process, type, f, value }: Operation): void {
-    if (process === 'nemesis' || ASKING.has(f)) return;
+    if (process === 'nemesis' || READING.has(f)) return;
     const steps = hasSteps(value) ? (value as readonly (readonly Json[])[]) : undefined;
     if (steps?.every(([step]) => step === 'r') === true) return;
     const isRefused = type === 'fail' || (type === 'ok' && f === 'cas' && value === false);
-    // An unknown function may be a write.
     if (type === 'ok' && !isRefused) this.#hasSucceeded = true;
-    if (steps === undefined && !WRITING.has(f)) return;
+    if (steps === undefined && !UPDATING.has(f) && f !== 'txn') return;
     if (type === 'invoke') this.#invoked += 1;
     else if (isRefused) this.#failed += 1;
   }
@@ -150,8 +165,7 @@ function getReadElements(call: Call): readonly (Json | undefined)[] {
   const { invoke, completion } = call;
   const isTake = invoke.f === 'dequeue' || invoke.f === 'drain';
   const found = isTake && completion?.type === 'ok' ? completion.value : (getReadValue(call) ?? null);
-  if (Array.isArray(found)) return found as readonly Json[];
-  return (isJsonObject(found) ? setElements(found) : undefined) ?? [found];
+  return itemsIn(found) ?? [found];
 }
 
 const getKey = ({ invoke, completion }: Call): string => canonical(invoke.key ?? completion?.key ?? null);

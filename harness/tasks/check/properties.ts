@@ -291,15 +291,25 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
         .check(observeEntries(keepEntries(from), listener.onBatch), reading, listener)
         .catch(rethrowWithNameHint);
     // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
-    const { notes = [], ...found } = await (name === 'isolation' || name === 'own'
+    const {
+      notes = [],
+      doubt: ownDoubt,
+      ...found
+    } = await (name === 'isolation' || name === 'own'
       ? check(source)
       : checkWithResponses(source, reading, check));
     const weighed = weighEvidence(found, source.leftOut());
-    const doubt = found.valid === true ? source.findDoubt() : undefined;
+    const doubt = source.findDoubt(found.valid) ?? (found.valid === true ? ownDoubt : undefined);
     const judgement = doubt === undefined ? weighed : overrule(weighed, 'unknown', doubt);
     const explain: Shown['explain'] = () => property.listProblems?.(found, history, source, reading) ?? [];
     const hints = 'summary' in judgement ? nameHints(String(judgement.summary)) : [];
-    const all = [...notes, ...hints, ...source.notes(judgement, property.isAboutTransactions)];
+    // A check's notes on a violation would contradict the reason why it is withheld.
+    const isExcused = found.valid === false && doubt !== undefined;
+    const all = [
+      ...(isExcused ? [] : notes),
+      ...hints,
+      ...source.notes(judgement, property.isAboutTransactions),
+    ];
     return {
       path,
       format,

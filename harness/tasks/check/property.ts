@@ -100,6 +100,8 @@ export interface CheckOptions extends SourceOptions {
   /** Whether to ignore the order of the lists that reads return. */
   readonly unordered?: boolean;
   readonly siblings?: boolean;
+  /** Whether a history passes if it does so only with equal times counted as concurrent (rereading.ts). */
+  readonly overlapTies?: boolean;
   /** Whether a queue may deliver an element again. */
   readonly atLeastOnce?: boolean;
 }
@@ -135,6 +137,13 @@ export interface TimedJudgement<Result = unknown> extends Judgement<Result | nul
   readonly tookMs: number;
 }
 
+/** What a check says beside its judgement. */
+interface Remarks {
+  readonly notes?: readonly string[];
+  /** Why the history cannot pass. */
+  readonly doubt?: string | undefined;
+}
+
 export interface Property {
   /** Describes a history that passes, such as `linearizable`. One that fails gets "NOT" before it. */
   readonly adjective: string;
@@ -154,11 +163,7 @@ export interface Property {
    * calling thread.
    */
   readonly honoursTimeout?: true;
-  check(
-    source: CheckSource,
-    options: CheckOptions,
-    listener: CheckListener,
-  ): Promise<Judgement & { readonly notes?: readonly string[] }>;
+  check(source: CheckSource, options: CheckOptions, listener: CheckListener): Promise<Judgement & Remarks>;
   describe(judgement: Judgement, witness: boolean): Description;
   /** The problems for a page. Default: one problem, made of the description. */
   listProblems?(
@@ -192,26 +197,26 @@ export async function checkWhole<Result extends Pick<Verdict, 'valid' | 'summary
   { onRead }: CheckListener,
   check: (history: History) => Result | Promise<Result>,
   measuresTime = false,
-): Promise<TimedJudgement<Result> & Judgement<Result> & Pick<ReadFile, 'notes'>> {
+): Promise<TimedJudgement<Result> & Judgement<Result> & Remarks> {
   const history: Operation[] = [];
   for await (const batch of source.operations) for (const operation of batch) history.push(operation);
   onRead?.({ format: source.format, notes: source.notes() });
-  const notes = measuresTime ? checkTimeUnit(source, history) : [];
+  const doubt = measuresTime ? checkTimeUnit(source, history) : undefined;
   const begun = performance.now();
   const result = await check(history);
   const tookMs = performance.now() - begun;
-  return { valid: result.valid, examined: result.examined, result, summary: result.summary, tookMs, notes };
+  return { valid: result.valid, examined: result.examined, result, summary: result.summary, tookMs, doubt };
 }
 
 /** The smallest plausible mean time between two entries, in nanoseconds. */
 const GAP_MIN = 10_000;
 
 /**
- * Returns a note if the times were probably read in the wrong unit. Plain numbers have no unit, and milliseconds taken
+ * Says so if the times were probably read in the wrong unit. Plain numbers have no unit, and milliseconds taken
  * for nanoseconds make reads look a million times fresher. Throws a UsageError if the history has no times, because
  * positions in the file cannot measure staleness.
  */
-function checkTimeUnit(source: CheckSource, history: History): readonly string[] {
+function checkTimeUnit(source: CheckSource, history: History): string | undefined {
   if (!source.info.isTimed) {
     throw new UsageError(
       `${source.path}: the entries have no times, so staleness cannot be measured; ` +
@@ -219,10 +224,12 @@ function checkTimeUnit(source: CheckSource, history: History): readonly string[]
     );
   }
   const tookNs = (history.at(-1)?.time ?? 0) - (history.at(0)?.time ?? 0);
-  if (tookNs >= GAP_MIN * history.length) return [];
-  return [
-    `times were read as nanoseconds, so the history lasts only ${tookNs} ns; if the unit is different, convert them`,
-  ];
+  const hasUnit = source.format === 'jsonl' || source.info.isUnitKnown;
+  if (hasUnit || tookNs >= GAP_MIN * history.length) return undefined;
+  return (
+    `The times were read as nanoseconds, so the history lasts only ${tookNs} ns, and staleness may look too small. ` +
+    'Put their unit into the name of their field, as in time_ms or time_ns, and select it with --field time=<name>.'
+  );
 }
 
 /** The words for a judgement of `checkWhole`. */

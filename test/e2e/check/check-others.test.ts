@@ -215,7 +215,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [
       json(...timed([...TWICE, ...done(1, 'read', null), ...done(1, 'read', null)], Array<Json>(8).fill(5))),
       '--model register --order time',
-      0,
+      2,
       /times are too coarse/,
     ],
   ],
@@ -234,7 +234,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [
       json(...timed([...TWICE, ...done(1, 'read', null, 1)], [0, 100, 5000, 5100, 15000, 15100])),
       '--consistency staleness --max-staleness 50ms',
-      0,
+      2,
       /times were read as nanoseconds, so the history lasts only 15100 ns/,
     ],
   ],
@@ -449,13 +449,13 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [transactions(1), '--model register', 1, /values are transactions; use --model multi-register/],
   ],
   'queues that are drained at the end': [
+    [queue(...done(0, 'drain', null, [1, 2, 3])), '--model fifo-queue', 0],
     [
-      queue(...done(0, 'drain', null, [1, 2, 3])),
+      queue(...done(0, 'drain', null, [1, 3, 2])),
       '--model fifo-queue',
-      0,
-      /Queue drains \(1\) were read as dequeues/,
+      1,
+      /drains \(1\) were read as dequeues/,
     ],
-    [queue(...done(0, 'drain', null, [1, 3, 2])), '--model fifo-queue', 1],
     [queue(...done(0, 'drain', null, [1, 2])), '--model fifo-queue', 1],
     [
       queue(
@@ -465,8 +465,8 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
         { process: 0, type: 'ok', f: 'drain', value: [1, 3] },
       ),
       '--model fifo-queue',
-      0,
-      /active during drains \(1\), so the order of their elements was not checked/,
+      2,
+      /during the drain at operation 6, so the order of its elements could not be checked/,
     ],
     [
       queue({ process: 0, type: 'invoke', f: 'drain' }, { process: 0, type: 'info', f: 'drain' }),
@@ -484,10 +484,10 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json({ process: 0, type: 'invoke', f: 'write', value: 1 }),
       '--model register',
       2,
-      /There were no responses to check/,
+      /No write is known to have succeeded/,
     ],
     [json({ process: 0, type: 'invoke', f: 'write', value: 1 }), '--consistency sessions', 2],
-    [json(...done(0, 'write', 1)), '--model register', 2],
+    [json(...done(0, 'write', 1)), '--model register', 2, /There were no responses to check/],
     [json(...WRITE_READ), '--model register', 0],
   ],
   'a last line that its writer did not finish': [

@@ -192,7 +192,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       1,
       /G1a:\n {4}T1 read 1 from x, which T2 appended, but/,
     ],
-    [edn(...crashed('[[:append :x 1]]'), ...READ), '', 0],
+    [edn(...crashed('[[:append :x 1]]'), ...READ), '', 2, /No write is known to have succeeded/],
     [edn(...APPEND, ...STALE), '', 1, /T2 before T1 \(realtime\): T2 had returned before T1 was invoked/],
     [edn(...APPEND, ...STALE), '--consistency serializable', 0],
     [edn(...missing('ok')), '--consistency causal', 1],

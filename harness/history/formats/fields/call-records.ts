@@ -9,7 +9,7 @@ import type { Draft, OperationType } from '../../operation.ts';
 import type { SourceName } from '../source.ts';
 import type { Layout } from './layout.ts';
 import { ProcessNumbers } from '../process-numbers.ts';
-import { EXPECTED_TIME, sortedPlaces, Times, unitNamed } from './times.ts';
+import { sortedPlaces, Times, unitNamed } from './times.ts';
 
 export interface CallRecord extends Readonly<
   Record<'process' | 'start' | 'end' | 'key' | 'error' | 'node', Json | undefined>
@@ -95,9 +95,11 @@ export class CallRecords {
       return;
     }
     const start = this.#times.read(call.start ?? null);
-    if (start === undefined) throw this.#malformed(line, 'start', EXPECTED_TIME, call.start);
+    if (start === undefined)
+      throw this.#malformed(line, 'start', this.#times.describeExpected(call.start), call.start);
     const end = isNever(call) ? Infinity : this.#times.read(call.end ?? null);
-    if (end === undefined) throw this.#malformed(line, 'end', EXPECTED_TIME, call.end);
+    if (end === undefined)
+      throw this.#malformed(line, 'end', this.#times.describeExpected(call.end), call.end);
     if (end < start) throw this.#malformed(line, 'end', 'a time that is not before the start', call.end);
     const type = end === Infinity && call.type === 'ok' ? 'info' : call.type;
     const { node } = call;
@@ -112,6 +114,10 @@ export class CallRecords {
     this.#key.push(call.key);
     this.#argument.push(call.argument);
     this.#answer.push(type === 'ok' ? call.result : call.error);
+  }
+
+  get isUnitKnown(): boolean {
+    return this.#times.isUnitKnown;
   }
 
   get length(): number {

@@ -10,11 +10,14 @@ import type { Draft, Operation, OperationType, ProcessId } from '../../operation
 import type { ProcessNumbers } from '../process-numbers.ts';
 import type { Processes } from '../../processes.ts';
 import type { SourceName } from '../source.ts';
-import { EXPECTED_TIME, unitNamed, type Times } from './times.ts';
+import { unitNamed, type Times } from './times.ts';
 import { isType } from './vocabulary.ts';
 
 /** An event with Jepsen's names for its fields. */
 export type Entry = Readonly<Record<string, Json | undefined>>;
+
+export const EXPECTED_FUNCTION =
+  "the function's name (select its field with --field f=<name>, or skip such lines with --skip-lines <pattern>)";
 
 /** The state of the whole history that the fields of an entry depend on. */
 interface HistoryContext {
@@ -26,6 +29,7 @@ interface HistoryContext {
   readonly times: Times;
   readonly timeless: boolean;
   readonly note: (sentence: string) => void;
+  readonly hint: (sentence: string) => void;
 }
 
 export class EntryFields {
@@ -103,7 +107,7 @@ export class EntryFields {
     if (time !== undefined && time !== null) {
       const read = this.#times.read(time);
       if (read !== undefined) return read;
-      throw this.#malformed(line, 'time', EXPECTED_TIME, time);
+      throw this.#malformed(line, 'time', this.#times.describeExpected(time), time);
     }
     if (latest !== undefined) {
       this.#context.note('some entries have no time: they were given the time of the entry before');
@@ -112,7 +116,7 @@ export class EntryFields {
     this.#timeless = true;
     // Missing times are expected in a format that has none.
     if (!this.#context.timeless) {
-      this.#context.note('not every entry has a time: positions in the file were used instead');
+      this.#context.hint('not every entry has a time: positions in the file were used instead');
     }
     return 0;
   }
@@ -157,8 +161,12 @@ export class EntryFields {
       );
       return 'txn';
     }
-    const remedy = f === undefined && !this.#own ? ' (select its field with --field f=<name>)' : '';
-    throw this.#malformed(line, 'f', `the function's name${remedy}`, f);
+    throw this.#malformed(
+      line,
+      'f',
+      f === undefined && !this.#own ? EXPECTED_FUNCTION : "the function's name",
+      f,
+    );
   }
 
   /** Sets value and key: as given, split from a tuple, or copied from the invocation. */

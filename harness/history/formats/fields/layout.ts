@@ -8,6 +8,7 @@
 import { didYouMean, UsageError } from '../../../base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
 import type { SourceName } from '../source.ts';
+import { readFlag } from './flags.ts';
 import { Times } from './times.ts';
 import { FIELDS, meaningOf, plainName, rankOf, type Field, type FieldNames } from './vocabulary.ts';
 
@@ -49,6 +50,8 @@ export class Layout {
   readonly #output: Level = { places: IN_OUTPUT, seen: new Map() };
   /** Where the usual names put input and output, even if the user takes these fields from elsewhere. */
   readonly #nests: Partial<Record<Place, Path>> = {};
+  /** The map in which the user found the function. It may have the key too, as the value of Porcupine's events has. */
+  #aroundFunction: Path | undefined;
   #doubt: string | undefined;
 
   constructor(source: SourceName, given: FieldNames) {
@@ -85,7 +88,7 @@ export class Layout {
   see(entry: JsonObject, line: number): void {
     if (this.#missing.length > 0) this.#findGiven(entry);
     if (hasNews(entry, this.#entry)) this.#settle(entry, this.#entry, []);
-    this.#seeInside(entry, this.#nests.input, this.#input);
+    this.#seeInside(entry, this.#nests.input ?? this.#aroundFunction, this.#input);
     this.#seeInside(entry, this.#nests.output, this.#output);
     if (this.#doubt !== undefined) throw this.#source.malformed(line, this.#doubt);
   }
@@ -107,6 +110,7 @@ export class Layout {
       const path = Object.hasOwn(entry, name) ? [name] : name.split('.');
       if (!Object.hasOwn(entry, name) && at(entry, path) === undefined) continue;
       this.paths[field] = path;
+      if (field === 'f' && path.length > 1) this.#aroundFunction = path.slice(0, -1);
       this.#missing = this.#missing.filter((other) => other !== field);
     }
   }
@@ -180,7 +184,9 @@ function fits(place: Place, name: string, value: Json = null): boolean {
   if (place === 'type') return meaningOf(value) !== undefined;
   if (name === place) return true;
   if (place === 'f' || place === 'process') return value === null || typeof value !== 'object';
-  if (place === 'unknown') return value === null || typeof value === 'boolean' || value === 0 || value === 1;
+  // A word that is no flag fits too, so that it is refused and not ignored.
+  if (place === 'unknown')
+    return readFlag(value) !== undefined || (typeof value === 'string' && !/^\d/.test(value));
   if (place === 'input') return rankOf('f', name) === -1 || isJsonObject(value);
   const mayBeOther = place === 'time' || (place === 'end' && rankOf('output', name) >= 0);
   return !mayBeOther || value === null || new Times().read(value) !== undefined;

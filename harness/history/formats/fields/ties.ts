@@ -7,7 +7,8 @@
  * - A check that follows each client's order gets that order, and `tiedFrom` tells it which completions come before an
  *   invocation only in the list.
  * - Any other check knows only the list. One process keeps its order, and the others continue as further processes.
- *   That causes no false alarm, but can hide a violation, which a reading with another `keptProcess` may show.
+ *   That causes no false alarm, but can hide a violation, which a reading with another `keptProcess` may show. With
+ *   `all`, the list orders calls that the times do not, so only a pass is certain.
  */
 import type { Draft } from '../../operation.ts';
 import type { ProcessNumbers } from '../process-numbers.ts';
@@ -17,7 +18,7 @@ interface Context {
   /** Must know all clients. */
   readonly numbers: ProcessNumbers;
   readonly needsClients: boolean;
-  readonly keptProcess: number | undefined;
+  readonly keptProcess: number | 'all' | undefined;
 }
 
 interface Client {
@@ -82,7 +83,9 @@ export class Ties {
     for (let at = 0; at < count; at++) {
       const client = owners[at];
       ranks[at] =
-        client === undefined ? EARLY : this.#rank(tied[at], client, start, needsClients || client === kept);
+        client === undefined
+          ? EARLY
+          : this.#rank(tied[at], client, start, needsClients || keptProcess === 'all' || client === kept);
     }
     for (let rank = EARLY, next = 0; rank <= LATE; rank++) {
       const first = start + next;

@@ -14,7 +14,7 @@ const NUMBER = /^[+-]?\d+(?:\.\d+)?(?:e-\d+)?$/;
 /** An integer that is too large for an exact number, such as nanoseconds since 1970. */
 const LONG = /^[+-]?[1-9]\d{16,22}$/;
 
-export const EXPECTED_TIME =
+const EXPECTED_TIME =
   'nanoseconds since the start of the test, seconds with a fraction, or dates, all in one unit ' +
   'and close together (dates in several zones need offsets)';
 
@@ -60,6 +60,7 @@ export class Times {
   #zone: string | undefined;
   #hasFractions = false;
   #settled = false;
+  #isUnitNamed = false;
   /** The plain number at which time begins, and the nanoseconds in one unit. */
   #origin = 0;
   #nanos = 1;
@@ -96,6 +97,15 @@ export class Times {
     return Number.isSafeInteger(since) ? since : undefined;
   }
 
+  /** What an error says was expected in place of a time that `read` refused. */
+  describeExpected(time: Json = null): string {
+    const nanos =
+      this.#first === undefined || this.#plain(time) !== undefined ? undefined : this.#exactNanos(time);
+    const isFar =
+      nanos !== undefined || (this.#first !== undefined && typeof time === 'string' && LONG.test(time));
+    return isFar ? 'a time that is not more than 104 days after or before the first' : EXPECTED_TIME;
+  }
+
   /** The distance of a plain number from the base. Undefined if that would lose a digit. */
   #plain(time: Json): number | undefined {
     const number = typeof time === 'string' && NUMBER.test(time) ? Number(time) : time;
@@ -121,6 +131,11 @@ export class Times {
     return date?.zone === this.#zone ? date?.nanos : undefined;
   }
 
+  /** False if plain numbers were taken for nanoseconds because nothing said otherwise. */
+  get isUnitKnown(): boolean {
+    return this.#isUnitNamed || this.#first !== undefined || this.areConverted;
+  }
+
   get isSettled(): boolean {
     return this.#settled;
   }
@@ -128,6 +143,7 @@ export class Times {
   /** Finds the unit of the times so far, which the caller must then `convert`. Returns a note for the user. */
   settle(sample: Sample): string | undefined {
     this.#settled = true;
+    this.#isUnitNamed = sample.unit !== undefined;
     const base = this.#base ?? 0;
     const first = base + sample.first;
     // `-base` could be -0, after which V8 would box the time of every entry.

@@ -11,10 +11,21 @@ import type { OperationType } from '../../operation.ts';
 import { ASKING } from '../independent.ts';
 import type { SourceName } from '../source.ts';
 import type { CallRecord } from './call-records.ts';
-import { isTransaction, withoutAnswers, type Entry } from './entry-fields.ts';
+import { EXPECTED_FUNCTION, isTransaction, withoutAnswers, type Entry } from './entry-fields.ts';
+import { EXPECTED_FLAG, readFlag } from './flags.ts';
 import { at, Layout, type Path } from './layout.ts';
 import { UnusedFields } from './unused-fields.ts';
-import { isType, meaningOf, plainName, rankOf, WRITING, type Field, type FieldNames } from './vocabulary.ts';
+import {
+  isType,
+  isUpdate,
+  LOCKING,
+  meaningOf,
+  plainName,
+  rankOf,
+  WRITING,
+  type Field,
+  type FieldNames,
+} from './vocabulary.ts';
 
 export interface TranslationOptions {
   readonly fields?: FieldNames | undefined;
@@ -32,6 +43,9 @@ interface Named {
 type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
 
 const GAVE_UP = /timed?[ _-]?out|deadline/i;
+/** Updates that may return the value which they replaced. */
+const REPLACING = ['write', 'put', 'set', 'append', 'delete'];
+const PORCUPINE_FIELDS = '--field type=Kind,process=Id,f=Value.<name>,value=Value.<name>';
 
 export class Translation {
   readonly layout: Layout;
@@ -74,6 +88,29 @@ export class Translation {
     return this.#isPlain ? [] : this.layout.unused;
   }
 
+  /**
+   * Whether the entry is a remark, such as the mark of a test's stage: an `info` of no process. If a client's
+   * completion were mistaken for one, the outcome of its operation would stay unknown all the same.
+   */
+  isRemark(entry: JsonObject): boolean {
+    if (this.#isBegun) {
+      const { process, type } = this.layout.paths;
+      return (
+        process !== undefined &&
+        at(entry, process) === undefined &&
+        !this.areCalls &&
+        at(entry, type) === 'info'
+      );
+    }
+    const names = Object.keys(entry).filter((name) => (entry as Entry)[name] !== undefined);
+    const find = (field: Field): string | undefined =>
+      names.find((name) => rankOf(field, plainName(name)) >= 0 || name === this.#given[field]?.split('.')[0]);
+    const isOperation = (['process', 'start', 'value', 'input'] as const).some(
+      (field) => find(field) !== undefined,
+    );
+    return !isOperation && entry[find('type') ?? ''] === 'info';
+  }
+
   /** Looks at the next entry. Returns whether it needs `event` or `call`. */
   see(entry: JsonObject, line: number): boolean {
     if (!this.#isBegun) this.#begin(entry, line);
@@ -105,13 +142,15 @@ export class Translation {
   event(entry: JsonObject, line: number): Entry {
     const { paths } = this.layout;
     const word = at(entry, paths.type) ?? (entry as Entry).type;
-    const meaning = meaningOf(word);
-    if (meaning === undefined) throw this.#typeless(entry, word, line);
+    // Porcupine's events say whether they are a return.
+    const meaning = typeof word === 'boolean' ? (word ? 'return' : 'invoke') : meaningOf(word);
+    const isGuess = typeof word === 'boolean' && paths.type === undefined;
+    if (meaning === undefined || isGuess) throw this.#typeless(entry, word, line);
     const process = at(entry, paths.process);
     const named =
       this.#function(entry, line) ?? (meaning === 'invoke' ? undefined : this.#invoked.get(process));
     if (meaning === 'invoke') this.#invoked.set(process, named);
-    const outcome = meaning === 'return' ? this.#outcome(entry, line) : meaning;
+    const outcome = meaning === 'return' ? this.#outcome(entry, named, line) : meaning;
     const type = typeOf(outcome, named);
     let value = at(entry, paths.value);
     if (type === 'invoke') value = this.#argument(entry, named, value);
@@ -137,15 +176,10 @@ export class Translation {
     const argument = this.#argument(entry, named, named?.asks === true ? null : value) ?? null;
     const hasSteps = (named === undefined || named.does === 'txn') && isTransaction(argument);
     if (named === undefined && !hasSteps) {
-      throw this.#malformed(
-        line,
-        'f',
-        "the function's name (select its field with --field f=<name>)",
-        undefined,
-      );
+      throw this.#malformed(line, 'f', EXPECTED_FUNCTION, undefined);
     }
     this.#seeKey(entry, argument, line);
-    const outcome = this.#outcome(entry, line);
+    const outcome = this.#outcome(entry, named, line);
     const result = outcome === 'ok' ? this.#result(entry, named, value, line) : undefined;
     return {
       process: at(entry, paths.process),
@@ -238,12 +272,18 @@ export class Translation {
     const output = this.#unwrapped(entry, 'output', paths.result);
     const isGuessed = output !== undefined && this.#given.output === undefined;
     if (named?.asks !== true) {
-      if (named?.does === 'cas' && this.#denies(entry, 'matched')) return false;
-      if (named?.does === 'cas') this.#noteMatch(line);
-      if (isGuessed && named !== undefined) this.#requirePlainOutput(named, output, line);
-      return output === undefined ? value : output;
+      const isConditional = named !== undefined && (named.does === 'cas' || LOCKING.has(named.does));
+      if (isConditional && this.#denies(entry, 'matched', line)) return false;
+      if (isConditional) this.#noteMatch(named, line);
+      if (output === undefined || named === undefined) return output === undefined ? value : output;
+      const result = this.#readOutputFlag(entry, named, output, line) ?? output;
+      if (isGuessed) this.#requirePlainOutput(named, result, line);
+      return result;
     }
-    if (isEmpty(output ?? value) ? this.#denies(entry, 'found') : isNo(at(entry, paths.found))) return null;
+    const isAbsent = isEmpty(output ?? value)
+      ? this.#denies(entry, 'found', line)
+      : this.#flag(entry, 'found', line) === false;
+    if (isAbsent) return null;
     if (isGuessed && !isEmpty(value) && !equal(output, value ?? null)) throw this.#outputOrOutcome(line);
     const result = output === undefined ? value : output;
     if (result === undefined) this.#blankLine ??= line;
@@ -251,9 +291,26 @@ export class Translation {
     return result;
   }
 
-  /** Throws a UsageError if the output of a write may say that the write did not happen. Models ignore outputs. */
-  #requirePlainOutput({ does }: Named, output: Json, line: number): void {
-    if (!WRITING.has(does) || output === '') return;
+  /** The output of an update or a `contains`, if it spells a flag. Throws a UsageError if it may also be a value. */
+  #readOutputFlag(entry: JsonObject, named: Named, output: Json, line: number): boolean | undefined {
+    const { does } = named;
+    if (does === 'contains') return readFlag(output) ?? undefined;
+    const flag = typeof output === 'string' && isUpdate(does) ? readFlag(output) : undefined;
+    if (typeof flag !== 'boolean') return undefined;
+    if (output === this.#argument(entry, named, at(entry, this.layout.paths.value))) return undefined;
+    if (!REPLACING.includes(does) || /^false$/i.test(output as string)) return flag;
+    if (!flag && this.#given.output === undefined) throw this.#outputOrOutcome(line);
+    return undefined;
+  }
+
+  /** Throws a UsageError if the output of a write may say that the write did not happen. */
+  #requirePlainOutput({ f, does }: Named, output: Json, line: number): void {
+    if (LOCKING.has(does) && output === 0 && this.layout.paths.matched === undefined) {
+      const name = this.#outputName;
+      const remedy = `add --field matched=${name} if it was refused, or --field output=${name} if that is a token`;
+      throw this.#source.malformed(line, `this ${f} returned 0; ${remedy}`);
+    }
+    if (!isUpdate(does) || output === '') return;
     const meaning = meaningOf(output);
     if (meaning === 'fail' || meaning === 'info') throw this.#outputOrOutcome(line);
     const isClear = meaning === 'ok' || typeof output === 'boolean' || typeof output === 'object';
@@ -268,11 +325,11 @@ export class Translation {
   }
 
   /** Throws a UsageError if the flag `matched` appears only after a cas was taken to match without it. */
-  #noteMatch(line: number): void {
+  #noteMatch({ f }: Named, line: number): void {
     if (this.layout.paths.matched === undefined) this.#flaglessLine ??= line;
     else if (this.#flaglessLine !== undefined) {
       const name = this.layout.nameOf('matched');
-      const message = `this cas has no "${name}"; add --field matched=${name} if that means that it did not match`;
+      const message = `this ${f} has no "${name}"; add --field matched=${name} if that means that it did not match`;
       throw this.#source.malformed(this.#flaglessLine, message);
     }
   }
@@ -294,26 +351,34 @@ export class Translation {
   }
 
   /** Whether a flag is false. Writers may leave out a false flag, so one that is known and missing counts as false. */
-  #denies(entry: JsonObject, flag: 'found' | 'matched'): boolean {
-    const path = this.layout.paths[flag];
-    return (path !== undefined || Boolean(this.#given[flag])) && isEmpty(at(entry, path));
+  #denies(entry: JsonObject, flag: 'found' | 'matched', line: number): boolean {
+    const isKnown = this.layout.paths[flag] !== undefined || Boolean(this.#given[flag]);
+    return isKnown && this.#flag(entry, flag, line) !== true;
+  }
+
+  /** Null if the entry lacks the flag. Throws a UsageError if it has anything else in its place. */
+  #flag(entry: JsonObject, field: 'found' | 'matched' | 'unknown', line: number): boolean | null {
+    const value = at(entry, this.layout.paths[field]);
+    const flag = readFlag(value);
+    if (flag !== undefined) return flag;
+    throw this.#malformed(line, field, `${EXPECTED_FLAG} (--field ${field}= ignores the field)`, value);
   }
 
   /** How a call ended. */
-  #outcome(entry: JsonObject, line: number): Outcome {
+  #outcome(entry: JsonObject, named: Named | undefined, line: number): Outcome {
     const { paths } = this.layout;
-    if (!isEmpty(at(entry, paths.unknown))) return 'info';
+    if (this.#flag(entry, 'unknown', line) === true) return 'info';
     const error = this.#error(entry);
     const byError = error === undefined ? 'ok' : meaningOf(error) === 'absent' ? 'absent' : 'info';
     const isChosen = Boolean(this.#given.outcome);
     const field = isChosen || paths.outcome !== undefined ? 'outcome' : 'type';
     const word = at(entry, paths[field]) ?? '';
-    const meaning = word === true || word === 1 ? 'ok' : meaningOf(word);
+    const meaning = meaningOf(word) ?? (readFlag(word) === true ? 'ok' : undefined);
     const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
     if (meaning === 'return' || (paths[field] === undefined && !isChosen)) {
       if (!isPlainReturn) return byError;
       this.#assumedLine ??= line;
-      this.#unusedFields.seeAssumed(entry, line);
+      this.#unusedFields.seeAssumed(entry, line, isUpdate(named?.does));
       return 'ok';
     }
     // The field appears only in calls that succeeded, so the earlier ones did not.
@@ -324,8 +389,9 @@ export class Translation {
     if (meaning === 'fail' && typeof error === 'string' && GAVE_UP.test(error)) return 'info';
     if (meaning !== undefined && meaning !== 'invoke') return meaning;
     if (error !== undefined) return byError;
-    if (!isEmpty(word)) {
-      throw this.#malformed(line, field, `ok, fail or unknown (--field ${field}= ignores the field)`, word);
+    if (readFlag(word) === undefined) {
+      const remedy = `replace the word in the file; --field ${field}= would also ignore its failures and timeouts`;
+      throw this.#malformed(line, field, `ok, fail, unknown or not_found (${remedy})`, word);
     }
     if (isPlainReturn && !isChosen) throw this.#unclearOutcome(field, word, line);
     return 'info';
@@ -339,15 +405,15 @@ export class Translation {
       line,
       `"${name}" is ${word === '' ? 'missing' : JSON.stringify(word)} without an error; add --field outcome=${name} ` +
         `if the outcome is then unknown, --field found=${name} if a read found nothing, --field matched=${name} if a ` +
-        `cas did not match, or --field ${success}`,
+        `cas or a lock was refused, or --field ${success}`,
       name,
     );
   }
 
   #error(entry: JsonObject): Json | undefined {
     const error = at(entry, this.layout.paths.error);
-    // Go prints a missing error as <nil>.
-    return isEmpty(error) || error === '<nil>' || meaningOf(error) === 'ok' ? undefined : error;
+    const flag = readFlag(error);
+    return flag === null || flag === false || meaningOf(error) === 'ok' ? undefined : error;
   }
 
   #outputOrOutcome(line: number): UsageError {
@@ -363,9 +429,14 @@ export class Translation {
   #typeless(entry: JsonObject, word: Json | undefined, line: number): UsageError {
     const has = word === undefined ? ` (the entry has ${Object.keys(entry).slice(0, 20).join(', ')})` : '';
     const error = this.#malformed(line, 'type', `one of invoke, ok, fail, info${has}`, word);
+    if (typeof (entry as Entry)['Kind'] === 'boolean')
+      return new UsageError(`${error.message}; for Porcupine's events, add ${PORCUPINE_FIELDS}`, {
+        cause: error,
+      });
     if (word !== undefined && this.layout.paths.f?.[0] !== 'type') return error;
     return new UsageError(
-      `${error.message}; add --field type=<name>, or --field start=<name>,end=<name> if an entry is a whole call`,
+      `${error.message}; add --field type=<name>, or --field start=<name>,end=<name> if an entry is a whole call, ` +
+        'or --skip-lines <pattern> if it is no operation',
       { cause: error },
     );
   }
@@ -381,11 +452,7 @@ function typeOf(outcome: Outcome | 'invoke', named: Named | undefined): Operatio
   return named?.asks === true ? 'ok' : 'fail';
 }
 
-function isNo(value: Json | undefined): boolean {
-  return value === false || value === 0;
-}
-
 /** Whether a field is missing, or has the value that Go gives to an unset one. */
 function isEmpty(value: Json | undefined): boolean {
-  return value === undefined || value === null || value === '' || isNo(value);
+  return value === undefined || value === null || value === '' || value === false || value === 0;
 }

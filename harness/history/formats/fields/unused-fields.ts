@@ -3,8 +3,9 @@
  * pass a broken history: a read would be explained by a write to another key, or by one that failed.
  */
 import type { Json, JsonObject } from '../../../base/json.ts';
+import { readFlag } from './flags.ts';
 import { at, type Layout, type Path } from './layout.ts';
-import { meaningOf, plainName } from './vocabulary.ts';
+import { meaningOf, plainName, rankOf } from './vocabulary.ts';
 
 /** Names of measurements, servers and the parts of a log line. */
 const HARMLESS = new RegExp(
@@ -22,7 +23,10 @@ class Watched {
   #recurs = false;
   /** The first lines with a second value, and with a word for a call that did not succeed. */
   #differsLine: number | undefined;
-  failsLine: number | undefined;
+  #failsLine: number | undefined;
+  /** The first update in which the field is false, and whether it is true in any. */
+  #falseLine: number | undefined;
+  #isEverTrue = false;
 
   constructor(path: Path) {
     this.path = path;
@@ -35,6 +39,11 @@ class Watched {
     return this.#recurs || areFewNames ? this.#differsLine : undefined;
   }
 
+  /** Where the field may say that a call did not succeed. */
+  get failsLine(): number | undefined {
+    return this.#failsLine ?? (this.#isEverTrue ? this.#falseLine : undefined);
+  }
+
   begin(value: Json | undefined, line: number): void {
     const { size } = this.#values;
     if ((typeof value !== 'string' && typeof value !== 'number') || size === DISTINCT_MAX) return;
@@ -42,9 +51,13 @@ class Watched {
     else if (size === 1) this.#differsLine = line;
   }
 
-  end(value: Json | undefined, line: number): void {
+  end(value: Json | undefined, line: number, isUpdate: boolean): void {
     const meaning = meaningOf(value);
-    if (meaning === 'fail' || meaning === 'info') this.failsLine ??= line;
+    if (meaning === 'fail' || meaning === 'info') this.#failsLine ??= line;
+    // Many fields count 0 and 1, and few of them are flags.
+    const flag = isUpdate && typeof value !== 'number' ? readFlag(value) : undefined;
+    if (flag === false) this.#falseLine ??= line;
+    else if (flag === true) this.#isEverTrue = true;
   }
 }
 
@@ -68,8 +81,8 @@ export class UnusedFields {
   }
 
   /** Looks at an entry that counts as a success, because no known field says otherwise. */
-  seeAssumed(entry: JsonObject, line: number): void {
-    for (const field of this.#all()) field.end(at(entry, field.path), line);
+  seeAssumed(entry: JsonObject, line: number, isUpdate: boolean): void {
+    for (const field of this.#all()) field.end(at(entry, field.path), line, isUpdate);
   }
 
   get doubtOnKey(): Doubt | undefined {
@@ -77,6 +90,8 @@ export class UnusedFields {
     for (const { path, keyLine: line } of this.#watched) {
       // An output has no key, and an input without a plain value reaches the model whole.
       if (line === undefined || (path.length > 1 && path[0] !== argument?.[0])) continue;
+      // The client's name stays unused where the ids of calls stand for processes.
+      if (process !== undefined && rankOf('process', plainName(path[0])) >= 0) continue;
       const name = path.join('.');
       const asClient = process === undefined ? `--field process=${name} if it names the client, ` : '';
       const remedy = `add --field key=${name}, ${asClient}or --field key= if there is only one object`;
@@ -91,6 +106,7 @@ export class UnusedFields {
     const name = found.path.join('.');
     const remedy =
       `add --field outcome=${name}, --field error=${name} if only such calls have it, ` +
+      `--field matched=${name} if a cas or a lock was refused, ` +
       'or --field outcome= if the call succeeded';
     return { line: found.failsLine, message: `"${name}" may say that this call did not succeed; ${remedy}` };
   }

@@ -62,7 +62,7 @@ export type Meaning = OperationType | 'return' | 'absent';
 const WORDS: Readonly<Record<Meaning, string>> = {
   invoke: 'invoke call invocation start begin request',
   return: 'return ret response end complete completion',
-  ok: 'ok success succeeded completed committed done',
+  ok: 'ok success succeeded completed committed done found',
   absent: 'notfound keynotfound nokey errnokey',
   fail: 'fail failed aborted rejected',
   info: 'info unknown timeout timedout indeterminate ambiguous pending crashed maybe error err failure',
@@ -97,3 +97,13 @@ export function isType(type: Json | undefined): type is OperationType {
 export const WRITING: ReadonlySet<string> = new Set(
   'write put set append cas delete add increment decrement broadcast enqueue push transfer send'.split(' '),
 );
+
+/** The updates of all built-in models and checkers, but for those of locks. */
+export const UPDATING: ReadonlySet<string> = new Set([...WRITING, 'insert', 'remove', 'create']);
+
+export const LOCKING: ReadonlySet<string> = new Set(
+  ['acquire', 'release'].flatMap((f) => [f, `${f}-read`, `${f}-write`]),
+);
+
+/** Whether the function changes an object or a lock. */
+export const isUpdate = (f = ''): boolean => UPDATING.has(f) || LOCKING.has(f);

@@ -1,10 +1,11 @@
 /**
- * `--rename` and `--ignore`. Every test names its functions differently, and the checks know only one name for each.
- * The names are changed while the file is read, so that every check sees the new ones.
+ * `--rename`, `--ignore` and `--ignore-results`. Every test names its functions differently, and the checks know only
+ * one name for each. The names are changed while the file is read, so that every check sees the new ones.
  */
 import { UnknownFunctionError } from '../../../../checkers/models/guard.ts';
 import { didYouMean, UsageError } from '../../../base/errors.ts';
 import type { LeftOut } from '../../../history/checker.ts';
+import { isUpdate } from '../../../history/formats/fields/vocabulary.ts';
 import { isClient, type Operation } from '../../../history/operation.ts';
 import type { Batches, Transform } from './transforms.ts';
 
@@ -13,6 +14,8 @@ export interface NameOptions {
   readonly rename?: ReadonlyMap<string, string>;
   /** Functions that change nothing, and whose operations are left out. */
   readonly ignore?: readonly string[];
+  /** Updates whose results mean nothing, by their names in the file or their new ones. */
+  readonly ignoreResults?: readonly string[];
   /** Whether the same options apply to other files, so that a name need not occur in this one. */
   readonly isOneOfSeveral?: boolean;
 }
@@ -27,6 +30,7 @@ export const parseName = (text: string): string => text.trim().replace(/^:/, '')
 export function parseNameOptions(
   renames: readonly string[] = [],
   ignored: readonly string[] = [],
+  withoutResults: readonly string[] = [],
 ): NameOptions {
   const ignore = ignored.flatMap((text) => text.split(',')).map(parseName);
   if (ignore.includes(''))
@@ -46,7 +50,18 @@ export function parseNameOptions(
       throw new UsageError(`--rename: --ignore names ${from} too; remove one of the two options`);
     rename.set(from, to);
   }
-  return { ...(rename.size > 0 && { rename }), ...(ignore.length > 0 && { ignore }) };
+  const ignoreResults = withoutResults.flatMap((text) => text.split(',')).map(parseName);
+  const other = ignoreResults.map((f) => rename.get(f) ?? f).find((f) => !isUpdate(f));
+  if (other !== undefined) {
+    throw new UsageError(
+      `--ignore-results: expected updates, such as write or add, got "${other}"; --ignore skips whole operations`,
+    );
+  }
+  return {
+    ...(rename.size > 0 && { rename }),
+    ...(ignore.length > 0 && { ignore }),
+    ...(ignoreResults.length > 0 && { ignoreResults }),
+  };
 }
 
 /** Renames and leaves out clients' operations. Throws a UsageError if the only file lacks a function to rename. */
@@ -54,12 +69,13 @@ export class FunctionNames implements Transform {
   readonly #given: ReadonlyMap<string, string>;
   readonly #rename: ReadonlyMap<string, string>;
   readonly #ignore: readonly string[];
+  readonly #ignoreResults: readonly string[];
   readonly #isOneOfSeveral: boolean;
   /** Numbers of invocations, by the function's name in the file. */
   readonly #counts = new Map<string, number>();
 
   constructor(
-    { rename = new Map(), ignore = [], isOneOfSeveral = false }: NameOptions,
+    { rename = new Map(), ignore = [], ignoreResults = [], isOneOfSeveral = false }: NameOptions,
     model: string | undefined,
   ) {
     this.#isOneOfSeveral = isOneOfSeveral;
@@ -67,6 +83,7 @@ export class FunctionNames implements Transform {
     // The set checkers accept Maelstrom's `broadcast` for `add`, so the set model should too.
     this.#rename = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
     this.#ignore = ignore;
+    this.#ignoreResults = ignoreResults.map((f) => this.#rename.get(f) ?? f);
   }
 
   get leftOut(): readonly LeftOut[] {
@@ -76,11 +93,13 @@ export class FunctionNames implements Transform {
   }
 
   apply(batches: Batches): Batches {
-    return this.#rename.size + this.#ignore.length > 0 ? this.#convert(batches) : batches;
+    return this.#rename.size + this.#ignore.length + this.#ignoreResults.length > 0
+      ? this.#convert(batches)
+      : batches;
   }
 
   async *#convert(batches: Batches): Batches {
-    const isCounted = this.#given.size + this.#ignore.length > 0;
+    const isCounted = this.#given.size + this.#ignore.length + this.#ignoreResults.length > 0;
     for await (const batch of batches) {
       const isAffected = isCounted || batch.some(({ f }) => this.#rename.has(f));
       yield isAffected
@@ -102,8 +121,9 @@ export class FunctionNames implements Transform {
     const { f, type } = entry;
     if (type === 'invoke') this.#counts.set(f, (this.#counts.get(f) ?? 0) + 1);
     if (this.#ignore.includes(f)) return undefined;
-    const name = this.#rename.get(f);
-    return name === undefined ? entry : { ...entry, f: name };
+    const name = this.#rename.get(f) ?? f;
+    if (type === 'ok' && this.#ignoreResults.includes(name)) return { ...entry, f: name, value: null };
+    return name === f ? entry : { ...entry, f: name };
   }
 }
 

@@ -44,6 +44,10 @@ export async function withReadings<Result extends Found>(
   const { reversedLine, tiedLine, cutLine } = doubts;
   const unwrapped = first.valid === false && (await recheckUnwrapped(source, options, recheckBriefly));
   if (unwrapped !== false) return { ...overrule(first, 'unknown', unwrapped), notes: source.notes() };
+  if (first.valid !== 'unknown' && source.mayNameLocks()) {
+    const apart = await recheckWithin(Infinity)({ key: 'value', explain: false });
+    if (apart?.valid !== first.valid) return overrule(first, 'unknown', describeLockNames(first, apart));
+  }
   if (first.valid === false && cutLine !== undefined) {
     const cut = await recheckBriefly({ isCut: true, explain: false });
     if (cut !== undefined && cut.valid !== false) return overrule(first, 'unknown', describeCutLine(cutLine));
@@ -56,8 +60,11 @@ export async function withReadings<Result extends Found>(
     if (first.valid === false && (await recheckBriefly({ order: 'time', explain: false }))?.valid === true)
       return overrule(first, 'unknown', TIED);
   }
-  if (first.valid !== true || options.keptProcess !== undefined) return first;
-  return (await recheckPerClient(doubts, recheckBriefly)) ?? first;
+  if (first.valid !== true || options.keptProcess !== undefined || doubts.unordered.length === 0)
+    return first;
+  if (options.overlapTies === true) return (await recheckPerClient(doubts, recheckBriefly)) ?? first;
+  if ((await recheckBriefly({ keptProcess: 'all', explain: false }))?.valid === true) return first;
+  return (await recheckPerClient(doubts, recheckBriefly)) ?? overrule(first, 'unknown', COARSE);
 }
 
 function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
@@ -99,6 +106,10 @@ const CHOICE =
 const TIED =
   'The history fails in file order, but passes if entries with equal timestamps count as concurrent. ' +
   'Add --order file if the lines are in the order of the events, or --order time if they were sorted or joined.';
+const COARSE =
+  'The times are too coarse: several clients ended a call and began the next at the same time. The history passes if ' +
+  'such calls overlap, but that can hide a violation. Record finer times, or add --overlap-ties to accept such a ' +
+  'pass, as Porcupine does.';
 const OUTCOMES: Readonly<Record<`${Validity}`, string>> = {
   true: 'passes',
   false: 'fails',
@@ -121,6 +132,14 @@ function reconcile<Result extends Found>(listed: Result, timed: Result | undefin
     listed,
     'unknown',
     `The history ${inFile}, but ${byTime} in the order of its times: ${cause}. ${CHOICE}`,
+  );
+}
+
+function describeLockNames(together: Found, apart: Found | undefined): string {
+  const asSeveral = apart === undefined ? 'could not be checked again' : OUTCOMES[`${apart.valid}`];
+  return (
+    `The history ${OUTCOMES[`${together.valid}`]} as that of one lock, but ${asSeveral} with a lock for each value. ` +
+    'Add --key value if the values name locks, or --key field if they name something else, such as the holder.'
   );
 }
 

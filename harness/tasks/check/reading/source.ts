@@ -26,20 +26,22 @@ import { locateHistory, type HistoryFile } from '../files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
 import { FailedWrites, HistoryHead, MissingValues } from '../hints.ts';
+import { LockNames, useValuesAsKeys } from './lock-names.ts';
+import { CompletedValues, RefusedCalls } from './results.ts';
 import { chooseNilTransforms, type NilMeaning } from './nil-reads.ts';
 import type { Wrapping } from './wrapped-reads.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
 export interface SourceOptions
-  extends NameOptions, Pick<ReadOptions, 'fields' | 'isCut' | 'keptProcess' | 'needsClients'> {
+  extends NameOptions, Pick<ReadOptions, 'fields' | 'isCut' | 'keptProcess' | 'needsClients' | 'skipLines'> {
   /** A built-in model's name, or a module of the user's own: `./model.ts`, `./model.ts#export`. */
   readonly model?: string;
   /** The name given with `--checker`, if any. Such a checker accepts operations that no model has. */
   readonly checker?: string;
   /** The first state as the user typed it: JSON, or the notation of the file. */
   readonly init?: string;
-  /** Where an entry has its key: in a field, as the first element of a value `[key, value]`, or nowhere. */
-  readonly key?: 'field' | 'tuple' | 'none';
+  /** Where an entry has its key: in a field, first in a value `[key, value]`, as its value, or nowhere. */
+  readonly key?: 'field' | 'tuple' | 'value' | 'none';
   /** Check only operations of this key, given as the user typed it. */
   readonly onlyKey?: string;
   readonly format?: FormatName;
@@ -66,8 +68,10 @@ export interface CheckSource {
   holdsTransactions(): Promise<boolean>;
   /** The operations that were read but left out of the check. Complete after the last entry. */
   leftOut(): readonly LeftOut[];
-  /** Why the history cannot pass without a further option. Complete after the last entry. */
-  findDoubt(): string | undefined;
+  /** Why this verdict is not certain, if it is not. Complete after the last entry. */
+  findDoubt(valid: Validity): string | undefined;
+  /** Whether the values of a lock's operations may name several locks. Complete after the last entry. */
+  mayNameLocks(): boolean;
   /** Where the results of reads have the written values, if they wrap them. */
   findWrapping(): Wrapping | undefined;
   /**
@@ -108,7 +112,7 @@ export async function withSource<T>(
 
 /** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
 function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOptions): ReadOptions {
-  const { format = recordedBy === 'splitbrain' ? 'jsonl' : undefined, key, model, order } = options;
+  const { format = recordedBy === 'splitbrain' ? 'jsonl' : undefined, key, order } = options;
   return {
     ...options,
     format,
@@ -116,10 +120,13 @@ function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOp
     order: order === 'time' ? order : undefined,
     independent: key && key === 'tuple',
     // Our format has a field for keys, and a user's own model or checker may take tuples as they are.
-    findTuples:
-      format !== 'jsonl' &&
-      (model === undefined ? !/[./\\]/.test(options.checker ?? '') : Object.hasOwn(models, model)),
+    findTuples: format !== 'jsonl' && usesBuiltIn(options),
   };
+}
+
+/** False for a user's own model or checker, which gives values and results its own meaning. */
+function usesBuiltIn({ model, checker = '' }: SourceOptions): boolean {
+  return model === undefined ? !/[./\\]/.test(checker) : Object.hasOwn(models, model);
 }
 
 function createSource(
@@ -142,23 +149,35 @@ function createSource(
     ...subject,
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
+    areValuesWhole: options.key === 'field',
     isNilSettled: options.nilReads !== undefined,
   });
   const { onlyKey, nilReads: meaning } = options;
   const isJepsens = recordedBy === 'jepsen' || options.format !== undefined;
-  const writes = new FailedWrites();
+  const locks = new LockNames();
+  const isBuiltIn = usesBuiltIn(options);
+  const isKeyOpen = recordedBy !== 'splitbrain' && (options.key ?? options.fields?.key) === undefined;
   const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
+    ...(options.key === 'value' ? [useValuesAsKeys()] : []),
+    ...(isBuiltIn && isKeyOpen ? [locks] : []),
     new MissingValues(),
+    ...(isBuiltIn ? [new RefusedCalls(), new CompletedValues()] : []),
     ...chooseTransforms(subject),
     ...(onlyKey === undefined ? [] : [{ apply: (all: Batches) => filterByKey(path, onlyKey, format, all) }]),
     ...chooseNilTransforms(stream, subject, { meaning, isJepsens }),
+    new FailedWrites(),
     head,
   ];
   const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
-  const operations = new Preview(writes.apply(all));
+  const operations = new Preview(all);
   const changesEntries =
-    (options.rename ?? options.ignore ?? options.onlyKey ?? options.key ?? options.fields) !== undefined;
+    (options.rename ??
+      options.ignore ??
+      options.ignoreResults ??
+      options.onlyKey ??
+      options.key ??
+      options.fields) !== undefined;
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
   return {
     path,
@@ -170,11 +189,17 @@ function createSource(
     operations,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
-    findDoubt: () => transforms.find(({ doubt }) => doubt !== undefined)?.doubt,
+    findDoubt(valid) {
+      if (valid === false) return transforms.map(({ excuse }) => excuse).find(Boolean);
+      return valid === true
+        ? [...transforms, stream.info].map(({ doubt }) => doubt).find(Boolean)
+        : undefined;
+    },
+    mayNameLocks: () => locks.mayBeKeys,
     findWrapping: () => head.findWrapping(),
     notes: (outcome, areTransactions = false) => [
       ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
-      ...writes.notes,
+      ...(outcome?.valid === false ? [...transforms, stream.info].flatMap(({ hints = [] }) => hints) : []),
       ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
       ...(model === 'etcd'
         ? ['etcd watches, and the keys in reads of past revisions, were not checked']

@@ -2,11 +2,14 @@
  * Other programs record some operations in a form that the models do not expect. A `Transform` converts one such form,
  * batch by batch, while the history is read.
  */
+import { itemsIn } from '../../../../checkers/common/elements.ts';
 import { UsageError } from '../../../base/errors.ts';
 import type { LeftOut } from '../../../history/checker.ts';
 import { isTransaction } from '../../../history/formats/fields/entry-fields.ts';
+import { hasSteps } from '../../../history/formats/independent.ts';
 import { isClient, type Operation } from '../../../history/operation.ts';
 import type { FormatName } from '../../../history/formats/read.ts';
+import { show } from '../../../history/words.ts';
 import type { Json } from '../../../base/json.ts';
 
 /** Entries in batches, as they are read. */
@@ -52,6 +55,10 @@ export interface Transform {
   readonly leftOut?: readonly LeftOut[];
   /** Why the history cannot pass without a further option. Complete after the last entry. */
   readonly doubt?: string | undefined;
+  /** Why a violation is not certain. Complete after the last entry. */
+  readonly excuse?: string | undefined;
+  /** Notes that matter only if the history fails, because they may explain that. Complete after the last entry. */
+  readonly hints?: readonly string[];
 }
 
 export const JEPSEN_FORMATS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
@@ -87,14 +94,6 @@ function nameTransactions(fits: (value: Json) => boolean): Transform {
   };
 }
 
-const isStep = (step: Json): boolean =>
-  Array.isArray(step) && step.length === 3 && ['r', 'w', 'append'].includes(step[0] as string);
-
-/** Whether the value is surely a transaction, and not a list that a plain read or write happens to have. */
-export function hasSteps(value: Json): boolean {
-  return Array.isArray(value) && value.length > 0 && value.every(isStep);
-}
-
 /** Higher than any process number in a file (see harness/history/formats/process-numbers.ts). */
 const PROCESSES_FROM = 2 ** 30 + 2 ** 29;
 
@@ -108,7 +107,7 @@ interface Drain {
  * Jepsen's tests of queues end with a `drain`: a client dequeues until the queue is empty, and returns the elements as
  * a list. The model of a queue knows only dequeues, so a drain is read as one dequeue for each element. The file has
  * no times for them: if other clients used the queue during the drain, each dequeue may have happened at any time of
- * it.
+ * it. So may those of a drain that returns a set, which has no order.
  */
 class Drains implements Transform {
   readonly #open = new Map<Operation['process'], Drain>();
@@ -117,20 +116,14 @@ class Drains implements Transform {
   /** Maps each drain's invocation and completion to the dequeue entries that replace it. */
   readonly #dequeues = new Map<Operation, readonly Operation[]>();
   #drains = 0;
-  /** The number of drains during which other clients used the queue. */
-  #shared = 0;
   /** How many entries the conversion has added to the history. */
   #added = 0;
   #process = PROCESSES_FROM;
+  doubt: string | undefined;
 
-  get notes(): readonly string[] {
+  get hints(): readonly string[] {
     if (this.#drains === 0) return [];
-    const read = `Queue drains (${this.#drains}) were read as dequeues, each with its own index.`;
-    if (this.#shared === 0) return [read];
-    return [
-      read,
-      `Other clients were active during drains (${this.#shared}), so the order of their elements was not checked.`,
-    ];
+    return [`Queue drains (${this.#drains}) were read as dequeues, each with its own index.`];
   }
 
   async *apply(batches: Batches): Batches {
@@ -160,16 +153,21 @@ class Drains implements Transform {
   #finish(completion: Operation): void {
     const drain = this.#open.get(completion.process);
     if (drain === undefined) return;
-    const { invoked, isShared } = drain;
+    const { invoked } = drain;
     this.#open.delete(completion.process);
     this.#drains += 1;
     if (completion.type === 'info') throw crashedDrainError(invoked);
     // The last dequeue found nothing.
     const found = completion.type === 'fail' ? [] : [...getDrainedElements(completion), null];
     const first = this.#process;
-    if (isShared) {
-      this.#process += found.length;
-      this.#shared += 1;
+    const isList = Array.isArray(completion.value);
+    const isShared = drain.isShared || (!isList && found.length > 2);
+    if (isShared) this.#process += found.length;
+    if (isShared && isList && found.length > 2) {
+      this.doubt ??=
+        `Other clients used the queue during the drain at operation ${invoked.index}, so the order of its elements ` +
+        'could not be checked. Drain with one client after all others have stopped, record each dequeue, or use ' +
+        '--checker total-queue, which needs no order.';
     }
     const parts = found.map((value, place) => {
       const part = { f: 'dequeue', ...(isShared && { process: first + place }) };
@@ -192,10 +190,9 @@ class Drains implements Transform {
 }
 
 function getDrainedElements({ index, value }: Operation): readonly Json[] {
-  if (Array.isArray(value)) return value as readonly Json[];
-  throw new UsageError(
-    `operation ${index}: expected a drain to return a list of elements, got ${JSON.stringify(value)}`,
-  );
+  const elements = itemsIn(value);
+  if (elements !== undefined) return elements;
+  throw new UsageError(`operation ${index}: expected a drain to return a list or a set, got ${show(value)}`);
 }
 
 function crashedDrainError({ index }: Operation): UsageError {

@@ -91,16 +91,16 @@ describe('a response', () => {
   });
 
   it('should not pass with another value, unless the function returns results', async () => {
-    for (const [respond, valid] of [
+    for (const [respond, valid, inFile = valid] of [
       [(value) => value, true],
       [(value) => (value === 7 ? 70 : value), 'unknown'],
-      [(value) => value + 100, true],
+      [(value) => value + 100, true, 'unknown'],
       [(value) => (value === 7 ? 'OK' : value), true],
       [() => null, true],
     ]) {
-      assert.equal(await check({ model: 'register' }, updates('write', respond, 20)), valid);
+      assert.equal(await check({ model: 'register' }, updates('write', respond, 20)), inFile);
       assert.equal(await run(linearizable('register'), updates('write', respond, 20)), valid);
-      assert.equal(await check({ checker: 'set' }, updates('add', respond, VALUES)), valid);
+      assert.equal(await check({ checker: 'set' }, updates('add', respond, VALUES)), inFile);
       assert.equal(await run(setFull(), updates('add', respond, VALUES)), valid);
     }
     const cas = (response) =>
@@ -113,7 +113,7 @@ describe('a response', () => {
 
   it('may be a sum or a revision that often equals the request', async () => {
     assert.equal(
-      await check({ model: 'counter' }, [
+      await run(linearizable('counter'), [
         ...alone(0, 'add', 1),
         ...alone(0, 'add', 1, 2),
         ...alone(0, 'read', null, 2),

@@ -71,6 +71,11 @@ const CAS: Draw = (value, random) => {
   return { f: 'cas', argument: [expected, next], results: () => [[expected, next], false] };
 };
 
+const ADD_AND_GET: Draw = (_, random) => {
+  const argument = random.pick([1, 2, -1]);
+  return { f: 'add', argument, results: (states) => states.map((sum) => Number(sum) + argument) };
+};
+
 const REGISTER = [READ, READ, WRITE];
 const QUEUE = [
   ...Array.from({ length: 4 }, () => doesWith('enqueue')),
@@ -357,6 +362,11 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     draws: [does('add', 1), does('add', 2), does('add', -1), READ, READ],
   },
   'counter, by one': { model: models.counter, init: 5, draws: [does('add', 1), READ] },
+  'add-and-get': {
+    model: models['add-and-get'],
+    init: 0,
+    draws: [ADD_AND_GET, READ],
+  },
   'list-append': {
     model: models['list-append'],
     init: [],

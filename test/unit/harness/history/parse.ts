@@ -1,4 +1,5 @@
 /** Runs the parsers on a text in memory, so that a test needs no file. */
+import type { Doubts } from '../../../../harness/history/formats/builder.ts';
 import { OutOfOrder } from '../../../../harness/history/formats/fields/order.ts';
 import {
   beginParsing,
@@ -17,7 +18,7 @@ export function parseHistory(
   content: string | Uint8Array,
   name: string,
   options: ReadOptions = {},
-): ReadHistory {
+): ReadHistory & { readonly doubts: Doubts } {
   const bytes = Buffer.from(content);
   const source = new HistorySource(name, bytes);
   const head = source.head;
@@ -41,5 +42,8 @@ export function parseHistory(
     throw error;
   }
   const { timeless } = format;
-  return { history, notes: builder.notes, format: format.name, ...(timeless && { timeless }) };
+  const notes = [...builder.notes, ...builder.hints];
+  const read = { history, notes, format: format.name, ...(timeless && { timeless }) };
+  // Tests compare the rest with the result of `readHistory`.
+  return Object.defineProperty(read, 'doubts', { value: builder.doubts });
 }

@@ -118,12 +118,12 @@ describe('records of whole calls', () => {
         clocks[client] = start + length;
         return { client, op: 'put', value, start, end: start + length, error: luck === 0 ? 'lost' : '' };
       });
-      const { history, notes } = parseHistory(lines(...calls.toSorted((a, b) => a.client - b.client)), 'h', {
+      const { history, doubts } = parseHistory(lines(...calls.toSorted((a, b) => a.client - b.client)), 'h', {
         needsClients,
       });
       const processes = new Processes('entry');
       for (const entry of history) assert.equal(processes.take(entry, 0)?.kind ?? 'reused', 'reused');
-      const isCoarse = notes.join().includes('too coarse');
+      const isCoarse = doubts.unordered.length > 0;
       const made = pairCalls(history).toSorted((a, b) => a.invoke.value - b.invoke.value);
       assert.equal(history.length, 2 * calls.length);
       for (const one of calls.filter(({ error }) => error === '')) {

@@ -158,7 +158,7 @@ describe("Jepsen's text", () => {
     const next = 'INFO  jepsen.util - 7	:invoke	:read	nil\n';
     assert.match(
       parseHistory(one + next, 'h').notes.join(),
-      /after the end of a test: .* check each separately/,
+      /after the end of a test; .* check each separately/,
     );
   });
 

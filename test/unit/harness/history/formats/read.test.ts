@@ -125,7 +125,7 @@ describe('reading histories', () => {
       ['nemesis', 'nemesis', 7, 7],
     );
     assert.equal(history[3]?.error, 'timed-out');
-    assert.equal(notes.at(-1), 'skipped lines without an operation: 1');
+    assert.ok(notes.includes('skipped lines without an operation: 1'));
   });
 
   it('should decode lines in blocks without losing or cutting one', () => {

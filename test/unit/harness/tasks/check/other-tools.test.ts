@@ -88,11 +88,16 @@ describe('files of other tools', () => {
     }
   });
 
-  it('should say when no write succeeded', async () => {
+  it('should not pass if no write succeeded', async () => {
     const [failed, read] = [call('write', '1', '1', 'fail'), call('read', 'nil')];
-    assert.match(await notesOf(failed + read), /every write failed \(1\)/);
-    assert.match(await notesOf(failed + read + call('write', '2', '2', 'info')), /no write is known/);
-    assert.doesNotMatch(await notesOf(failed + GOOD), /write/);
+    const judge = (text: string) => check(text, { model: 'register' });
+    assert.match((await judge(failed + read)).withheld, /Every write failed \(1\)/);
+    assert.match(
+      (await judge(failed + read + call('write', '2', '2', 'info'))).withheld,
+      /No write is known/,
+    );
+    assert.equal((await judge(failed + GOOD)).valid, true);
+    assert.equal((await judge(failed + call('read', 'nil', '1'))).valid, false);
   });
 
   it('should name Knossos only if reads of nil are the only violation', async () => {

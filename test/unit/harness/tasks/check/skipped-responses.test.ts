@@ -1,102 +1,14 @@
 /**
  * A pass never rests on a skipped response that could have shown a violation. Every model, property and checker of
- * `splitbrain check` has a valid history here. Its marked response is damaged in several ways, and must then not pass.
+ * `splitbrain check` has a valid history in subjects.ts. Its marked response is damaged in several ways, and must then
+ * not pass.
  */
 import assert from 'node:assert/strict';
 import { models } from '../../../../../checkers/models/index.ts';
 import { UsageError } from '../../../../../harness/base/errors.ts';
-import { checkers, consistencies } from '../../../../../harness/tasks/check/properties.ts';
+import { checkers } from '../../../../../harness/tasks/check/properties.ts';
 import { checkText } from './check-text.ts';
-
-/** An operation of process 0. `more` has further fields of both its entries. */
-const call = (f, argument, result = argument, more = {}) => ({ f, argument, result, more });
-/** The operation whose response gets damaged. */
-const marked = (f, result, argument = null) => ({ ...call(f, argument, result), isMarked: true });
-const read = (result) => call('read', null, result);
-
-const REGISTER = [call('write', 2), call('write', 1), read(1), marked('read', 1), read(1)];
-const COUNTER = [call('add', 3), read(3), marked('read', 3), read(3)];
-const BANK = [
-  call('transfer', { from: 0, to: 1, amount: 2 }),
-  read([3, 7]),
-  marked('read', [3, 7]),
-  read([3, 7]),
-];
-const set = (f) => [call(f, 1), read([1]), marked('read', [1])];
-const transactions = (write, shown) => {
-  const [asked, got] = [[['r', 'x', null]], [['r', 'x', shown]]];
-  return [call('txn', [[write, 'x', 1]]), marked('txn', got, asked), call('txn', asked, got)];
-};
-const container = (put, take) => [call(put, 1), marked(take, 1), call(take, null)];
-const PUT = { Type: 'put-operation', Put: { Key: 'x', Value: { Value: '1' } } };
-const FOUND = { Count: 1, KVs: [{ Key: 'x', Value: { Value: '1' }, ModRevision: 2 }] };
-
-/** The options, the operations, and an initial value other than the default, if the check takes one. */
-const SUBJECTS = [
-  [{ model: 'register' }, REGISTER, '0'],
-  [{ model: 'cas-register' }, REGISTER, '0'],
-  [{ model: 'kv' }, [call('put', 'a'), marked('get', 'a'), call('get', null, 'a')], '""'],
-  [{ model: 'multi-register' }, transactions('w', 1), '{"x":0}'],
-  [{ model: 'multi-list' }, transactions('append', [1]), '{"y":[0]}'],
-  [{ model: 'fenced-lock' }, [call('acquire', null, 1), call('release', null), marked('acquire', 2)], '0'],
-  [{ model: 'fifo-queue' }, container('enqueue', 'dequeue'), '[]'],
-  [{ model: 'stack' }, container('push', 'pop'), '[]'],
-  [{ model: 'priority-queue' }, container('insert', 'poll'), '[]'],
-  [{ model: 'set' }, [...set('add'), read([1])], '[1]'],
-  [{ model: 'set' }, [call('add', 1), marked('contains', true, 1), read([1])], '[1]'],
-  [{ model: 'counter' }, COUNTER, '0'],
-  [{ model: 'list-append' }, [...set('append'), read([1])], '[]'],
-  [{ model: 'bank', init: '[5,5]' }, BANK],
-  [
-    { model: 'znodes' },
-    [
-      call('create', { name: 'x', data: 1 }, { name: 'x', zxid: 1 }),
-      marked('get', { data: 1, version: 0, zxid: 1 }, { name: 'x' }),
-      call('children', null, ['x']),
-    ],
-  ],
-  [
-    { model: 'etcd', fields: { input: 'value', output: 'value' } },
-    [
-      call('txn', { Txn: { OperationsOnSuccess: [PUT] } }, { Revision: 2, Txn: { Results: [{}] } }),
-      marked('range', { Revision: 2, Range: FOUND }, { Range: { Start: 'x' } }),
-    ],
-  ],
-  ...consistencies.map((consistency) => [{ consistency, model: 'register' }, REGISTER, '0']),
-  [{ levels: ['strict-serializable'] }, transactions('w', 1), '0'],
-  [{ levels: ['strict-serializable'] }, transactions('append', [1])],
-  [{ checker: 'set' }, set('add')],
-  [{ checker: 'set-full' }, set('add')],
-  [{ checker: 'set-full', maxStalenessNs: 0 }, [...set('add'), read([1])]],
-  [{ checker: 'counter' }, COUNTER, '0'],
-  [{ checker: 'bank' }, BANK],
-  [{ checker: 'causal-reverse' }, set('write')],
-  [{ checker: 'subkeys' }, [call('write', 1), marked('read', ['1_1', '1_0'])]],
-  [{ checker: 'total-queue' }, container('enqueue', 'dequeue')],
-  [{ checker: 'total-queue' }, [call('enqueue', 1), marked('drain', [1])]],
-  [{ checker: 'long-fork' }, transactions('w', 1)],
-  [{ checker: 'durability' }, REGISTER.slice(0, -1)],
-  [{ checker: 'durability', siblings: true }, set('write')],
-  [{ checker: 'durability' }, transactions('append', [1]).slice(0, -1)],
-  [
-    { checker: 'kafka' },
-    [
-      call('send', 'a', [0, 'a'], { key: 'x' }),
-      call('poll', { x: 0 }, { x: [[0, 'a']] }),
-      marked('final-poll', { x: [[0, 'a']] }, { x: 0 }),
-    ],
-  ],
-  [{ checker: 'echo' }, [call('echo', 'a'), marked('echo', 'b', 'b')]],
-  ...[
-    ['broadcast', 'broadcast', [1]],
-    ['g-set', 'add', [1]],
-    ['g-counter', 'add', 1],
-    ['pn-counter', 'add', 1],
-  ].map(([checker, f, whole]) => [
-    { checker },
-    [call(f, 1), marked('final-read', whole, 'n1'), call('final-read', 'n1', whole)],
-  ]),
-];
+import { BANK, call, COUNTER, read, REGISTER, set, SUBJECTS, toEntries, transactions } from './subjects.ts';
 
 /** Any value is a good id, so `unique-ids` has a test of its own. The responses of these locks have no result. */
 const WITHOUT_SUBJECT = ['unique-ids', 'mutex', 'semaphore', 'read-write-lock'];
@@ -110,13 +22,6 @@ const FORMS = {
   plain: (entries) => entries.map((entry) => JSON.stringify(entry)).join('\n'),
   list: (entries) => JSON.stringify(entries),
 };
-
-function toEntries(calls) {
-  return calls.flatMap(({ f, argument, result, more }) => [
-    { process: 0, type: 'invoke', f, value: argument, ...more },
-    { process: 0, type: 'ok', f, value: result, ...more },
-  ]);
-}
 
 const damage = (calls, result) => calls.map((each) => (each.isMarked ? { ...each, result } : each));
 const check = (calls, options) => checkText(FORMS.plain(toEntries(calls)), options);
@@ -270,11 +175,23 @@ describe('a response', () => {
     assert.equal(await judge([...missing(1), read(null)], { consistency: 'sessions' }), false);
   });
 
-  it('should be named in a note if it has a result that no check reads', async () => {
-    const notes = async (second) =>
-      (await check([call('add', 1), call('add', 1, second), read(2)], { model: 'counter' })).notes.join();
-    assert.match(await notes(2), /the results of add mean nothing to this check/);
-    assert.doesNotMatch(await notes(1), /results/);
+  it('should keep a history from passing if it has a result that no check reads', async () => {
+    const sums = (last) => [call('add', 1), call('add', 1, 2), call('add', 1, last), read(3)];
+    for (const options of [{ model: 'counter' }, { checker: 'counter' }]) {
+      const { valid, withheld } = await check(sums(2), options);
+      assert.equal(valid, 'unknown');
+      assert.match(withheld, /--model add-and-get.*--ignore-results add/);
+      assert.equal(await judge(sums(2), { ...options, ignoreResults: ['add'] }), true);
+    }
+    assert.equal(await judge(sums(2), { model: 'add-and-get' }), false);
+    assert.equal(await judge(sums(3), { model: 'add-and-get' }), true);
+    assert.equal(
+      await judge([call('increment', null, 1), call('increment', null, 2), read(2)], { checker: 'counter' }),
+      'unknown',
+    );
+    const rows = (count) => [call('write', 5, 1), call('write', 6, count), read(6)];
+    assert.equal(await judge(rows(1), { model: 'register' }), true);
+    assert.equal(await judge(rows(0), { model: 'register' }), 'unknown');
   });
 
   it('should be unknown if it only wraps the written value, and fail if that value is wrong too', async () => {

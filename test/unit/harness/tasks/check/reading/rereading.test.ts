@@ -45,8 +45,9 @@ function hasOrder(calls: readonly TimedCall[], held = [null, null]): boolean {
 }
 
 describe('a coarse clock', () => {
-  for (const [make, options] of SUBJECTS) {
-    it(`should fail no correct history, but a stale read: ${JSON.stringify(options)}`, async () => {
+  for (const [make, subject] of SUBJECTS) {
+    const options = { ...subject, overlapTies: true };
+    it(`should fail no correct history, but a stale read: ${JSON.stringify(subject)}`, async () => {
       for (let seed = 0; seed < SEEDS; seed++) {
         const calls = simulate(make(), createRandom(seed), 30);
         // The last read lacks the first write, or all of them.
@@ -60,6 +61,7 @@ describe('a coarse clock', () => {
           const [text, where] = [layout(calls), `${name}, seed ${seed}`];
           const allowed = name === 'joined' || name === 'sorted' ? [true, 'unknown'] : [true];
           assert.ok(allowed.includes(await verdict(text, options)), where);
+          if (name === 'table') assert.notEqual(await verdict(text, subject), false, where);
           assert.equal(await verdict(text, { ...options, order: 'time' }), true, where);
           assert.equal(
             await verdict(layout(broken), { ...options, order: 'time', explain: false }),
@@ -96,6 +98,14 @@ describe('a coarse clock', () => {
           ]);
           assert.equal(await verdict(layout(calls), options), stale === undefined);
         }
+  });
+
+  it('should not pass if only the own orders of two clients together show the violation', async () => {
+    const tied = (first: number, second: number): string =>
+      LAYOUTS.table([write(0, 1, 1, 2), read(0, first, 2, 3), write(1, 2, 1, 2), read(1, second, 2, 3)]);
+    assert.match((await checkText(tied(2, 1))).withheld, /too coarse.*--overlap-ties/);
+    assert.equal(await verdict(tied(2, 1), { ...REGISTER, overlapTies: true }), true);
+    assert.equal(await verdict(tied(2, 2)), true);
   });
 
   it('should let indices or the user order equal times', async () => {
@@ -194,7 +204,7 @@ describe('a table without a final line end', () => {
   });
 
   it('should keep a cut write, which others may have seen', async () => {
-    const table = 'client,op,value,start,end\n1,read,7,3000,4000\n2,write,7,1000,50';
+    const table = 'client,op,value,start,end\n1,write,1,1,2\n1,read,7,3000,4000\n2,write,7,1000,50';
     assert.equal(await verdict(table), true);
     assert.equal(await verdict(table.replace('1000', '4500')), false);
   });
