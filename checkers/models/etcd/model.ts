@@ -1,6 +1,6 @@
 /**
  * etcd, for the reports of its robustness tests. requests.ts reads their operations, store.ts applies them, and
- * revisions.ts shortens the search.
+ * revisions.ts shortens the search. past.ts adds the watches and the reads of past revisions.
  */
 import { UsageError } from '../../../harness/base/errors.ts';
 import { defineModel } from '../model.ts';
@@ -11,7 +11,7 @@ import { EMPTY, stepStore, type Store } from './store.ts';
 
 const ENTRIES_SHOWN = 2;
 
-function entryWords(entries: readonly Entry[]): string {
+export function entryWords(entries: readonly Entry[]): string {
   const shown = entries
     .slice(0, ENTRIES_SHOWN)
     .map(({ key, value, modified }) => `${key} = ${value} @${modified}`);
@@ -26,7 +26,7 @@ function actionWords(action: Action, result: ActionResult | undefined): string {
   return `get ${keys}${result === undefined ? '' : ` ${entryWords(result.entries)}`}`;
 }
 
-function describe(operation: ModelOperation): string {
+export function describe(operation: ModelOperation): string {
   const { f } = operation;
   if (f === 'defragment') return f;
   const [request, response] = [requestOf(operation), responseOf(operation)];

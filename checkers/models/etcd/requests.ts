@@ -126,16 +126,20 @@ function rangeOf(range: JsonObject): Range {
 }
 
 function resultOf(result: JsonObject): ActionResult {
-  const entries = maps(result, 'KVs').map((entry) => ({
+  const entries = maps(result, 'KVs').map(entryFrom);
+  return { entries, count: number(result, 'Count') + number(result, 'Deleted') };
+}
+
+export function entryFrom(entry: JsonObject): Entry {
+  return {
     key: text(entry, 'Key'),
     value: valueOf(entry),
     modified: number(entry, 'ModRevision'),
     version: number(entry, 'Version'),
-  }));
-  return { entries, count: number(result, 'Count') + number(result, 'Deleted') };
+  };
 }
 
-function valueOf(holder: JsonObject): string {
+export function valueOf(holder: JsonObject): string {
   const value = map(holder['Value'] ?? {}, 'Value');
   const hash = number(value, 'Hash');
   return hash === 0 ? JSON.stringify(text(value, 'Value')) : `#${hash}`;
@@ -151,30 +155,37 @@ function once<T>(known: WeakMap<JsonObject, T>, value: Json, read: (whole: JsonO
   return getOrInsert(known, whole, () => read(whole));
 }
 
-function map(value: Json | undefined, name: string): JsonObject {
+export function map(value: Json | undefined, name: string): JsonObject {
   if (isJsonObject(value)) return value;
   throw unreadable(name, 'a map', value);
 }
 
-function maps(holder: JsonObject, name: string): JsonObject[] {
+export function maps(holder: JsonObject, name: string): JsonObject[] {
   const value = holder[name] ?? [];
   if (Array.isArray(value)) return (value as readonly Json[]).map((item) => map(item, name));
   throw unreadable(name, 'a list', value);
 }
 
-function number(holder: JsonObject, name: string): number {
+export function number(holder: JsonObject, name: string): number {
   const value = holder[name] ?? 0;
   if (typeof value === 'number') return value;
   throw unreadable(name, 'a number', value);
 }
 
-function text(holder: JsonObject, name: string): string {
+export function text(holder: JsonObject, name: string): string {
   const value = holder[name] ?? '';
   if (typeof value === 'string') return value;
   throw unreadable(name, 'a string', value);
 }
 
-function unreadable(name: string, expected: string, got: Json = null): UsageError {
+/** Undefined if the field is missing. */
+export function flag(holder: JsonObject, name: string): boolean | undefined {
+  const value = holder[name] ?? undefined;
+  if (value === undefined || typeof value === 'boolean') return value;
+  throw unreadable(name, 'true or false', value);
+}
+
+export function unreadable(name: string, expected: string, got: Json = null): UsageError {
   return new UsageError(
     `expected ${expected} in ${name}, as etcd's robustness tests write it, got ${show(got)}`,
   );

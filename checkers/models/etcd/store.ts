@@ -2,7 +2,7 @@
  * What etcd does with one request at a time. Each change raises the revision of the whole store by one.
  *
  * The store keeps no past revisions, because states that differ only in their past must be equal for a search. So a
- * read of a past revision is judged by whether that revision exists, and not by its keys.
+ * read of a past revision is judged here by whether that revision exists. past.ts judges its keys.
  */
 import type { ModelOperation } from '../operation.ts';
 import { NO_LEASE, requestOf, responseOf } from './requests.ts';
@@ -80,14 +80,14 @@ function transact(store: Store, request: Request, response: Response | undefined
   return entries === store.entries ? store : { ...store, revision: modified, entries };
 }
 
-function shows(
-  result: ActionResult,
-  entries: readonly Entry[],
-  { key: start, end, limit, hasValues }: Range,
-): boolean {
-  const inRange = entries.filter(({ key }) =>
-    end === '' ? key === start : key >= start && (key < end || end === NO_END),
-  );
+export function isInRange({ key: start, end }: Range, key: string): boolean {
+  return end === '' ? key === start : key >= start && (key < end || end === NO_END);
+}
+
+/** Whether a store with these entries gives this result. */
+export function shows(result: ActionResult, entries: readonly Entry[], range: Range): boolean {
+  const { limit, hasValues } = range;
+  const inRange = entries.filter(({ key }) => isInRange(range, key));
   const isSame = (got: Entry, place: number): boolean => {
     const { key, value, modified, version } = inRange[place];
     return (

@@ -286,10 +286,13 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
         : observeEntries({ ...from, readSteps: undefined }, (batch) =>
             batch.forEach((entry) => history.push(entry)),
           );
+    const checkProperty = async (from: CheckSource): ReturnType<Property['check']> => {
+      if (from.model !== 'etcd') return property.check(from, reading, listener);
+      const { checkEtcdReport } = await import('./etcd-report.ts');
+      return checkEtcdReport(from, reading, (part, changed) => property.check(part, changed, listener));
+    };
     const check = (from: CheckSource): ReturnType<Property['check']> =>
-      property
-        .check(observeEntries(keepEntries(from), listener.onBatch), reading, listener)
-        .catch(rethrowWithNameHint);
+      checkProperty(observeEntries(keepEntries(from), listener.onBatch)).catch(rethrowWithNameHint);
     // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
     const {
       notes = [],

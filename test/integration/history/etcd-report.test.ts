@@ -5,6 +5,8 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { createRandom } from '../../../harness/base/random.ts';
 import { checkFile } from '../../../harness/tasks/check/properties.ts';
 import { reservePort } from '../../../harness/cluster/ports.ts';
@@ -80,6 +82,15 @@ function outputIn(type: string, answer) {
     : { Revision };
 }
 
+const eventIn = ({ type, kv, prev_kv: previous }) => ({
+  Type: type === 'DELETE' ? 'delete-operation' : 'put-operation',
+  Key: atob(kv.key),
+  Value: { Value: atob(kv.value ?? '') },
+  Revision: Number(kv.mod_revision),
+  IsCreate: kv.create_revision === kv.mod_revision,
+  PrevValue: previous && resultIn({ kvs: [previous] }).KVs[0],
+});
+
 describe('a report of a real etcd', () => {
   const cleanups = new AsyncDisposableStack();
   let [directory, url] = ['', ''];
@@ -135,7 +146,26 @@ describe('a report of a real etcd', () => {
     );
   }
 
-  it('should pass, and fail once the server has lost a key', async () => {
+  /** Watches all keys. The result waits for the put of the key `kept`. */
+  async function watch() {
+    const all = { key: btoa('\0'), range_end: btoa('\0'), prev_kv: true };
+    const { body } = await fetch(`${url}/v3/watch`, {
+      method: 'POST',
+      body: JSON.stringify({ create_request: all }),
+    });
+    return async () => {
+      const Responses = [];
+      const input = Readable.fromWeb(body);
+      for await (const line of createInterface({ input })) {
+        Responses.push({ Events: (JSON.parse(line).result.events ?? []).map(eventIn) });
+        if (Responses.at(-1).Events.some(({ Key }) => Key === 'kept')) break;
+      }
+      input.destroy();
+      return { Request: { Key: '', Revision: 1, WithPrefix: true, WithPrevKV: true }, Responses };
+    };
+  }
+
+  it('should pass, and fail once a watch has lost an event or the server a key', async () => {
     const work = (client: number) => {
       const random = createRandom(`etcd ${client}`);
       return record(client, 60, (round, revision) => {
@@ -148,7 +178,7 @@ describe('a report of a real etcd', () => {
         ]);
         return random.pick([
           [range('a', { End: 'd', Limit: random.int(3), KeysOnly: random.chance(0.3) })],
-          [range(Key, { Revision: revision })],
+          [range(Key, { Revision: Math.max(1, revision - random.int(3)) })],
           [txn([put(Key, value), get(Key)])],
           [txn([remove(Key)])],
           [txn([put(Key, value)], [{ Key, ...condition }], [get(Key)])],
@@ -157,10 +187,18 @@ describe('a report of a real etcd', () => {
         ]);
       });
     };
+    const endWatch = await watch();
+    await record(6, 1, () => [range('a')]);
     await Promise.all([1, 2, 3].map(work));
     await record(4, 1, () => [txn([put('kept', '1')])]);
-    const { valid, examined, result } = await checkFile(directory);
-    assert.equal(valid, true, JSON.stringify(result.keys[0].stuck));
+    const watched = await endWatch();
+    const saveWatch = (Responses) =>
+      writeFileSync(join(directory, 'client-4/watch.json'), JSON.stringify({ ...watched, Responses }));
+    saveWatch(watched.Responses.toSpliced(5, 1));
+    assert.match((await checkFile(directory)).withheld, /skipped the/);
+    saveWatch(watched.Responses);
+    const { valid, withheld, examined, result } = await checkFile(directory);
+    assert.equal(valid, true, withheld ?? JSON.stringify(result.keys[0].stuck));
     assert.ok(examined.judged > 150, `${examined.judged}`);
 
     await ask(txn([remove('kept')]));

@@ -62,7 +62,9 @@ export class Layout {
 
   /** Some of the unused names, for a message. */
   get unused(): readonly string[] {
-    return this.unusedPaths.slice(0, NAMED_MAX).map((path) => path.join('.'));
+    // Porcupine's operations have Metadata, which only its pictures use.
+    const names = this.unusedPaths.map((path) => path.join('.')).filter((name) => name !== 'Metadata');
+    return names.slice(0, NAMED_MAX);
   }
 
   /** Takes the fields of an operation from their own names only. Jepsen's tests add fields with any other name. */

@@ -59,6 +59,8 @@ export interface CheckSource {
   readonly info: HistoryStream['info'];
   /** Undefined if neither the user nor the format names one. */
   readonly model: string | undefined;
+  /** A form of that model that was made for this history. */
+  readonly madeModel?: ModelSource;
   /** The initial state. Absent if the model's default applies. */
   readonly init?: Json;
   /** The entries to check, in batches of some thousand. They can be read once. */
@@ -201,9 +203,6 @@ function createSource(
       ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
       ...(outcome?.valid === false ? [...transforms, stream.info].flatMap(({ hints = [] }) => hints) : []),
       ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
-      ...(model === 'etcd'
-        ? ['etcd watches, and the keys in reads of past revisions, were not checked']
-        : []),
       ...stream.info.notes,
       ...clientNotes(stream.info.clients, outcome),
       ...transforms.flatMap(({ notes = [] }) => notes),
@@ -214,7 +213,7 @@ function createSource(
 /** The model to check with. Throws a UsageError that asks for it if neither the user nor the format names it. */
 export async function resolveModel(source: CheckSource): Promise<ModelSource> {
   const { path, model, format } = source;
-  if (model !== undefined) return parseModelOption(model);
+  if (model !== undefined) return source.madeModel ?? parseModelOption(model);
   if (await source.holdsTransactions()) {
     throw new UsageError(
       `${path}: transactions need a model here: --model multi-list if they append, --model multi-register if they ` +

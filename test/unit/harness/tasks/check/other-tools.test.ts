@@ -48,11 +48,8 @@ describe('files of other tools', () => {
       );
     save(1, txn([put('a', '1')]), done(2));
     save(2, range('a'), { Revision: 2, Range: found(['a', '1', 2]) });
-    file('etcd/client-3/watch.json', '{}');
     assert.equal(await jobsIn('etcd'), 1);
-    const { valid, notes } = await checkFile(join(directory, 'etcd'));
-    assert.equal(valid, true);
-    assert.match(notes.join(), /watches.* were not checked/);
+    assert.equal((await checkFile(join(directory, 'etcd'))).valid, true);
     save(2, range('a'), { Revision: 1, Range: found() });
     assert.equal((await checkFile(join(directory, 'etcd'))).valid, false);
   });
