@@ -51,6 +51,9 @@ export function doubtOf(judged: Judged): string | null {
         : 'write each value to its key only once';
     return `${doubt}, so it is unknown which write each read saw${more}; ${remedy}`;
   }
+  // No level allows such a read, but a question about certain anomalies may leave it out.
+  if (judged.question.needsDependencies && judged.anomalies.some(({ name }) => name === 'garbage-read'))
+    return 'a read returned a value that no transaction wrote, so its dependencies are unknown';
   const missing = missingIn(judged);
   if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;
   return hidesCycle(judged)

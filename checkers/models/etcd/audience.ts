@@ -1,4 +1,4 @@
-/** Which watches got an event, and which had to. A report has thousands of watches, so they are counted, not visited. */
+/** Which watches got an event, and which had to. A report has thousands of watches, so they are only counted. */
 import { addTo, getOrInsert } from '../../../harness/base/collections.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import {

@@ -1,6 +1,6 @@
 /**
- * Watches, as etcd's robustness tests save them, and the guarantees that one watch shows by itself: its events match its
- * request, come in order and once, no revision is split, and a progress notification is not overtaken. Whether the
+ * Watches, as etcd's robustness tests save them, and the guarantees that one watch shows by itself: its events match
+ * its request, come in order and once, no revision is split, and a progress notification is not overtaken. Whether the
  * events are those of the store, and all of them, is a question for past.ts.
  */
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';

@@ -15,8 +15,8 @@ const COMPARED_BYTES = 512;
 const WANTED = /"antithesis_(?:assert|sdk)"/;
 
 /**
- * Whether a line looks like whole records, or like nothing. A process that has emptied the file leaves zero bytes before
- * the next line of another process.
+ * Whether a line looks like whole records, or like nothing. A process that has emptied the file leaves zero bytes
+ * before the next line of another process.
  */
 export function isWhole(line: string): boolean {
   const text = line.replace(/^\0+/, '').trim();

@@ -1,10 +1,11 @@
 /**
- * Checks all of a report of etcd's robustness tests. The model alone judges the latest revision. Here the watches and the
- * reads of past revisions restrict it (checkers/models/etcd/past.ts), so that one search finds an order that fits them
- * all. If there is none, a second search with the plain model may have to tell whether they are to blame.
+ * Checks all of a report of etcd's robustness tests. The model alone judges the latest revision. Here the watches and
+ * the reads of past revisions restrict it (checkers/models/etcd/past.ts), so that one search finds an order that fits
+ * them all. If there is none, a second search with the plain model may have to tell whether they are to blame.
  */
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { Audience } from '../../../checkers/models/etcd/audience.ts';
 import { listWritten, NO_ORDER, Past, REACH, type Answer } from '../../../checkers/models/etcd/past.ts';
 import { requestOf, responseOf } from '../../../checkers/models/etcd/requests.ts';
@@ -43,7 +44,7 @@ export async function checkEtcdReport<Found extends Judgement>(
   for await (const batch of source.operations) batches.push(batch);
   const run: Run<Found> = ({ added = [], madeModel, explain, limitMs = endMs - performance.now() }) =>
     check(
-      { ...source, ...defined({ madeModel }), operations: asBatches([...batches, added]) },
+      { ...source, ...defined({ madeModel }), operations: Readable.from([...batches, added]) },
       { ...options, ...defined({ explain }), timeoutMs: Math.max(1, limitMs) },
     );
   const history = batches.flat();
@@ -84,10 +85,6 @@ function describeUsedStore(answers: readonly Answer[]): string {
   );
 }
 
-async function* asBatches(batches: readonly History[]): CheckSource['operations'] {
-  yield* batches;
-}
-
 /** None unless the path is a directory. Throws a UsageError that names the line of a malformed watch. */
 function readWatches(path: string): Watch[] {
   const files = globSync('client-*/watch.json', { cwd: path }).sort();
@@ -107,7 +104,8 @@ function readWatches(path: string): Watch[] {
       }
     }
     // etcd's tests write no file for a client without watches.
-    if (watches.length === 0) throw source.malformed(1, 'the file is empty; remove it if the client had no watches');
+    if (watches.length === 0)
+      throw source.malformed(1, 'the file is empty; remove it if the client had no watches');
     return watches;
   });
 }

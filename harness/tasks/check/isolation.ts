@@ -81,9 +81,9 @@ function requireTransactions(order: readonly number[], count: number): void {
   );
 }
 
-function suggestInit({ kind, anomalies }: IsolationResult, init: Json = null): readonly string[] {
+function suggestInit({ valid, kind, anomalies }: IsolationResult, init: Json = null): readonly string[] {
   const hasGarbage = anomalies.some(({ name }) => name === 'garbage-read');
-  if (!hasGarbage || kind !== 'rw-register' || init !== null) return [];
+  if (valid === true || !hasGarbage || kind !== 'rw-register' || init !== null) return [];
   return [
     'registers were assumed to start as nil; if they have a different initial value, pass it, as in --init 0',
   ];

@@ -144,7 +144,10 @@ describe("a report of etcd's robustness tests", () => {
   });
 
   it('should name the watch or the operation that it cannot read', async () => {
-    await assert.rejects(check([[range('a'), { Revision: 'x' }]]), /operation 0: expected a number in Revision/);
+    await assert.rejects(
+      check([[range('a'), { Revision: 'x' }]]),
+      /operation 0: expected a number in Revision/,
+    );
     writeFileSync(join(directory.path, 'client-1/watch.json'), '');
     await assert.rejects(check(CALLS), /watch\.json:1: the file is empty/);
     await assert.rejects(

@@ -132,6 +132,21 @@ describe('files of other tools', () => {
       await assert.rejects(check(stale, options), /needs real time, but the history does not say when/);
   });
 
+  it('should not rule out a cycle while reads return values of unknown origin', async () => {
+    const skew =
+      call('txn', '[[:r :x 0] [:w :y 1]]') +
+      call('txn', '[[:r :y 0] [:w :x 1]]') +
+      call('txn', '[[:r :x 1]]');
+    const verdicts = [];
+    for (const options of [
+      { anomalies: ['G2'] },
+      { anomalies: ['G2'], init: '0' },
+      { anomalies: ['G1c'], init: '0' },
+    ])
+      verdicts.push((await check(skew, options)).valid);
+    assert.deepEqual(verdicts, ['unknown', false, true]);
+  });
+
   it('should take balances as a list', async () => {
     const bank = (last: string): string =>
       call('read', 'nil', '[5 5]') +
