@@ -31,7 +31,7 @@ import { mayBeRedelivered } from './redelivery.ts';
 import { type Redirect, type Success, checkRedirect } from './response.ts';
 import type { RunningApp } from './running-app.ts';
 import { Traffic } from './traffic.ts';
-import { hasInstanceExited, inspectSingleRequest } from './trial-checks.ts';
+import { hasInstanceExited, haveAllWorkersStopped, inspectSingleRequest } from './trial-checks.ts';
 import type { TrialPlan, TrialRecord } from './trial-plan.ts';
 import { TrialRunner } from './trial-runner.ts';
 import { type Baseline, findNewViolations } from './violations.ts';
@@ -86,6 +86,8 @@ export interface Trial extends ObservedTrial, Omit<TrialRecord, 'responses'> {
   /** Where each of `requests` was redirected to, if it was redirected and has succeeded. */
   readonly redirects: readonly (Redirect | undefined)[];
   readonly source: StartingState['source'];
+  /** Whether, after a fault, no worker at all has come back to one of the requests' queues. */
+  readonly hasLostAllWorkers: boolean;
 }
 
 interface EnteredState extends Baseline {
@@ -278,6 +280,8 @@ export class AppSession implements RunningApp {
       awaitsRedelivery,
     });
 
+    const mayHaveStopped = record.hasLostWorker && plan.fault !== undefined && !hasExited;
+    const hasLostAllWorkers = mayHaveStopped && (await haveAllWorkersStopped(this, requests));
     const leaks = await this.#findLeaksAndRestore(record, { hasExited, sendRequests });
     return {
       ...recordWithoutResponses,
@@ -294,6 +298,7 @@ export class AppSession implements RunningApp {
       span: [begunMs, endedMs],
       violations,
       awaitsRedelivery,
+      hasLostAllWorkers,
       hasClaimedJob: record.unfinishedJob?.state === 'claimed',
       hasCrashed: hasExited || record.hasRebooted,
     };

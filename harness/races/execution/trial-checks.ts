@@ -5,6 +5,7 @@
  */
 import { UsageError } from '../../base/errors.ts';
 import { describeThrown } from '../../base/mistake.ts';
+import { type Poll, now } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { Response } from './response.ts';
 import type { RunningApp } from './running-app.ts';
@@ -23,6 +24,18 @@ export async function hasInstanceExited(
   if (!lacksResponse && fault === undefined) return false;
   const isAnyDown = async (): Promise<boolean> => (await app.listDown()).length > 0;
   return app.traffic.until(isAnyDown, lacksResponse ? EXIT_NOTICE_MS : 0);
+}
+
+/** A worker may just pause after an error, so this waits as long as for a request until each queue is polled again. */
+export async function haveAllWorkersStopped(
+  { traffic, profile, timeoutMs }: RunningApp,
+  requests: readonly string[],
+): Promise<boolean> {
+  const sinceMs = now();
+  const polls = profile.jobs.list(requests).flatMap((job) => job.polls);
+  const hasComeAgain = (poll: Poll): boolean =>
+    traffic.allStatements.some((sent) => sent.poll === poll && (sent.isOpen || sent.atMs > sinceMs));
+  return !(await traffic.until(() => polls.every(hasComeAgain), timeoutMs));
 }
 
 /**

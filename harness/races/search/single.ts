@@ -181,17 +181,20 @@ export class SingleSearch {
     );
   }
 
-  #checkWorkers({ awaitsRedelivery, hasLostWorker, sent }: Trial, fault: Fault): void {
+  #checkWorkers({ awaitsRedelivery, hasLostWorker, hasLostAllWorkers, sent }: Trial, fault: Fault): void {
     const { tally } = this.#context;
     if (awaitsRedelivery) tally.noteLateRedelivery(this.name, describeFault(fault));
     else if (sent.filter(isClaim).length > this.#alone.sent.filter(isClaim).length)
       tally.redeliveredRequests.add(this.name);
-    // splitbrain restarts such a worker, but in production nobody would.
-    if (hasLostWorker)
+    const when = `after ${describeFault(fault)} in ${this.name}`;
+    // splitbrain restarts the workers, but in production nobody would.
+    if (hasLostAllWorkers)
       tally.markUnknown(
         [this.name],
-        `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so later jobs may never run. ` +
-          'Let the worker poll again soon after an error, or let it exit',
+        `No worker polled any more ${when}, so later jobs may never run. After an error, let a worker poll again ` +
+          'within --operation-timeout, or let it exit',
       );
+    else if (hasLostWorker)
+      tally.addNote(`A worker paused or stopped ${when}, but its queue was polled again.`);
   }
 }

@@ -89,6 +89,22 @@ describeSearch(
   { target: join(TARGET, '../../races/broken-connections.ts') },
 );
 
+describe('a worker whose loop ends at an error @full', () => {
+  const search = (...flags) =>
+    searchRaces(join(TARGET, '../fragile-worker.ts'), ['--only=order', '--operation-timeout=10s', ...flags]);
+  before(function () {
+    requirePrograms(this, 'pg_createcluster');
+  });
+
+  it('should be unknown, and pass if the loop goes on', async () => {
+    const fragile = await search();
+    assert.equal(fragile.code, 2, fragile.output);
+    assert.match(fragile.output, /No worker polled any more/);
+    const fixed = await search('--param=goesOn=true');
+    assert.equal(fixed.code, 0, fixed.output);
+  });
+});
+
 describe('a kill between two effects @full', () => {
   before(function () {
     requirePrograms(this, 'pg_createcluster');
