@@ -240,7 +240,7 @@ export interface Cluster extends Partial<Parts> {
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
-  /** Why a run on this cluster cannot pass, each with the remedy. */
+  /** The reasons why a run on this cluster cannot pass, each with its remedy. */
   readonly caveats?: readonly string[];
   /** The faults that the runtime supports, but cannot inject into this system. Each has a reason or a remedy. */
   readonly lacks?: Lacks | undefined;

@@ -103,7 +103,7 @@ function describeTimeouts(run: NotedRun): string[] {
 
 /**
  * If the leader of real nodes is unknown, faults hit single nodes in turn, and wait for other nodes to take over their
- * keys. Returns a note if the other nodes have served every time without that, as those of a leaderless system do.
+ * keys. Returns a note if the others have served each time without that, as the nodes of a leaderless system do.
  */
 function describeUnobservedFailover({ faults }: NotedRun): string[] {
   const holds = faults.flatMap(({ hold }) => hold ?? []);
@@ -112,8 +112,8 @@ function describeUnobservedFailover({ faults }: NotedRun): string[] {
   );
   if (holds.length === 0 || !sawNothing) return [];
   return [
-    `No failover was observed: the other nodes served all keys during ${plural(holds.length, 'attack')} on single ` +
-      'nodes. Add `leads` to the system, or set `hasNoElections` if it has no leaders.',
+    `No failover was observed: in ${plural(holds.length, 'attack')} on single nodes, no key stopped working and was ` +
+      'then served by other nodes. Add `leads` to the system, or set `hasNoElections` if it has no leaders.',
   ];
 }
 
