@@ -9,6 +9,7 @@
 import { flushCompileCache } from 'node:module';
 import { deserialize } from 'node:v8';
 import { messageOf } from '../../base/errors.ts';
+import { capitalized } from '../../base/words.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
@@ -176,6 +177,6 @@ function markUnknown(result: CheckResult, why: string): CheckResult {
   return {
     ...result,
     valid: 'unknown',
-    summary: `The verdict is unknown, because ${why}. ${result.summary}`,
+    summary: `${capitalized(why)}. ${result.summary}`,
   };
 }
