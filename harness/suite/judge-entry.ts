@@ -58,14 +58,16 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
       : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
   const leaderChanges = runs.flatMap((run) => run.leaderChanges ?? []);
   const unreachedFaults = listUnreachedFaults(evidence);
+  const ruling = entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence);
   return {
     name: entry.name,
-    ...(entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence)),
+    ...ruling,
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
     ...(leaderChanges.length > 0 && { leaderChanges: sum(leaderChanges) }),
     ...(unreachedFaults.length > 0 && { unreachedFaults }),
     untested: entry.kind === 'test' ? listUntestedClaims(entry.claims, runs) : [],
-    ...(notes.length > 0 && { notes }),
+    // Nobody needs remarks on runs that have failed as they should.
+    ...(notes.length > 0 && ruling.state !== 'caught' && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sum(runs.map(({ ms }) => ms)),

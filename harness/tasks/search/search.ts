@@ -157,7 +157,7 @@ async function search(
   observer.end();
   for (const { failure, scenario, after } of explorer.state.found)
     observer.phase(
-      `found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`,
+      `found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${printable(failure.summary)}`,
       'routine',
     );
   return explorer.state;
