@@ -16,11 +16,11 @@ describe('a search of a sharded server without `leads`', () => {
       exit: 1,
       says: /failures: 1 linearizable/,
     },
-    'should attack each node, and be unknown if no copy ever takes over @full': {
+    'should attack each node, pass, and say so, if no copy ever takes over @full': {
       command: `${SEARCH} --time-limit 2s`,
       edits: [['server.ts', '> 4000', '> Infinity']],
-      exit: 2,
-      says: /no failover was tested \(no node took over from n\d within/,
+      exit: 0,
+      says: /No failover was observed: in 4 attacks/,
     },
   });
 });
