@@ -38,6 +38,9 @@ interface Named {
   readonly f: string;
   readonly does: string;
   readonly asks: boolean;
+  readonly updates: boolean;
+  /** Whether the flag `matched` says if it took effect. */
+  readonly isConditional: boolean;
 }
 
 type Outcome = Exclude<OperationType, 'invoke'> | 'absent';
@@ -93,14 +96,10 @@ export class Translation {
    * completion were mistaken for one, the outcome of its operation would stay unknown all the same.
    */
   isRemark(entry: JsonObject): boolean {
+    if (this.areCalls) return false;
     if (this.#isBegun) {
       const { process, type } = this.layout.paths;
-      return (
-        process !== undefined &&
-        at(entry, process) === undefined &&
-        !this.areCalls &&
-        at(entry, type) === 'info'
-      );
+      return process !== undefined && at(entry, process) === undefined && at(entry, type) === 'info';
     }
     const names = Object.keys(entry).filter((name) => (entry as Entry)[name] !== undefined);
     const find = (field: Field): string | undefined =>
@@ -248,7 +247,11 @@ export class Translation {
     const isUsual = (ASKING.has(lower) || WRITING.has(lower)) && !this.areJepsens;
     const f = isUsual && this.#rename?.has(name) !== true ? lower : name;
     const does = this.#rename?.get(f) ?? f;
-    const named = { f, does, asks: ASKING.has(does) };
+    const updates = isUpdate(does);
+    // Go writes a false flag for the plain writes beside a cas too.
+    const isConditional =
+      does === 'cas' || (updates && Boolean(this.#given.matched) && !REPLACING.includes(does));
+    const named = { f, does, asks: ASKING.has(does), updates, isConditional };
     this.#functions.set(given, named);
     return named;
   }
@@ -272,9 +275,10 @@ export class Translation {
     const output = this.#unwrapped(entry, 'output', paths.result);
     const isGuessed = output !== undefined && this.#given.output === undefined;
     if (named?.asks !== true) {
-      const isConditional = named !== undefined && (named.does === 'cas' || LOCKING.has(named.does));
-      if (isConditional && this.#denies(entry, 'matched', line)) return false;
-      if (isConditional) this.#noteMatch(named, line);
+      if (named?.isConditional === true) {
+        if (this.#denies(entry, 'matched', line)) return false;
+        this.#noteMatch(named, line);
+      }
       if (output === undefined || named === undefined) return output === undefined ? value : output;
       const result = this.#readOutputFlag(entry, named, output, line) ?? output;
       if (isGuessed) this.#requirePlainOutput(named, result, line);
@@ -295,7 +299,7 @@ export class Translation {
   #readOutputFlag(entry: JsonObject, named: Named, output: Json, line: number): boolean | undefined {
     const { does } = named;
     if (does === 'contains') return readFlag(output) ?? undefined;
-    const flag = typeof output === 'string' && isUpdate(does) ? readFlag(output) : undefined;
+    const flag = typeof output === 'string' && named.updates ? readFlag(output) : undefined;
     if (typeof flag !== 'boolean') return undefined;
     if (output === this.#argument(entry, named, at(entry, this.layout.paths.value))) return undefined;
     if (!REPLACING.includes(does) || /^false$/i.test(output as string)) return flag;
@@ -304,13 +308,13 @@ export class Translation {
   }
 
   /** Throws a UsageError if the output of a write may say that the write did not happen. */
-  #requirePlainOutput({ f, does }: Named, output: Json, line: number): void {
-    if (LOCKING.has(does) && output === 0 && this.layout.paths.matched === undefined) {
+  #requirePlainOutput({ f, does, updates }: Named, output: Json, line: number): void {
+    if (LOCKING.has(does) && output === 0) {
       const name = this.#outputName;
       const remedy = `add --field matched=${name} if it was refused, or --field output=${name} if that is a token`;
       throw this.#source.malformed(line, `this ${f} returned 0; ${remedy}`);
     }
-    if (!isUpdate(does) || output === '') return;
+    if (!updates || output === '') return;
     const meaning = meaningOf(output);
     if (meaning === 'fail' || meaning === 'info') throw this.#outputOrOutcome(line);
     const isClear = meaning === 'ok' || typeof output === 'boolean' || typeof output === 'object';
@@ -373,12 +377,12 @@ export class Translation {
     const isChosen = Boolean(this.#given.outcome);
     const field = isChosen || paths.outcome !== undefined ? 'outcome' : 'type';
     const word = at(entry, paths[field]) ?? '';
-    const meaning = meaningOf(word) ?? (readFlag(word) === true ? 'ok' : undefined);
+    const meaning = meaningOf(word) ?? (word !== '' && readFlag(word) === true ? 'ok' : undefined);
     const isPlainReturn = error === undefined && !(this.areCalls && isEmpty(at(entry, paths.end)));
     if (meaning === 'return' || (paths[field] === undefined && !isChosen)) {
       if (!isPlainReturn) return byError;
       this.#assumedLine ??= line;
-      this.#unusedFields.seeAssumed(entry, line, isUpdate(named?.does));
+      this.#unusedFields.seeAssumed(entry, line, named?.updates === true);
       return 'ok';
     }
     // The field appears only in calls that succeeded, so the earlier ones did not.
@@ -405,7 +409,7 @@ export class Translation {
       line,
       `"${name}" is ${word === '' ? 'missing' : JSON.stringify(word)} without an error; add --field outcome=${name} ` +
         `if the outcome is then unknown, --field found=${name} if a read found nothing, --field matched=${name} if a ` +
-        `cas or a lock was refused, or --field ${success}`,
+        `cas, an acquire or an enqueue was refused, or --field ${success}`,
       name,
     );
   }

@@ -106,7 +106,7 @@ export class UnusedFields {
     const name = found.path.join('.');
     const remedy =
       `add --field outcome=${name}, --field error=${name} if only such calls have it, ` +
-      `--field matched=${name} if a cas or a lock was refused, ` +
+      `--field matched=${name} if a cas, an acquire or an enqueue was refused, ` +
       'or --field outcome= if the call succeeded';
     return { line: found.failsLine, message: `"${name}" may say that this call did not succeed; ${remedy}` };
   }

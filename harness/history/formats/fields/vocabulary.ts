@@ -106,4 +106,4 @@ export const LOCKING: ReadonlySet<string> = new Set(
 );
 
 /** Whether the function changes an object or a lock. */
-export const isUpdate = (f = ''): boolean => UPDATING.has(f) || LOCKING.has(f);
+export const isUpdate = (f: string): boolean => UPDATING.has(f) || LOCKING.has(f);

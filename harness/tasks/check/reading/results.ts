@@ -25,13 +25,19 @@ export class RefusedCalls implements Transform {
   }
 
   async *apply(batches: Batches): Batches {
-    for await (const batch of batches) yield batch.map((entry) => this.#mark(entry));
+    for await (const batch of batches) yield this.#mark(batch);
   }
 
-  #mark(entry: Operation): Operation {
-    const marked = this.#refusals.mark(entry);
-    if (marked.type !== entry.type) this.#first ??= entry;
-    return marked;
+  /** Copies the batch only if an entry changes. */
+  #mark(batch: readonly Operation[]): readonly Operation[] {
+    let copy: Operation[] | undefined;
+    for (let at = 0; at < batch.length; at++) {
+      const marked = this.#refusals.mark(batch[at]);
+      if (marked === batch[at]) continue;
+      (copy ??= [...batch])[at] = marked;
+      if (marked.type === 'fail') this.#first ??= marked;
+    }
+    return copy ?? batch;
   }
 }
 
@@ -104,11 +110,10 @@ export class CompletedValues implements Transform {
 
 function lacksValue(entry: Operation): boolean {
   const { type, f, value } = entry;
+  if (type !== 'invoke' || (value !== null && typeof value !== 'object') || !needsValue(f)) return false;
   // A cas that expects nil is common, and must not make a large file wait.
   const isPlainCas = f === 'cas' && Array.isArray(value) && !Array.isArray(value[1]);
-  return (
-    type === 'invoke' && !isPlainCas && hasGap(value) && needsValue(f) && !hasSteps(value) && isClient(entry)
-  );
+  return !isPlainCas && hasGap(value) && !hasSteps(value) && isClient(entry);
 }
 
 function describeCompleted({ f, index }: Operation, value: Json): string {

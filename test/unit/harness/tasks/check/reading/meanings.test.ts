@@ -46,6 +46,8 @@ describe('a flag', () => {
         }
         const set = table('op,value,result', 'add,7,', `contains,7,${flag}`);
         assert.equal(await verdict(set, { model: 'set' }), is, `contains ${flag}`);
+        const queue = table('op,value,ok', `enqueue,1,${flag}`, `dequeue,1,${yes}`);
+        assert.equal(await verdict(queue, { ...QUEUE, fields: { matched: 'ok' } }), is, `enqueue ${flag}`);
         const locks = table('op,got', `acquire,${yes}`, `acquire,${flag}`);
         assert.equal(await verdict(locks, { ...MUTEX, fields: { matched: 'got' } }), !is, `lock ${flag}`);
       }
