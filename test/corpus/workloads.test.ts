@@ -24,6 +24,9 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
 const VERDICTS: Readonly<Record<string, string>> = {
   // Jepsen passes this history, which has 287 additions and no read.
   'elle-cli/counter.json': 'unknown',
+  // Jepsen passes these, whose only addition crashed or failed. No acknowledged write was tested.
+  'counter/incomplete.json': 'unknown',
+  'counter/ignore-failed.json': 'unknown',
   // The table has no verdict, and its note names the violation.
   'elle-cli/comments.json': 'false',
 };
