@@ -71,11 +71,9 @@ describe('a regression', () => {
   it('should be refused if its folder is misspelt @full', async () => {
     const tests = [{ ...COUNTING, nemesis: 'none', runs: 1 }];
     project.configure({ tests, regressions: 'regresions/counter' });
-    await project.expect(
-      'suite --jobs 1',
-      254,
-      /regresions\/counter does not exist.*did you mean regressions/,
-    );
+    const { code, stderr } = await project.run('suite --jobs 1');
+    assert.equal(code, 254);
+    assert.match(stderr, /regresions\/counter does not exist.*did you mean regressions/);
     project.configure({ tests, regressions: 'regressions/counter' });
     assert.doesNotMatch(await project.expect('suite --jobs 1', 0, /2 passed/), /does not exist/);
   });
