@@ -69,7 +69,8 @@ export const TIERS = {
         'e2e/search/{failovers,final-reads}',
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',
-        'integration/sim/{application/{devices,verdicts},assertions,claims,claimed-faults,damage/damage,deaths,evidence,progress}',
+        'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
+        'integration/sim/claimed-faults',
         'integration/sim/{audit,steps}/*',
         // The user's own data and secrets.
         'e2e/commands/secrets',

@@ -42,7 +42,7 @@ export default withOneWeakness(target, '${claimed}', '${weakness}');`;
     const config = { tests: [{ target, runtime: 'sim', shrink: false, runs: 2 }] };
     writeFileSync(join(scratch.path, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
     const flags = [target, '--runtime', 'sim', '--no-shrink'];
-    const args = { test: [...flags, '--seed', '1'], explore: flags, suite: ['--seed', '1'] }[command];
+    const args = { test: [...flags, '--seed', '1'], explore: [...flags, '--seeds', '1..20'], suite: ['--seed', '1'] }[command];
     const { code, stdout, stderr } = await splitbrain([command, ...args], {
       cwd: scratch.path,
       env: { SPLITBRAIN_VERBOSE: undefined },
@@ -61,7 +61,7 @@ export default withOneWeakness(target, '${claimed}', '${weakness}');`;
       it(`should fail in ${command} if the system breaks only under ${family}`, async () => {
         const { code, output } = await run(command, family, family);
         assert.equal(code, 1, output);
-        assert.match(output, /^(?!.*✓).*violated its claim "intact"/);
+        assert.match(output, /^(?!.*✓)FAIL.*(violated its claim "intact"|Found intact)/);
       });
   }
 });
