@@ -16,11 +16,8 @@ export const CLOCK_CONDITIONS =
 
 const OFFSET_MS = 5000;
 const READINGS = 3;
-export const NO_LEADS =
-  'Faults aimed at the leader were skipped or hit another node, because the system has no `leads` function.';
 
 export class Probes {
-  notes: readonly string[] = [];
   readonly #cluster: Cluster;
   readonly #parts: ClusterParts;
   readonly #readiness: Readiness;
@@ -75,10 +72,7 @@ export class Probes {
   }
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
-    if (this.#cluster.nodes.every((each) => this.#findFunction('leads', each) === undefined)) {
-      if (this.#cluster.nodes.length > 1) this.notes = [NO_LEADS];
-      return {};
-    }
+    if (this.#cluster.nodes.every((each) => this.#findFunction('leads', each) === undefined)) return {};
     const leads = await this.#parts.access.ask(this.#findFunction('leads', node), node, timeoutMs);
     if (Array.isArray(leads))
       return { role: leads.length > 0 ? 'leader' : 'follower', shards: leads.map(String) };

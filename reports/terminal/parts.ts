@@ -190,10 +190,13 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
           .map((claim) => ({ ...claim, ...claimWords(claim) }))
           .filter(({ decides }) => decides);
   if (claims.length === 0) return ['none tested'];
-  const signed = (valid: Validity, words: string, most: number): string[] =>
-    wrap(words, room - 2, most).map(
-      (line, place) => `${place === 0 ? paint(SIGNS[`${valid}`], valid, colour) : ' '} ${line}`,
-    );
+  // If no claim is the reason why the run is unknown, the reason concerns all claims, and none has earned a tick.
+  const isAllUnknown = results.valid === 'unknown' && claims.every(({ valid }) => valid === true);
+  const signed = (valid: Validity, words: string, most: number): string[] => {
+    const shown = isAllUnknown ? 'unknown' : valid;
+    const sign = paint(SIGNS[`${shown}`], shown, colour);
+    return wrap(words, room - 2, most).map((line, place) => `${place === 0 ? sign : ' '} ${line}`);
+  };
   const rows = claims.map(({ property, checker, valid, note }) => {
     if (valid === 'unknown') return signed(valid, `${property}: ${note || 'unknown'}`, 2);
     const examined = results.checks.find((check) => check.checker === checker)?.examined;

@@ -28,7 +28,13 @@ import {
 import type { Claim, Happenings, Need } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
-import { type Requirement, claimRequirement, parseClaimRequirement } from './requirements.ts';
+import {
+  type Requirement,
+  claimRequirement,
+  isNamedFault,
+  parseClaimRequirement,
+  parseRequirement,
+} from './requirements.ts';
 
 /** The reason why no claim is tested in a run in which every operation failed. */
 export const NONE_SUCCEEDED = 'no client operation succeeded';
@@ -125,10 +131,14 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
   });
 }
 
+/** The families that the plan requires for this claim, or for the whole run because the user has named them. */
 function listRequiredFamilies({ property }: Claim, { requires = [] }: ClaimsRequest['plan']): string[] {
-  return requires
-    .map(parseClaimRequirement)
-    .flatMap((required) => (required?.property === property ? (required.family ?? []) : []));
+  const families = requires.flatMap((requirement) => {
+    if (isNamedFault(requirement)) return listFamilyNames(parseRequirement(requirement).name);
+    const required = parseClaimRequirement(requirement);
+    return required?.property === property ? (required.family ?? []) : [];
+  });
+  return [...new Set(families)];
 }
 
 /**

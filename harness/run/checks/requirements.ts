@@ -9,6 +9,7 @@
  * Requirements are plain strings, because plans and the journals of suites store them. Each invariant, operation and
  * service is a requirement of its own, since evidence for one says nothing about the others.
  */
+import { tryParseJson } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import {
@@ -129,8 +130,9 @@ export function claimRequirement({ property, family, whyImpossible }: ClaimRequi
 /** Undefined for a requirement with another subject. */
 export function parseClaimRequirement(requirement: Requirement): ClaimRequirement | undefined {
   const { subject, name } = parseRequirement(requirement);
-  if (subject !== 'claim') return undefined;
-  const [property, family, whyImpossible] = JSON.parse(name) as [string, string?, string?];
+  const fields = subject === 'claim' ? tryParseJson(name) : undefined;
+  if (!Array.isArray(fields)) return undefined;
+  const [property, family, whyImpossible] = fields as [string, string?, string?];
   return { property, family, whyImpossible };
 }
 

@@ -4,7 +4,6 @@
  */
 import { defined } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
-import { NO_LEADS } from '../../external/probes.ts';
 import { hasLeadsFunction } from '../kind.ts';
 import type { LiveRun } from './live-run.ts';
 import type { DriveOutcome } from './request.ts';
@@ -44,11 +43,8 @@ function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): Drive
 }
 
 /** The cluster's own notes for the user, and each reason why some fault could not be injected into this system. */
-function listClusterNotes({ cluster, request }: LiveRun): string[] {
+function listClusterNotes({ cluster }: LiveRun): string[] {
   const { lacks, notes = [] } = cluster;
-  // A system without elections needs no `leads` function, so a note that the function is missing would mislead.
-  const relevantNotes =
-    request.target.hasNoElections === true ? notes.filter((note) => note !== NO_LEADS) : notes;
   const reasons = new Set(Object.values(lacks ?? {}));
-  return [...relevantNotes, ...[...reasons].map((why) => `${capitalized(why)}.`)];
+  return [...notes, ...[...reasons].map((why) => `${capitalized(why)}.`)];
 }

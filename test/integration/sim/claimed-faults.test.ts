@@ -44,6 +44,11 @@ describe('the faults that claims list', () => {
       exit: 0,
       says: /✓ linearizable under kill: /,
     },
+    'should make a claim unknown if one that the user has chosen does not happen @full': {
+      command: test('none', '--nemesis kill,pause:leader'),
+      exit: 2,
+      says: /^(?!.*✓).*\? linearizable: not tested under pause/,
+    },
     'should make a claim unknown if the runtime lacks one': {
       command: test('none'),
       edits: WITH_OUTAGE,

@@ -101,7 +101,7 @@ describe('the client of a server', () => {
     'should blame a server that loses data, and quote the exchange': {
       command: simulated('fetch', '--param bug=forget'),
       exit: 1,
-      says: /violated its claim .* Request .*n1: (GET|POST) \/\d+ .*→ (200|404) .*n1 was killed and down/,
+      says: /violated its claim .* Request .*n1: (GET|POST) \/\d+ .*→ (200|404) .*n1.* (was|were) killed and down/,
       async check(output, store) {
         assert.doesNotMatch(output, /Check the client|client has a bug/);
         assert.deepEqual(findFalseClaimsOfRun(await loadRun(join(store, 'latest'))), []);
@@ -117,16 +117,10 @@ describe('the client of a server', () => {
       exit: 0,
       says: /PASS/,
     },
-    'should ask for leads only if the system may have elections @full': {
-      command: simulated('fetch', '--nemesis kill:leader,pause --verbose'),
-      edits: [['target.ts', 'hasNoElections: true,', '']],
-      exit: [0, 2],
-      says: /has no `leads` function/,
-    },
-    'should not ask for leads despite hasNoElections @full': {
-      command: simulated('fetch', '--nemesis kill:leader,pause --verbose'),
-      exit: [0, 2],
-      says: /^(?!.*has no `leads` function).*Claims/,
+    'should ask for leads if the user aims at the leader @full': {
+      command: simulated('fetch', '--nemesis kill:leader,pause'),
+      exit: 2,
+      says: /kill:leader never occurred .*`leads` in an external system/,
     },
     'should name only the faults that a search has left out @full': {
       command: 'explore ./target.ts --runtime sim --runs 1 --jobs 1',

@@ -27,6 +27,16 @@ describe('brief summary', () => {
     assert.match(summarize(true, { claims: [held], checks }), /^Claims +✓ durable: checked 119 writes$/m);
   });
 
+  it('should tick a claim of an unknown run only if another claim is the reason', () => {
+    const killed = { ...held, under: ['kill'] };
+    const missed = { ...held, property: 'kept', valid: 'unknown', why: 'not tested under power' };
+    assert.match(summarize('unknown', { claims: [killed] }), /^Claims +\? durable under kill$/m);
+    assert.match(
+      summarize('unknown', { claims: [killed, missed] }),
+      /^Claims +\? kept: not tested under power\n +✓ durable under kill$/m,
+    );
+  });
+
   it('should stay short with many claims, and name what was not tested unless the run has failed', () => {
     const changes = {
       claims: [...Array.from({ length: 30 }, () => held), untested],
