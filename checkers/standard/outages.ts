@@ -137,13 +137,14 @@ export function describeOnset(
 
 /**
  * A server's final reads go to each node. A node that used to serve and has served none of them is either stuck or a
- * deposed leader, and only a known leader tells which.
+ * deposed leader. It counts as deposed if another node is known to lead, or has begun to serve only since the faults.
  */
 export function explainSilentNodes({ nodes, keyCount }: AuditResult): Finding[] {
   const silent = nodes
     .filter(({ before, after, isFollower }) => before >= SERVED_BEFORE_MIN && after === 0 && !isFollower)
     .map(({ node }) => node);
-  if (silent.length === 0 || keyCount === 0) return [];
+  const hasSuccessor = nodes.some(({ before, after }) => before === 0 && after > 0);
+  if (silent.length === 0 || keyCount === 0 || hasSuccessor) return [];
   const problem = {
     title: 'Some nodes were not seen to recover',
     sentence: `${formatList(silent)} served operations before the faults, and none after them.`,

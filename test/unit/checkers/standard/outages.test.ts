@@ -84,6 +84,18 @@ describe('the outcome of an audit', () => {
       assert.equal(valid, true);
   });
 
+  it('should take a silent node for a deposed leader only if another node has taken its place', () => {
+    const judge = (before) =>
+      audit({
+        keyCount: 4,
+        nodes: [
+          { node: 'n1', before: 10, after: 0, isFollower: false },
+          { node: 'n2', before, after: 50, isFollower: false },
+        ],
+      }).valid;
+    assert.deepEqual([judge(0), judge(10)], [true, 'unknown']);
+  });
+
   it('should not apply if the audit was stopped', () => {
     const applies = (value) => recovery.applies(history(['nemesis', 'info', 'audit', value]));
     assert.deepEqual([applies(PASSED), applies({ ...PASSED, wasStopped: true })], [true, false]);
