@@ -108,7 +108,7 @@ describe('the client of a server', () => {
       },
     },
     'should keep the verdict of a client with a cache @full': {
-      command: simulated('cache'),
+      command: simulated('cache', '--seed 2'),
       exit: 1,
       says: /violated its claim .* If the client has a cache, the result came from there/,
     },
@@ -123,7 +123,7 @@ describe('the client of a server', () => {
       says: /kill:leader never occurred .*`leads` in an external system/,
     },
     'should name only the faults that a search has left out @full': {
-      command: 'explore ./target.ts --runtime sim --runs 1 --jobs 1',
+      command: 'explore ./target.ts --runtime sim --runs 6 --jobs 1',
       edits: [
         ['target.ts', /'pause'\]/g, "'pause', 'power']"],
         ['server.ts', '`${JSON.stringify([key, value])}\\n`', '$&, { flush: true }'],
