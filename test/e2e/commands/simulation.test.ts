@@ -86,7 +86,7 @@ describe('splitbrain test --runtime sim', function () {
     assert.equal(stdout, '');
     assert.match(
       stderr,
-      /^splitbrain: two runs of the same scenario, seed 3, differ\.\nThe two runs diverge at event \d+/m,
+      /^splitbrain: two runs of the same scenario, seed 3, differ\.\n +The two runs diverge at event \d+/m,
     );
     const unasked = await runCommand(leaky('counter', 'rumours'));
     assert.doesNotMatch(unasked.stderr, /differ/);
