@@ -22,6 +22,8 @@ import { SocketTraffic } from './exchanges/traffic.ts';
 import { captureUncaught } from './uncaught.ts';
 import { findVisit, outsideVisit } from './visit.ts';
 
+type Writer = { readonly write: (this: Socket, ...parameters: unknown[]) => boolean };
+
 const steps = new AsyncLocalStorage<Step>();
 /** By the client or visit that has opened the sockets. A driver reconnects in the context in which it has connected. */
 const detectors = new WeakMap<object, RetryDetector>();
@@ -74,10 +76,13 @@ function watchSocket(
       traffic.write(bytesWritten);
       countRequest();
     }
-    const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
+    // The class's method is looked up at each call, because origins/recorder.ts wraps it while sockets are open.
+    const prototype = Object.getPrototypeOf(socket) as Writer;
+    const { write } = socket as Writer;
+    const driverWrite = write === prototype.write ? undefined : write;
     socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
       noteWrite(chunk);
-      return write(chunk, ...rest);
+      return (driverWrite ?? prototype.write).call(socket, chunk, ...rest);
     };
   });
 }
