@@ -112,6 +112,15 @@ function unknown(title: string, explanation: string): Verdict {
   return { valid: 'unknown', summary: explanation, problems: [{ title, explanation }] };
 }
 
+/**
+ * Clients that pick their nodes at random may pick only removed nodes. But a broken majority may also redirect them
+ * there, so this counts as chance only if the majority has served something else.
+ */
+function hasMissedMajority({ start, calls }: ProgressPhase, stuck: readonly string[]): boolean {
+  const failed = calls.filter(({ invoke }) => stuck.includes(invoke.f));
+  return calls.some(isDone) && failed.every(({ completion }) => start.away.includes(completion?.node ?? ''));
+}
+
 function judge(phase: ProgressPhase): Verdict {
   const { start, stop, calls } = phase;
   const alone = formatList(start.alone);
@@ -123,6 +132,11 @@ function judge(phase: ProgressPhase): Verdict {
     return unknown(
       'Nothing tried',
       `No client tried any operation while the progress of ${alone} was being checked.`,
+    );
+  if (stuck.length > 0 && hasMissedMajority(phase, stuck))
+    return unknown(
+      'The majority was not asked',
+      `Each ${stuck.join(' and each ')} went to a node that was unavailable, and none to ${alone}. Raise --progress-limit.`,
     );
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);

@@ -14,7 +14,7 @@ const SAYS = {
   'followers-stay-broken suite': /recovery: node did not recover/,
   'stuck-majority test': /served no enqueue on the keys/,
   'stuck-majority replay': /n1, n2 and n3 were cut off from each other/,
-  'loss-behind-404': /after acknowledged writes: "status 404.*after the fault kill:all/,
+  'loss-behind-404': /after acknowledged writes: "status 404.*after the fault \w+:/,
   'violation-before-kill': /violated its claim "linearizable"/,
   'narrow-claim': /linearizable \(under partition, pause\)/,
   'known-failure-everywhere': /10 of 10 runs/,

@@ -54,6 +54,17 @@ describe('progress', () => {
     );
   });
 
+  it('should not blame a majority that has served, and was not asked for the rest', async () => {
+    const readAt = (node) => [
+      [1, 'invoke', 'read', null],
+      [1, 'fail', 'read', null, { error: 'no quorum', node }],
+    ];
+    const judge = async (...attempts) => (await check(begin(), ...attempts, end())).valid;
+    assert.equal(await judge(write, readAt('n4'), readAt('n5')), 'unknown');
+    assert.equal(await judge(write, readAt('n4'), readAt('n1')), false);
+    assert.equal(await judge(readAt('n4'), readAt('n5')), false);
+  });
+
   it('should not pass if the audit has found an outage on an old key', async () => {
     const judge = async (outages) =>
       (await check(begin(), write, end(), [['nemesis', 'info', 'audit', { outages }]])).valid;
