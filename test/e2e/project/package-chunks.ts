@@ -87,7 +87,8 @@ export function describeChunks(project: string, run): void {
 
     it('should measure coverage in the processes of a search', async () => {
       for (const target of ['raft', './splitbrain.target.mts']) {
-        const search = ['explore', target, ...'--seeds 1..2 --time-limit 2s --jobs 1 --coverage'.split(' ')];
+        const flags = '--seeds 1..6 --time-limit 2s --jobs 1 --coverage'.split(' ');
+        const search = ['explore', target, ...flags];
         assert.match(await runNode(0, [LAUNCHER, ...search]), /[1-9][\d.]*% of .*lines/);
       }
     });

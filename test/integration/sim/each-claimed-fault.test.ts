@@ -42,7 +42,11 @@ export default withOneWeakness(target, '${claimed}', '${weakness}');`;
     const config = { tests: [{ target, runtime: 'sim', shrink: false, runs: 2 }] };
     writeFileSync(join(scratch.path, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
     const flags = [target, '--runtime', 'sim', '--no-shrink'];
-    const args = { test: [...flags, '--seed', '1'], explore: [...flags, '--seeds', '1..20'], suite: ['--seed', '1'] }[command];
+    const args = {
+      test: [...flags, '--seed', '1'],
+      explore: [...flags, '--seeds', '1..20'],
+      suite: ['--seed', '1'],
+    }[command];
     const { code, stdout, stderr } = await splitbrain([command, ...args], {
       cwd: scratch.path,
       env: { SPLITBRAIN_VERBOSE: undefined },

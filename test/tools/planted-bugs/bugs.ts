@@ -84,14 +84,14 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'if (!leavesRequestsHanging) this.#victimsByFault.set(',
   },
   'no-attack-counts-as-failover': {
-    file: 'harness/run/checks/requirements.ts',
-    correct: 'hasHitEach || held.some(',
-    wrong: 'hasHitEach || held.every(',
+    file: 'harness/run/checks/failovers.ts',
+    correct: 'if (attacks.some(showsFailover)',
+    wrong: 'if (attacks.every(showsFailover)',
   },
   'real-nodes-need-no-failover': {
     file: 'harness/plan/test.ts',
-    correct: '...(attacks ? [FAILOVER] : [])];',
-    wrong: '];',
+    correct: 'attacks ? [FAILOVER] : []',
+    wrong: '[]',
   },
   'regression-without-neighbours': {
     file: 'harness/tasks/suite/regressions.ts',

@@ -30,8 +30,8 @@ describe('plan for an outside system', () => {
   }
   async function planOf(system, options = {}) {
     const subject = await loadSubject(fileOf(system), options);
-    const { runtime, requested, nodes } = planTest(subject, { ...OPTIONS, ...options });
-    return { runtime: runtime.name, nemesis: requested.nemesis, nodes };
+    const { runtime, requestFaults, nodes } = planTest(subject, { ...OPTIONS, ...options });
+    return { runtime: runtime.name, nemesis: requestFaults('1').nemesis, nodes };
   }
 
   for (const [system, runtime, nemesis, nodes] of [
@@ -61,9 +61,9 @@ describe('plan for an outside system', () => {
   it('should plan no fault for a lone node that needs a second one', async () => {
     const subject = await loadSubject(fileOf(WITH_LEADER), {});
     const listKinds = (nodes) =>
-      planTest(subject, { ...OPTIONS, nodes, nemesis: 'pause,scenario' }).nemesis.flatMap(
-        ({ kinds }) => kinds,
-      );
+      planTest(subject, { ...OPTIONS, nodes, timeLimit: '5m', nemesis: 'pause,scenario' })
+        .createScenario('1')
+        .faults.map(({ plan }) => plan.kind);
     for (const kind of ['past-lease', 'flapping-link', 'split-vote-storm'])
       assert.deepEqual([listKinds('1').includes(kind), listKinds('2').includes(kind)], [false, true], kind);
     assert.ok(listKinds('1').includes('rolling-restart'));
