@@ -21,6 +21,7 @@ import {
 import {
   countOutcomes,
   isClient,
+  callsAt,
   pairCalls,
   type History,
   type Operation,
@@ -298,7 +299,9 @@ export const errors: Checker = {
     const { misreports = [] } = context;
     const misreported = misreports
       .filter(({ isCertain }) => isCertain)
-      .map((certain) => explainMisreport(certain));
+      .map((certain) =>
+        explainMisreport(certain, undefined, callsAt(certain.operations.slice(0, 1), whole).at(0)),
+      );
     const bugs = [...misreported, ...groups.filter(isClientBug).map(clientBug)];
     const answers = new Answers();
     for (const entry of history) answers.add(entry);
