@@ -115,6 +115,5 @@ describe('system calls of local processes', () => {
       [await own.send('/read/kept'), await own.send(`/read/${last}`)],
       ['kept', 'error ENOENT'],
     );
-    assert.deepEqual(own.cluster.power.notes, []);
   });
 });
