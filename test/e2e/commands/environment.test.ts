@@ -54,7 +54,7 @@ describe('a failure that was found with environment variables', () => {
     }
   });
 
-  it('should still fail if it fails with other values', async () => {
+  it('should still fail if it fails with other values @full', async () => {
     const { code, output } = await run(`replay ${repro}`, { OTHER_BUG: 'no sync' });
     assert.equal(code, 1, output);
     assert.match(output, /original run had .*OTHER_BUG unset/);

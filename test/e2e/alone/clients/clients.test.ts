@@ -222,7 +222,7 @@ describe('the assertions of a server', () => {
       exit: 0,
       says: /PASS/,
     },
-    'should ask for the names of the required sometimes': {
+    'should ask for the names of the required sometimes @full': {
       command: `${SEARCH} --require-sometimes`,
       exit: 254,
       says: /--require-sometimes: name the assertions/,

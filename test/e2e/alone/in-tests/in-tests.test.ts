@@ -68,7 +68,7 @@ describe('races inside tests', () => {
     beforeEach(() => void (project = copyProject('effects')));
 
     for (const [runner, command] of Object.entries(commands))
-      it(`should name only the handler that writes, although another route passes: ${runner}`, async () => {
+      it(`should name only the handler that writes, although another route passes: ${runner} @full`, async () => {
         const found = await search(['--', command]);
         assert.equal(found.code, 2, found.output);
         assert.deepEqual(listPairs(found, 'passed'), ['POST /restock,POST /restock']);
@@ -76,7 +76,7 @@ describe('races inside tests', () => {
         assert.match(found.doubts[0].sentence, /^POST \/api\/buy was not raced: .* not supported/);
       });
 
-    it("should find the handler's race with the helper from the manual", async () => {
+    it("should find the handler's race with the helper from the manual @full", async () => {
       const manual = readFileSync(join(ROOT, 'docs/reference/races-in-tests.md'), 'utf8');
       writeFileSync(join(project.path, 'serve.mjs'), /\/\/ serve\.mjs[^]*?(?=```)/.exec(manual)[0]);
       const found = await search(['--', commands['node:test']], { SERVE: '1' });
@@ -185,7 +185,7 @@ describe('races inside tests', () => {
     ['without a command', ''],
     ['with a command @full', "command: 'false',"],
   ])
-    it(`should take uses, migrate, env and ignore from a target ${kind}`, async () => {
+    it(`should take uses, migrate, env and ignore from a target ${kind} @full`, async () => {
       project = copyProject('shop');
       writeFileSync(
         join(project.path, 'shop.mts'),
