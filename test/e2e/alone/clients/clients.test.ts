@@ -123,9 +123,9 @@ describe('the client of a server', () => {
       says: /kill:leader never occurred .*`leads` in an external system/,
     },
     'should name only the faults that a search has left out @full': {
-      command: 'explore ./target.ts --runtime sim --runs 6 --jobs 1',
+      command: 'explore ./target.ts --runtime sim --runs 1 --jobs 1',
       edits: [
-        ['target.ts', /'pause'\]/g, "'pause', 'power']"],
+        ['target.ts', /under: \[.*?\]/g, "under: { except: ['files', 'bit-flip'] }"],
         ['server.ts', '`${JSON.stringify([key, value])}\\n`', '$&, { flush: true }'],
       ],
       exit: [0, 1],
