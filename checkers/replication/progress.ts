@@ -136,7 +136,8 @@ function judge(phase: ProgressPhase): Verdict {
   if (stuck.length > 0 && hasMissedMajority(phase, stuck))
     return unknown(
       'The majority was not asked',
-      `Each ${stuck.join(' and each ')} went to a node that was unavailable, and none to ${alone}. Raise --progress-limit.`,
+      `Each ${stuck.join(' and each ')} went to a node that was unavailable, and none to ${alone}. ` +
+        'Raise --progress-limit.',
     );
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);
