@@ -153,9 +153,10 @@ describe('a report of a real etcd', () => {
       method: 'POST',
       body: JSON.stringify({ create_request: all }),
     });
+    // At once, because fetch cancels a body without a reader when its response is garbage collected.
+    const input = Readable.fromWeb(body);
     return async () => {
       const Responses = [];
-      const input = Readable.fromWeb(body);
       for await (const line of createInterface({ input })) {
         Responses.push({ Events: (JSON.parse(line).result.events ?? []).map(eventIn) });
         if (Responses.at(-1).Events.some(({ Key }) => Key === 'kept')) break;
