@@ -9,6 +9,7 @@
 import type { Random } from '../base/random.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { SimEvent, Subject } from './event-queue.ts';
+import { Pace } from './guard/pace.ts';
 import type { MomentRandom } from './moment-random.ts';
 import { EVENT, TURN, type World } from './world.ts';
 
@@ -30,6 +31,7 @@ export interface EventLoopPlan {
 
 /** Schedules the events of one node, across restarts. */
 export class EventLoop {
+  readonly pace = new Pace();
   readonly #plan: EventLoopPlan;
   readonly #held: Record<Cause, Held[]> = { timer: [], io: [] };
   /** The event that a slow node is working on, and its scheduled completion. */
@@ -98,6 +100,7 @@ export class EventLoop {
   /** Call when the node dies. Drops all queued events, and ends a pause. */
   forget(): void {
     this.#forgotten++;
+    this.pace.reset();
     this.#unblock();
     this.#paused = false;
     this.#putBack();
@@ -118,7 +121,10 @@ export class EventLoop {
       if (next === undefined) return;
       // Scheduled a nanosecond apart, to keep their order.
       const thaw = (): void => {
-        if (this.#forgotten === forgotten) this.take(next.cause, next.code);
+        if (this.#forgotten !== forgotten) return;
+        // A backlog takes almost no simulated time, but it is finite, so its size does not show a run-away node.
+        this.pace.reset();
+        this.take(next.cause, next.code);
       };
       this.#plan.world.after(late / NANOS_PER_MS, EVENT.thaw, thaw, this.#plan.subject, TURN);
     }

@@ -19,7 +19,6 @@ import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
 import type { Host } from './guard/host.ts';
 import { isInEventOf } from './guard/own-event.ts';
 import type { Instantiate } from './instances.ts';
-import { Pace } from './guard/pace.ts';
 import { Incarnation, type SimNodePlan } from './incarnation.ts';
 import type { Parcel, Receiver } from './network.ts';
 import type { MomentRandom } from './moment-random.ts';
@@ -58,7 +57,6 @@ export class SimNode implements Receiver, Culprit {
   readonly #visits: Visits;
   readonly #clock: WallClock;
   readonly #loop: EventLoop;
-  #pace = new Pace();
   #incarnation: Incarnation | undefined;
   #incarnations = 0;
   #crashes = 0;
@@ -323,10 +321,9 @@ export class SimNode implements Receiver, Culprit {
 
   /** Counts the node's actions. If they exceed the rate limit (guard/pace.ts), ends the node and returns the error. */
   #keepPace(): Error | undefined {
-    const exceeded = this.#pace.exceeds(this.now);
+    const exceeded = this.#loop.pace.exceeds(this.now);
     if (exceeded === undefined) return undefined;
     const error = new Error(`run-away: more than ${exceeded}; a node like this is never done`);
-    this.#pace = new Pace();
     this.crash(error);
     return error;
   }

@@ -5,7 +5,7 @@
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../base/time.ts';
 
-/** Maximum events and messages in a window of this length. A node that was paused handles thousands at once. */
+/** Maximum events and messages in a window of this length. */
 const LIMITS = [
   { span: NANOS_PER_MS, most: 100_000, name: 'millisecond' },
   { span: NANOS_PER_SECOND, most: 1_000_000, name: 'second' },
@@ -25,5 +25,9 @@ export class Pace {
         return `${window.most} events and messages in a simulated ${window.name}`;
     }
     return undefined;
+  }
+
+  reset(): void {
+    for (const window of this.#windows) window.count = 0;
   }
 }

@@ -94,6 +94,19 @@ describe('simulator: a node that is busy for ever', function () {
     });
   }
 
+  it('should let a paused node catch up with a backlog above the limit', async () => {
+    const cluster = await clusterAfter('work', 0);
+    await cluster.pause('n2');
+    for (let burst = 0; burst < 26; burst++) {
+      await cluster.call('n1', 'burst', {}, 1000);
+      await cluster.time.sleep(10);
+    }
+    await cluster.resume('n2');
+    await cluster.time.sleep(10);
+    assert.equal(await cluster.state('n2'), 'running');
+    await cluster.stop();
+  });
+
   it('should let a node be busy if its timers take time', async () => {
     const cluster = await clusterAfter('timers', 0.01);
     assert.equal(await cluster.state('n1'), 'running');
