@@ -29,6 +29,8 @@ export interface Failures {
   invoke: Operation;
   /** How many of the failed operations ran while no fault was active. */
   faultFreeCount: number;
+  /** The same count for each kind of error. */
+  readonly faultFreeByKind: Map<string, number>;
   /** How many of the failures no fault can explain, because none had begun or ended since the last success. */
   unprovokedCount: number;
 }
@@ -47,12 +49,22 @@ export class Tally {
 
   addFailure(invoke: Operation, failure: Operation, details: FailureDetails): void {
     const { kind, isFaultFree, faultChangedNs } = details;
-    this.failing ??= { firstByKind: new Map(), last: failure, invoke, faultFreeCount: 0, unprovokedCount: 0 };
+    this.failing ??= {
+      firstByKind: new Map(),
+      last: failure,
+      invoke,
+      faultFreeCount: 0,
+      faultFreeByKind: new Map(),
+      unprovokedCount: 0,
+    };
     const { failing } = this;
     if (!failing.firstByKind.has(kind)) failing.firstByKind.set(kind, failure);
     failing.last = failure;
     failing.invoke = invoke;
-    if (isFaultFree) failing.faultFreeCount++;
+    if (isFaultFree) {
+      failing.faultFreeCount++;
+      failing.faultFreeByKind.set(kind, (failing.faultFreeByKind.get(kind) ?? 0) + 1);
+    }
     if ((this.served?.time ?? 0) >= faultChangedNs) failing.unprovokedCount++;
   }
 }

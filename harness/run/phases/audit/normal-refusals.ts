@@ -41,6 +41,11 @@ export class NormalRefusals {
     ended.longest = Math.max(ended.longest, faultFreeCount);
   }
 
+  /** Whether the series has only kinds of refusal that have occurred where no fault can explain them. */
+  explains({ firstByKind }: Failures): boolean {
+    return firstByKind.keys().every((kind) => this.#kinds.has(kind));
+  }
+
   /** @param keys the records of all keys for the failure's operation */
   has(failure: Operation, keys: Iterable<KeyRecord>): boolean {
     const kind = describeErrorKind(failure);
@@ -52,11 +57,10 @@ export class NormalRefusals {
     const ended = this.#endedByKind.get(kind);
     if (ended === undefined || ended.count < ENDED_SERIES_MIN) return false;
     const lengthMin = Math.max(LONG_SERIES.min, LONG_SERIES.factor * ended.longest);
-    const longSeries = [...keys].flatMap(({ failing }) =>
-      failing !== undefined && failing.faultFreeCount >= lengthMin && describeErrorKind(failing.last) === kind
-        ? failing
-        : [],
-    );
+    // Other errors do not count: under contention, a long series of "locked" may end with "sold out" by chance.
+    const isLong = ({ last, faultFreeByKind }: Failures): boolean =>
+      describeErrorKind(last) === kind && (faultFreeByKind.get(kind) ?? 0) >= lengthMin;
+    const longSeries = [...keys].flatMap(({ failing }) => failing ?? []).filter(isLong);
     return (
       longSeries.length > 0 && longSeries.every(({ unprovokedCount }) => unprovokedCount <= UNPROVOKED_MAX)
     );

@@ -205,12 +205,13 @@ export class ServiceRecord {
   }
 
   /**
-   * Whether no fault can explain a refusal of this key: there was no fault yet, or the key's previous operation has
-   * succeeded, and no fault has begun or ended since.
+   * Whether no fault can explain a refusal of this key: there was no fault yet, or the key has had only normal refusals
+   * since its last success, and no fault has begun or ended since.
    */
   #isUnrelatedToFaults({ served, failing }: KeyRecord): boolean {
     if (!this.#hasHadFault) return true;
-    return failing === undefined && served !== undefined && served.time >= this.#faultChangedNs;
+    if (served === undefined || served.time < this.#faultChangedNs) return false;
+    return failing === undefined || (this.#faults.isFaultFree() && this.#normalRefusals.explains(failing));
   }
 
   #addAcknowledgement({ invoke, completion, activity, keyRecord }: Call): void {

@@ -138,7 +138,7 @@ describe('the demands of the audit', () => {
     });
 
   describe('on a key that keeps giving a normal refusal', () => {
-    function refuse({ passing = 5, afterFault = 20, beforeFault = 0 }) {
+    function refuse({ passing = 5, afterFault = 20, beforeFault = 0, others = 0 }) {
       const run = startRun();
       run.perform('buy', 'y', 'n1');
       run.perform('buy', 'y', 'n1', { ...REFUSED, times: beforeFault });
@@ -147,6 +147,7 @@ describe('the demands of the audit', () => {
         run.perform('buy', 'x', 'n1');
       }
       run.injectAndHeal();
+      run.perform('buy', 'x', 'n1', { type: 'fail', error: 'locked', times: others });
       run.perform('buy', 'x', 'n1', { ...REFUSED, times: afterFault });
       return run.listDemands();
     }
@@ -158,6 +159,24 @@ describe('the demands of the audit', () => {
       for (const options of [{ afterFault: 19 }, { passing: 4 }, { beforeFault: 20 }])
         assert.deepEqual(refuse(options), []);
     });
+
+    it('should not count the other errors of the series', () => {
+      assert.deepEqual(refuse({ afterFault: 19, others: 40 }), []);
+      assert.deepEqual(refuse({ afterFault: 20, others: 40 }), ['buy x anywhere']);
+    });
+  });
+
+  it('should accept a new refusal that follows only normal refusals, but not one that follows an error', () => {
+    const listAfter = (outcome) => {
+      const run = startRun();
+      run.injectAndHeal();
+      run.perform('buy', 'x', 'n1');
+      run.perform('buy', 'x', 'n1', outcome);
+      run.perform('buy', 'x', 'n1', { ...REFUSED, times: 10 });
+      return run.listDemands();
+    };
+    assert.deepEqual(listAfter({ type: 'fail', error: 'locked' }), []);
+    assert.deepEqual(listAfter(TIMED_OUT), ['buy x anywhere']);
   });
 
   it('should have the inherited operations of a copy with another generator', () => {
