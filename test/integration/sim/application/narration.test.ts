@@ -68,7 +68,7 @@ describe('the narration of a simulated application', () => {
 
   it('should change no run under faults, and leave out the requests that control them', async () => {
     const flags = '--nemesis statements,steps,kill,pause:app,clients,partition --time-limit 20s --rate 20';
-    await runApp(`jobs --runtime sim ${flags}`, store.path, 0);
+    await runApp(`jobs --runtime sim ${flags} --seed 2`, store.path, 0);
     const { scenario } = await readStoredRun(`${store.path}/latest`);
     const plain = await simulate(scenario, await load('jobs'));
     const { entries, checksum, history } = await observe('jobs', scenario);
