@@ -145,7 +145,7 @@ class OperationsClient implements Client {
     const { results, exchanges } = this.#observers;
     const code = this.#operations[invocation.f];
     const index = this.#outside.findInvocationIndex() ?? -1;
-    const log = exchanges?.begin(index < 0 ? undefined : index);
+    const log = exchanges?.begin(index < 0 ? undefined : index, node);
     let completion: Completion | undefined;
     try {
       // A copy, because a function may fill in the steps of a transaction, and the history holds the original.

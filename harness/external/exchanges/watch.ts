@@ -49,6 +49,8 @@ export class ExchangeWatch implements LogContext {
   readonly #sink: ExchangeSink | undefined;
   readonly #running = new Set<OperationLog>();
   readonly #held: OperationLog[] = [];
+  /** The nodes that operations were meant for. With fewer clients than nodes, those may not be all. */
+  readonly #assigned = new Set<NodeId>();
   readonly #reached = new Set<NodeId>();
   /** The addresses that got a request and belong to no node. */
   readonly #foreign = new Set<string>();
@@ -75,8 +77,9 @@ export class ExchangeWatch implements LogContext {
   }
 
   /** @param operation the history's index of the invocation, if the history has it */
-  begin(operation: number | undefined): OperationLog {
+  begin(operation: number | undefined, node: NodeId): OperationLog {
     const log = new OperationLog(this, operation);
+    this.#assigned.add(node);
     this.#operations++;
     if (this.#sink !== undefined && operation !== undefined) this.#running.add(log);
     if (this.#reached.size === 0)
@@ -180,7 +183,8 @@ export class ExchangeWatch implements LogContext {
       `Some nodes got no request: ${formatList(unreached)}. ` +
       `The client sent everything to ${formatList([...this.#reached].sort())}.`;
     // A client that has used several nodes chooses among them, as by the shard of a key.
-    if (hasLeader || this.#reached.size > 1) return { notes: [finding] };
+    const isExplained = hasLeader || this.#reached.size > 1 || this.#assigned.isSubsetOf(this.#reached);
+    if (isExplained) return { notes: [finding] };
     const remedy =
       'Send each request to the address in `reach`. If only a primary serves clients, name it with `leads`.';
     return { caveats: [`${finding} ${remedy}`] };
