@@ -1,4 +1,5 @@
 /** Registers in SQLite, with one commit for all requests of 50 ms. With BUG=early, it responds before that commit. */
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 
 const { DRIVER, FILE, PORT, BUG, OPENS_MS } = process.env;
@@ -21,7 +22,11 @@ function commit() {
 }
 
 if (OPENS_MS === '0') open();
-else setTimeout(open, Number(OPENS_MS));
+else {
+  // A disk fault counts only if the data directory holds something.
+  writeFileSync(`${FILE}.starting`, 'starting');
+  setTimeout(open, Number(OPENS_MS));
+}
 
 createServer((request, response) => {
   if (db === undefined) return void response.writeHead(503).end();
