@@ -1,7 +1,6 @@
 /** Mocha's options, and the groups and tiers of tests. Without a `spec`, `npx mocha <file>` runs one file. */
 export default {
-  // Later hooks run first, so the product's loader gets users' files before lower-using.ts can.
-  require: ['./test/tools/groups/lower-using.ts', './harness/register.ts', './test/support/hooks.ts'],
+  require: ['./harness/register.ts', './test/support/hooks.ts'],
   // The timeout only ends hangs. Beside other files, a test takes several times as long as it does alone.
   timeout: 15 * 60_000,
   slow: 2000,

@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 2
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - name: Build the base image
         run: sudo env "PATH=$PATH" npx --no-install splitbrain doctor --fix

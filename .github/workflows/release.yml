@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Compare the tag with the version and the changelog
         run: |
           version=$(node --print "require('./package.json').version")

@@ -139,7 +139,7 @@ export type LogRange = Readonly<Record<'low' | 'high', number>>;
 
 /**
  * A number in the range. Each order of magnitude is equally likely. Its last bit can differ between machines, because
- * Node 22 computes powers itself, and later versions leave them to the system's C library.
+ * Node.js leaves powers to the system's C library.
  */
 export function logBetween(random: Random, { low, high }: LogRange): number {
   return low * (high / low) ** random.next();

@@ -4,7 +4,7 @@
  * longer. A user's code cannot share the classes of those bundles, so the launcher takes them only if no model or
  * checker of a user's will be loaded.
  *
- * This file is plain JavaScript, because an installation from git may run it with an old Node.
+ * This file is plain JavaScript, so that an installation from git with an old Node reaches the launcher's advice.
  */
 import { hash } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';

@@ -5,7 +5,7 @@
 import { Command, Option } from 'commander';
 import { EXIT, UsageError } from '../base/errors.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
-import { diagnose, fix, NODE_FINDING } from '../tasks/doctor.ts';
+import { diagnose, fix } from '../tasks/doctor.ts';
 import { print } from './common/print.ts';
 
 const HELP = `
@@ -17,13 +17,11 @@ Examples:
                               C compiler that simulating them needs (Debian and Ubuntu, as root or with sudo)
   splitbrain doctor --json    print the results as JSON
 
-Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 255 no test can run.
+Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 254 Node is too old.
             With --install: 0 done, 254 bad configuration, 255 a database or compiler could not be installed.`;
 
 export function chooseExitCode(findings: readonly Finding[]): number {
-  const missing = findings.filter(({ status }) => status === 'missing');
-  if (missing.some(({ name }) => name === NODE_FINDING)) return EXIT.harness;
-  return missing.length === 0 ? EXIT.valid : EXIT.unknown;
+  return findings.some(({ status }) => status === 'missing') ? EXIT.unknown : EXIT.valid;
 }
 
 export function render(findings: readonly Finding[]): string {

@@ -1,33 +1,13 @@
 #!/usr/bin/env node
 /**
- * The launcher. It is plain JavaScript, because an old Node must be able to read it: if this Node is too old for the
- * rest, a newer one takes over. The launcher then starts the sources (in a checkout) or the build (in the published
- * package).
+ * The launcher, which starts the sources (in a checkout) or the build (in the published package). It is plain
+ * JavaScript, so that a Node that is too old for the rest can read it, and say so.
  */
 import module from 'node:module';
-import { isNewEnough } from './newer-node/needed.js';
 
 // An `import` of node:fs would load all that the module offers, which takes several milliseconds.
 const require = module.createRequire(import.meta.url);
-
-/**
- * Runs this program again with another Node, and exits as that does. Signals are passed on, because only the other
- * process knows what it has to stop.
- */
-function handOver(node) {
-  const child = require('node:child_process').spawn(node, process.argv.slice(1), { stdio: 'inherit' });
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-  for (const name of signals) process.on(name, () => child.kill(name));
-  child.on('error', (error) => {
-    process.stderr.write(`splitbrain: cannot run ${node}: ${error.message}\n`);
-    process.exit(255);
-  });
-  child.on('exit', (status, signal) => {
-    if (signal === null) process.exit(status);
-    for (const name of signals) process.removeAllListeners(name);
-    process.kill(process.pid, signal);
-  });
-}
+const NODE_MIN = Number(require('../../package.json').engines.node.replace('>=', ''));
 
 /** Whether the bundle of build.js can run these arguments: a check whose model and checker have plain names. */
 function isBundled(words) {
@@ -45,19 +25,17 @@ async function commandLine() {
   return load('cli/main');
 }
 
-if (isNewEnough(process.versions.node)) {
-  // A cache of compiled sources halves the time until a command begins. Old versions of Node have none. Threads and
-  // other processes find the cache through the environment.
-  const { directory } = module.enableCompileCache?.() ?? {};
-  if (directory !== undefined) process.env.NODE_COMPILE_CACHE ??= directory;
-  const { main } = await commandLine();
-  await main(process.argv);
-} else {
-  try {
-    const { newerNode } = await import('./newer-node/find.js');
-    handOver(await newerNode());
-  } catch (error) {
-    process.stderr.write(`splitbrain: ${error.message}\n`);
-    process.exit(254);
-  }
+if (Number.parseInt(process.versions.node) < NODE_MIN) {
+  process.stderr.write(
+    `splitbrain needs Node ${NODE_MIN} or newer, and this is ${process.versions.node}. ` +
+      `Install Node ${NODE_MIN}, and put it first on PATH.\n`,
+  );
+  process.exit(254);
 }
+
+// A cache of compiled sources halves the time until a command begins. Threads and other processes find the cache
+// through the environment.
+const { directory } = module.enableCompileCache();
+if (directory !== undefined) process.env.NODE_COMPILE_CACHE ??= directory;
+const { main } = await commandLine();
+await main(process.argv);

@@ -7,7 +7,7 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync } from 'node:sqlite';
 import { messageOf, UsageError } from '../base/errors.ts';
 
 /** Programs cannot use a hidden name (disk.ts). */
@@ -19,8 +19,6 @@ const held = new Set<DatabaseSync>();
 
 /** Creates the directory if necessary. Returns the function that unlocks it, or rejects with a UsageError. */
 export async function lockDirectory(directory: string): Promise<() => void> {
-  // Node 22 prints a warning when it loads this module, so only programs that start a node load it.
-  const sqlite = process.getBuiltinModule('node:sqlite');
   const path = resolve(directory);
   let connection: DatabaseSync | undefined;
   const unlock = (): void => {
@@ -28,7 +26,7 @@ export async function lockDirectory(directory: string): Promise<() => void> {
   };
   try {
     await mkdir(path, { recursive: true });
-    connection = new sqlite.DatabaseSync(resolve(path, FILE));
+    connection = new DatabaseSync(resolve(path, FILE));
     held.add(connection);
     // On a file that it may only read, SQLite takes no lock. The write fails then, and is never committed otherwise.
     connection.exec('PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE; PRAGMA user_version = 1');

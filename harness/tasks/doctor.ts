@@ -15,12 +15,9 @@ import { ensureImage, hasImage, imageName } from '../platform/image/image.ts';
 import { reapLeftovers } from '../platform/docker/reap.ts';
 import * as setup from '../programs/docker/setup.ts';
 
-const NODE_MIN: readonly [number, number] = [22, 22];
 const DISK_MIN_GIB = 2;
 const MEMORY_MIN_GIB = 1;
 const GIB = 1024 ** 3;
-
-export const NODE_FINDING = 'Node';
 
 /** Examines everything that runs need. Never rejects. */
 export async function diagnose(): Promise<Finding[]> {
@@ -33,7 +30,8 @@ export async function diagnose(): Promise<Finding[]> {
   const memory = diagnoseMemory(process.availableMemory());
   const simulator = await diagnoseSimulator();
   return [
-    diagnoseNode(process.versions.node),
+    // The launcher has refused a Node that is too old.
+    { name: 'Node', status: 'ok', detail: process.versions.node },
     disk,
     memory,
     ...docker,
@@ -102,22 +100,6 @@ function diagnoseLoopDevices(): Finding {
     works: 'ext4 can be mounted',
     cost: 'power failures (--nemesis power) cannot be injected into external systems',
   });
-}
-
-export function diagnoseNode(version: string): Finding {
-  const [major, minor] = version.split('.').map(Number);
-  const [majorMin, minorMin] = NODE_MIN;
-  if (major > majorMin || (major === majorMin && minor >= minorMin)) {
-    return { name: NODE_FINDING, status: 'ok', detail: version };
-  }
-  return {
-    name: NODE_FINDING,
-    status: 'missing',
-    detail: `${version}, older than ${NODE_MIN.join('.')}`,
-    cost: 'splitbrain cannot run any test',
-    remedy:
-      'install Node 24, or run splitbrain through npm (npm start, npx splitbrain), which provides Node 24',
-  };
 }
 
 export function diagnoseMemory(bytesFree: number): Finding {

@@ -27,8 +27,10 @@ export async function until(condition: () => unknown): Promise<void> {
  * counts round trips on another connection, which a busy machine slows down just as much.
  */
 export async function drainLoopback(): Promise<void> {
-  // Not `await using`: fixtures load this file outside Mocha, where Node 22 cannot parse that.
-  const server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(0, '127.0.0.1');
+  await using server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(
+    0,
+    '127.0.0.1',
+  );
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   for (let trip = 0; trip < ROUND_TRIPS; trip++) {
@@ -37,5 +39,4 @@ export async function drainLoopback(): Promise<void> {
   }
   // After an orderly close, the kernel would hold the ports for a minute.
   socket.resetAndDestroy();
-  await server[Symbol.asyncDispose]();
 }

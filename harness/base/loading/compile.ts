@@ -22,7 +22,7 @@ export interface Compiled {
 }
 
 /** The oldest supported version. esbuild rewrites the syntax that it lacks, such as decorators. */
-export const TARGET = 'node22';
+export const TARGET = 'node26';
 export const SCRIPT = /\.[cm]?[jt]sx?$/;
 export const TYPESCRIPT = /\.[cm]?tsx?$/;
 /** A line that only an ES module can have. */

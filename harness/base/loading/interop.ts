@@ -114,7 +114,7 @@ function parseBindings(list: string): Binding[] {
 
 /** The names in `namespace.name` and in `{ name } = namespace`. */
 function findMembers(source: string, namespace: string): Binding[] {
-  const name = `(?<![\\w$])${namespace.replaceAll(/[$\\]/g, '\\$&')}(?![\\w$])`;
+  const name = `(?<![\\w$])${RegExp.escape(namespace)}(?![\\w$])`;
   const uses = source.matchAll(new RegExp(`${name}\\??\\.([\\w$]+)|\\{([^{}]*)\\} = ${name}`, 'g'));
   const members = [...uses].flatMap((use) => (use.at(1) ?? use[2]).match(/[A-Za-z_$][\w$]*/g) ?? []);
   return members.map((from) => ({ from, to: '' }));

@@ -16,8 +16,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { types } from 'node:util';
 import { tryReadFile } from '../attempt.ts';
 import { getOrInsert } from '../collections.ts';
-import { UsageError } from '../errors.ts';
 import { describeThrown } from '../mistake.ts';
+import '../node-version.ts';
 import { isOfPackage, userPlaceIn } from '../stack.ts';
 import { guardExit, guardExitSync } from '../threads/exit-guard.ts';
 import { type Compiled, TYPESCRIPT, compileModule } from './compile.ts';
@@ -27,12 +27,6 @@ import { recordLoadedFile } from './loaded-files.ts';
 import { readParam, requireWithParameters } from './parameters.ts';
 import { findSource, resolveSource } from './resolve.ts';
 import { readTsconfig } from './tsconfig.ts';
-
-// The command's launcher finds a newer Node. A program that imports splitbrain skips the launcher, so check here too.
-if (!('registerHooks' in module))
-  throw new UsageError(
-    `splitbrain needs Node 22.22 or newer, and this is ${process.versions.node}: run this program with a newer Node`,
-  );
 
 export type Exports = Readonly<Record<string, unknown>>;
 
@@ -145,8 +139,9 @@ export function registerLoader(): void {
 }
 
 /**
- * If a hook supplies the code of an imported CommonJS module, Node 22 gives it a `require` that ignores the hooks, and
- * so finds neither splitbrain nor TypeScript files. The replacement adds no line, so the source map stays valid.
+ * If a hook supplies the code of an imported CommonJS module, early releases of Node 26 give it a `require` that
+ * ignores the hooks, and so finds neither splitbrain nor TypeScript files. The replacement adds no line, so the source
+ * map stays valid.
  */
 function useRealRequire({ source }: Compiled): string {
   const assignment = "require = globalThis.process.getBuiltinModule('module').createRequire(__filename);";

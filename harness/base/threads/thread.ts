@@ -265,7 +265,7 @@ export function insideThread<Data, Request = never, Response = never>(): InsideT
   onUserExit((why) => port.postMessage({ [EXITED]: why }));
   return {
     data: threads.workerData as Data,
-    post: (message, moved) => port.postMessage(message, moved),
+    post: (message, moved = []) => port.postMessage(message, [...moved]),
     listen: (take) => void port.on('message', take),
     receive: () => new Promise((resolve) => port.once('message', resolve)),
   };

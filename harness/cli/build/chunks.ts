@@ -4,7 +4,7 @@
  *
  * The modules stay where they are, for users' imports and for the bundles of node programs. In splitbrain's own
  * processes, own-imports.ts replaces each by a facade that exports its names from its chunk. So a module has one
- * instance, however it is reached. An installation from git may run this file with Node 20.
+ * instance, however it is reached.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';

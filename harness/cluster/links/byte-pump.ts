@@ -56,7 +56,7 @@ export class BytePump {
     this.#source = source;
     this.#sink = sink;
     this.#condition = condition;
-    source.on('data', (chunk) => this.#take(condition.shape(chunk)));
+    source.on('data', (chunk: Buffer) => this.#take(condition.shape(chunk)));
     source.on('end', () => this.finish());
     sink.on('drain', () => this.proceed());
     sink.on('close', () => this.proceed());

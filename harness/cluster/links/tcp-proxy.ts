@@ -105,7 +105,7 @@ export class TcpProxy<Connection extends ProxyConnection> {
 /** Ends a connection by RST where that is possible. */
 export function resetSocket(socket: Socket): void {
   if (socket.writableEnded) {
-    // libuv cannot reset during an orderly end. Node 24 would leak the descriptor, never emit 'close', and spin for
+    // libuv cannot reset during an orderly end. Node.js would leak the descriptor, never emit 'close', and spin for
     // ever when the process exits.
     socket.destroy();
   } else if (socket.connecting) {

@@ -20,7 +20,7 @@ const OVERHEAD_MIB = 160;
 /** The share of its heap that a process may fill before V8 first collects old objects. */
 const INITIAL_HEAP_SHARE = 1 / 8;
 /** A later Node.js gets no tuning flags. It may have dropped one of them, and would then refuse to start. */
-const NEWEST_TUNED_NODE = 24;
+const NEWEST_TUNED_NODE = 26;
 
 /** How many of the wanted processes fit into the memory, and how large the heap of each can be. */
 export function fitIntoMemory(jobs: number): { readonly width: number; readonly heapMib: number } {
@@ -51,8 +51,7 @@ export function forkWorker({ heapMib, coverage }: ForkOptions): ChildProcess {
  */
 function listV8Flags(heapMib: number): string[] {
   const heapLimit = `--max-old-space-size=${heapMib}`;
-  const nodeMajor = Number.parseInt(process.versions.node);
-  if (nodeMajor > NEWEST_TUNED_NODE) return [heapLimit];
+  if (Number.parseInt(process.versions.node) > NEWEST_TUNED_NODE) return [heapLimit];
   return [
     heapLimit,
     `--initial-old-space-size=${Math.ceil(Math.min(heapMib, HEAP_MIB_MAX) * INITIAL_HEAP_SHARE)}`,
@@ -61,8 +60,7 @@ function listV8Flags(heapMib: number): string[] {
     '--no-flush-bytecode',
     '--no-lazy-feedback-allocation',
     // Without this flag, V8 optimises and deoptimises a `for…in` loop over numeric keys again and again.
-    // Node.js 22 does not have the flag.
-    ...(nodeMajor >= 24 ? ['--no-enable-enumerated-keyed-access-bytecode'] : []),
+    '--no-enable-enumerated-keyed-access-bytecode',
   ];
 }
 

@@ -159,7 +159,7 @@ function loadMap(script: string, file: string): { map: SourceMap; url: URL } | u
   const payload = JSON.parse(String(text)) as SourceMapPayload;
   const root = (payload.sourceRoot as string | undefined)?.replace(/(?<=[^/])$/, '/') ?? '';
   return {
-    map: new SourceMap({ ...payload, sources: payload.sources.map((name) => root + name) }),
+    map: new SourceMap({ ...payload, sources: payload.sources.map((name) => root + (name ?? '')) }),
     url: mapUrl,
   };
 }

@@ -72,7 +72,7 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
     socket.destroy();
   };
 
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const frames = attempt(() => framesIn(splitter.push(chunk)));
     if (frames instanceof Error) {
       refuse(frames);

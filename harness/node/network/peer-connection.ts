@@ -53,7 +53,7 @@ export class PeerConnection {
       this.#end = 'broken';
       this.write(hello);
     });
-    this.#socket.on('data', (chunk) => this.#readAcknowledgements(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#readAcknowledgements(chunk));
     this.#socket.on('drain', () => events.writable());
     // 'close' follows and reports the end.
     this.#socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {

@@ -19,9 +19,9 @@ import { FAKETIME_PACKAGE } from './faketime.ts';
 import { findLogin } from './pull.ts';
 import { LABEL } from '../docker/labels.ts';
 
-/** The tools of faults, and a library without which Node 26 does not start. */
+/** The tools of faults, and a library without which Node does not start. */
 const PACKAGES = ['iptables', 'iproute2', FAKETIME_PACKAGE, 'procps', 'strace', 'libatomic1'];
-const NODE_MAJOR = process.versions.node.split('.')[0] ?? '24';
+const NODE_MAJOR = Number.parseInt(process.versions.node);
 const WORK_PREFIX = 'splitbrain-image-';
 
 export interface BuildOrder {

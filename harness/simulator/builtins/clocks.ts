@@ -24,13 +24,6 @@ interface EntryOptions extends Partial<Entry> {
   readonly end?: unknown;
 }
 
-interface Temporal {
-  readonly Now: { timeZoneId(): string };
-  readonly Instant: {
-    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> };
-  };
-}
-
 const spins = perHost(() => ({ atMs: 0, readings: 0, untilMs: 0 }));
 const timelines = perHost(() => new Set<Entry>());
 const origins = perHost((host) => host.wall() - host.monotonic());
@@ -91,17 +84,18 @@ function replaceDates(): void {
 
 /** `Temporal.Now` has the time and the time zone of `Date`. */
 function replaceTemporal(): void {
+  // Node.js can be built without it.
   if (!('Temporal' in globalThis)) return;
-  const { Now, Instant } = Reflect.get(globalThis, 'Temporal') as Temporal;
-  const readZoned = (host: Host, zone: unknown = Now.timeZoneId()): Record<string, () => unknown> =>
-    Instant.fromEpochMilliseconds(readWall(host)).toZonedDateTimeISO(zone);
+  const { Now, Instant } = Temporal;
+  const readZoned = (host: Host, zone: unknown = Now.timeZoneId()): Temporal.ZonedDateTime =>
+    Instant.fromEpochMilliseconds(readWall(host)).toZonedDateTimeISO(zone as Temporal.TimeZoneLike);
   const methods: Partial<Record<string, Simulated>> = {
     timeZoneId: (_, __, self, real) => real.call(self),
     instant: (host) => Instant.fromEpochMilliseconds(readWall(host)),
     zonedDateTimeISO: (host, [zone]) => readZoned(host, zone),
-    plainDateTimeISO: (host, [zone]) => readZoned(host, zone)['toPlainDateTime'](),
-    plainDateISO: (host, [zone]) => readZoned(host, zone)['toPlainDate'](),
-    plainTimeISO: (host, [zone]) => readZoned(host, zone)['toPlainTime'](),
+    plainDateTimeISO: (host, [zone]) => readZoned(host, zone).toPlainDateTime(),
+    plainDateISO: (host, [zone]) => readZoned(host, zone).toPlainDate(),
+    plainTimeISO: (host, [zone]) => readZoned(host, zone).toPlainTime(),
   };
   for (const name of Object.getOwnPropertyNames(Now))
     replace(

@@ -220,10 +220,8 @@ export class SimProcess {
         this.#warn(warning, type, code),
       setUncaughtExceptionCaptureCallback: (capture: AnyFunction | null) => void (this.#capture = capture),
       hasUncaughtExceptionCaptureCallback: () => this.#capture !== null,
-      ...('addUncaughtExceptionCaptureCallback' in process && {
-        addUncaughtExceptionCaptureCallback: (capture: AnyFunction) =>
-          void this.#extraCaptures.unshift(capture),
-      }),
+      addUncaughtExceptionCaptureCallback: (capture: AnyFunction) =>
+        void this.#extraCaptures.unshift(capture),
     };
   }
 

@@ -140,7 +140,7 @@ export function describeFailedCheck(name: string, error: unknown): string {
   const why = messageOf(error).replaceAll(/\s+/g, ' ');
   return (
     `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). ` +
-    'Use another release of Node.js 22, 24 or 26'
+    'Use another release of Node.js 26'
   );
 }
 

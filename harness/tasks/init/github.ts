@@ -38,7 +38,7 @@ function workflow(
   );
   const installation = `      - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false # this cache fails without a lock file, so the next step replaces it
       - uses: actions/cache@v5
         with:

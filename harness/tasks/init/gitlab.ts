@@ -40,7 +40,7 @@ function jobs(
   return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 .${name}:
   stage: test
-  image: node:24
+  image: node:26
   # splitbrain starts its own databases. In a container without SYS_PTRACE, it runs no application while any other
   # PostgreSQL, MySQL or Redis is within reach, unless the variable SPLITBRAIN_BARRIER is "off".
   services: []

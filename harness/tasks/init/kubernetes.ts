@@ -18,7 +18,7 @@ const dockerfile = (
   preparation: Preparation,
 ): string => `# The image in which each shard of the gate runs. ${SCRIPT} builds it.
 # You can use any base image that has a full installation of Node.js, and apt-get if it lacks a database.
-ARG BASE_IMAGE=node:24-slim
+ARG BASE_IMAGE=node:26-slim
 FROM $BASE_IMAGE
 WORKDIR /project
 COPY . .

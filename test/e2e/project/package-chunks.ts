@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { splitbrain } from '../../support/e2e/cli.ts';
-import { OTHER_NODES, requireLibraries } from '../../support/libraries.ts';
 
 const DIST = './node_modules/splitbrain/dist';
 const LAUNCHER = 'node_modules/splitbrain/harness/cli/splitbrain.js';
@@ -30,23 +29,19 @@ catch (error) { console.error('from', /chunk-\\d/.test(error.stack) ? 'chunks' :
 export function describeChunks(project: string, run): void {
   const write = (file, text) => writeFileSync(join(project, file), text);
   const read = (file) => readFileSync(join(project, file), 'utf8');
-  async function runNode(code, args, node = process.execPath) {
-    const ended = await run(project, [node, ...args]);
+  async function runNode(code, args) {
+    const ended = await run(project, [process.execPath, ...args]);
     assert.equal(ended.code, code, ended.stdout + ended.stderr);
     return ended.stdout + ended.stderr;
   }
 
   /** Tests init's example with one more statement, whose place the output must name. */
-  async function testWith(statement, code, node = undefined) {
+  async function testWith(statement, code) {
     const example = `${IMPORTS} ${read('splitbrain.target.mts')}`;
     const lines = example.split('\n');
     const at = lines.findIndex((line) => line.includes('disk.sync'));
     write('edited.ts', lines.toSpliced(at, 0, statement).join('\n'));
-    const output = await runNode(
-      code,
-      [LAUNCHER, 'test', './edited.ts', ...SHORT, '--nemesis', 'none'],
-      node,
-    );
+    const output = await runNode(code, [LAUNCHER, 'test', './edited.ts', ...SHORT, '--nemesis', 'none']);
     assert.match(output, new RegExp(`edited\\.ts:${at + 1}\\b`));
     return output;
   }
@@ -92,11 +87,5 @@ export function describeChunks(project: string, run): void {
         assert.match(await runNode(0, [LAUNCHER, ...search]), /[1-9][\d.]*% of .*lines/);
       }
     });
-
-    for (const [version, node] of Object.entries(OTHER_NODES))
-      it(`should run on Node ${version} @full`, async function () {
-        requireLibraries(this);
-        assert.match(await testWith("all.sometimes(false, 'never');", 0, node), /PASS/);
-      });
   });
 }

@@ -1,6 +1,5 @@
 /**
- * The published package, installed like users do: into an empty project with an old Node.js, from its archive and from
- * git. The project must keep its Node.js, and the command must find a newer one for itself. The two
+ * The published package, installed like users do: into an empty project, from its archive and from git. The two
  * installations take most of the time, so every test of a user's project shares them, and its runs are short.
  */
 import assert from 'node:assert/strict';
@@ -11,13 +10,12 @@ import {
   mkdirSync,
   readFileSync,
   readdirSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
-import { otherNode } from '../../fixtures/nodes/other-node.ts';
 import { type CliResult, ROOT, colourless, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { NODE_MIN, requireOlderNode } from '../../support/node-versions.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';
 import { programsOf } from '../../support/e2e/page-commands.ts';
@@ -27,9 +25,6 @@ import { skip } from '../../support/skip.ts';
 import { describeChunks } from './package-chunks.ts';
 import { describeContents } from './package-contents.ts';
 import { describeExistingProjects } from './package-users.ts';
-
-/** Too old for splitbrain, but still in wide use. */
-const OLD = '20.20.2';
 
 const EXPORTS = `
 import { checkLinearizable, models } from 'splitbrain/checkers';
@@ -104,12 +99,7 @@ const PATH = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.in
 describe('the package', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
-  const versions = join(scratch.path, 'versions');
-  const node = join(versions, OLD, 'bin/node');
-  /** Version of that Node.js: the old one, if the registry has it. */
-  let version = OLD;
 
-  /** Runs a program with that `node` first in PATH. A newer one comes last, so that only one test has to fetch it. */
   const run = (
     cwd: string,
     [program = '', ...args]: readonly string[],
@@ -117,7 +107,7 @@ describe('the package', () => {
   ): Promise<CliResult> => {
     const env = {
       ...colourless(),
-      PATH: [dirname(node), ...PATH, dirname(process.execPath)].join(delimiter),
+      PATH: [dirname(process.execPath), ...PATH].join(delimiter),
       XDG_CACHE_HOME: join(scratch.path, 'cache'),
       GIT_CONFIG_GLOBAL: join(scratch.path, 'gitconfig'),
       // As on a machine without a compiler. The optional add-ons of ssh2 take most of the time of an installation.
@@ -138,8 +128,8 @@ describe('the package', () => {
     return stdout;
   };
 
-  /** Installs splitbrain into an empty folder, as the tutorial says. Returns the version of `node` in its scripts. */
-  const install = async (project: string, source: string): Promise<string> => {
+  /** Installs splitbrain into an empty folder, as the tutorial says. */
+  const install = async (project: string, source: string): Promise<void> => {
     mkdirSync(project);
     const quick = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_fund: 'false' };
     await follow(INSTALLING, project, (line) =>
@@ -148,20 +138,10 @@ describe('the package', () => {
     // The default of npm is the harder case.
     const file = join(project, 'package.json');
     const manifest = { ...JSON.parse(readFileSync(file, 'utf8')), type: 'commonjs' };
-    writeFileSync(file, JSON.stringify({ ...manifest, scripts: { which: 'node --version' } }));
-    return (await succeed(project, 'npm', 'run', '--silent', 'which')).trim();
+    writeFileSync(file, JSON.stringify(manifest));
   };
 
   before(() => {
-    mkdirSync(dirname(node), { recursive: true });
-    const old = otherNode(OLD);
-    if ('path' in old) {
-      copyFileSync(old.path, node);
-    } else {
-      process.stdout.write(`      installed by this Node, since Node ${OLD} cannot be had: ${old.lacking}\n`);
-      symlinkSync(process.execPath, node);
-      version = process.versions.node;
-    }
     // The checkout may belong to a different user than these tests.
     writeFileSync(
       join(scratch.path, 'gitconfig'),
@@ -173,7 +153,6 @@ describe('the package', () => {
     const project = join(scratch.path, 'from-archive');
     const home = join(project, 'node_modules/splitbrain');
     const command = join(home, 'harness/cli/splitbrain.js');
-    let projectNode = '';
 
     before(async () => {
       await succeed(ROOT, 'npm', 'pack', '--pack-destination', scratch.path);
@@ -182,17 +161,13 @@ describe('the package', () => {
         readFileSync(join(ROOT, 'docs/tutorial.md'), 'utf8').includes(`ARCHIVE=$PWD/${archive}`),
         archive,
       );
-      projectNode = await install(project, join(scratch.path, archive));
+      await install(project, join(scratch.path, archive));
       writeFileSync(join(project, 'uses.mjs'), EXPORTS);
       writeFileSync(join(project, 'etcd.mts'), ETCD);
       writeFileSync(join(project, 'under-mocha.mts'), UNDER_MOCHA);
       writeFileSync(join(project, 'under-node.mts'), UNDER_NODE);
       for (const { file, code } of PROGRAMS) writeFileSync(join(project, file), code);
       await succeed(project, process.execPath, command, 'init');
-    });
-
-    it("should not change the project's Node", () => {
-      assert.equal(projectNode, `v${version}`);
     });
 
     it('should have the examples of real servers at their old path too', () => {
@@ -377,77 +352,36 @@ describe('the package', () => {
     describeChunks(project, run);
     describeExistingProjects(scratch.path, PATH, run);
 
-    describe('on an old Node @full', () => {
-      const cache = join(scratch.path, 'empty-cache');
-      const nothing = { PATH: join(scratch.path, 'nothing'), XDG_CACHE_HOME: cache };
-      const start = (more: Readonly<Record<string, string>>): Promise<CliResult> =>
-        run(project, [node, command, '--version'], { ...nothing, ...more });
+    describe('on an older Node', () => {
+      const NEEDS = `splitbrain needs Node ${NODE_MIN} or newer, and this is `;
 
-      before(function () {
-        if (version !== OLD) skip(this, `needs Node.js ${OLD}`);
+      async function assertRefused(...node: readonly string[]): Promise<void> {
+        const refused = await run(project, [...node, command, 'doctor']);
+        assert.deepEqual([refused.code, refused.stdout], [254, '']);
+        assert.match(refused.stderr, new RegExp(`^${NEEDS}[\\d.]+ Install Node .*\n$`));
+        const imported = await run(project, [...node, 'uses.mjs']);
+        assert.equal(imported.code, 1);
+        assert.ok(imported.stderr.includes(NEEDS), imported.stderr);
+      }
+
+      it('should name the version that it needs, as a command and as a library', async () => {
+        const pretend = `Object.defineProperty(process.versions, 'node', { value: '${NODE_MIN - 1}.9.0' });`;
+        writeFileSync(join(project, 'older.cjs'), pretend);
+        await assertRefused(process.execPath, '--require', './older.cjs');
       });
 
-      it('should use a newer Node from PATH, next to the old one, or by name', async () => {
-        assert.equal((await start({ PATH: dirname(process.execPath) })).code, 0);
-        assert.equal((await start({ SPLITBRAIN_NODE_BINARY: process.execPath })).code, 0);
-        const newer = join(versions, process.versions.node);
-        mkdirSync(join(newer, 'bin'), { recursive: true });
-        symlinkSync(process.execPath, join(newer, 'bin/node'));
-        const { code } = await start({});
-        rmSync(newer, { recursive: true });
-        assert.equal(code, 0);
-      });
-
-      it('should report what is missing if there is no newer Node', async () => {
-        const { code, stderr } = await start({});
-        assert.equal(code, 254);
-        assert.match(stderr, /could not be fetched\. Install a newer Node, or set .*\nspawn npm ENOENT/);
-        const misnamed = await start({ SPLITBRAIN_NODE_BINARY: node });
-        assert.equal(misnamed.code, 254);
-        assert.match(misnamed.stderr, /SPLITBRAIN_NODE_BINARY is .*, which is not Node 22/);
-      });
-
-      it('should fetch a newer Node once, even if two commands need it at the same time', async () => {
-        const tools = join(scratch.path, 'tools');
-        mkdirSync(tools);
-        for (const tool of ['npm', 'tar', 'gzip']) {
-          const path = PATH.map((directory) => join(directory, tool)).find((candidate) =>
-            existsSync(candidate),
-          );
-          symlinkSync(path ?? '', join(tools, tool));
-        }
-        const results = await Promise.all([start({ PATH: tools }), start({ PATH: tools })]);
-        for (const { code, stderr } of results) assert.equal(code, 0, stderr);
-        assert.match(results.map(({ stderr }) => stderr).join(''), /fetching Node 24/);
-        assert.equal(readdirSync(join(cache, 'splitbrain')).length, 1);
-        assert.equal((await start({})).stderr, '');
-      });
-
-      it('should tell a program that imports it which Node it needs', async () => {
-        const { code, stderr } = await run(project, [node, 'uses.mjs']);
-        assert.equal(code, 1);
-        const { engines } = JSON.parse(readFileSync(join(home, 'package.json'), 'utf8')) as {
-          engines: { node: string };
-        };
-        assert.ok(
-          stderr.includes(`splitbrain needs Node ${engines.node.replace('>=', '')} or newer`),
-          stderr,
-        );
+      it('should have no syntax or import that fails before that', async function () {
+        await assertRefused(requireOlderNode(this));
       });
     });
   });
 
   describe('from git @full', () => {
     const project = join(scratch.path, 'from-git');
-    let projectNode = '';
 
     before(async function () {
       if (!existsSync(join(ROOT, '.git'))) skip(this, 'these sources are not a git repository');
-      projectNode = await install(project, `git+file://${ROOT}`);
-    });
-
-    it("should not change the project's Node", () => {
-      assert.equal(projectNode, `v${version}`);
+      await install(project, `git+file://${ROOT}`);
     });
 
     it('should test Raft', async () => {

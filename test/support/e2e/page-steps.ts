@@ -90,7 +90,7 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
 }
 
 function toPattern(output: string): RegExp {
-  return new RegExp(output.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*'));
+  return new RegExp(RegExp.escape(output).replaceAll('…', '.*'));
 }
 
 /** Pages show what a reader sees, and hooks.ts turns on the verbose output. */

@@ -8,9 +8,10 @@ import type { Job, Transcript } from './transcript.ts';
 
 const MAIN = join(import.meta.dirname, 'child-main.ts');
 
-export async function transcribeInChild(jobs: readonly Job[], otherNode?: string): Promise<Transcript[]> {
-  const [node, ...flags] = otherNode === undefined ? [process.execPath, ...V8_FLAGS] : [otherNode];
-  const child = spawn(node, [...flags, MAIN, JSON.stringify(jobs)], { stdio: ['ignore', 'pipe', 'inherit'] });
+export async function transcribeInChild(jobs: readonly Job[]): Promise<Transcript[]> {
+  const child = spawn(process.execPath, [...V8_FLAGS, MAIN, JSON.stringify(jobs)], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const [lines, [code, signal]] = await Promise.all([
     Array.fromAsync(createInterface(child.stdout)),
     once(child, 'close'),

@@ -28,7 +28,7 @@ const IN_STEPS = { readFile, writeFile };
 
 export function replaceWholeFiles(binding: object): void {
   replaceWithCallback('readFile');
-  // Node.js 26 reads or writes a whole file in one job of the thread pool.
+  // Later releases of Node.js 26 read or write a whole file in one job of the thread pool.
   if (!('WriteFileJob' in binding)) return;
   replace(binding, 'ReadFileJob', (host, [path, flag]) => createJob(host, 'readFile', [path, { flag }]));
   replace(binding, 'WriteFileJob', (host, [path, flag, mode, data]) =>

@@ -84,7 +84,7 @@ function formatDate(ms: number): string {
 export function prepareHttpServer(server: Server): void {
   const setUp = server.listeners('listening').find(({ name }) => name === 'setupConnectionsTracking');
   if (setUp === undefined) return;
-  server.off('listening', setUp as () => void);
+  server.off('listening', setUp);
   runOnHost(undefined, () => {
     Reflect.apply(setUp, server, []);
     clearInterval(readSymbol(server, 'http.server.connectionsCheckingInterval') as NodeJS.Timeout);

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
 import { ROOT, splitbrain } from '../../../support/e2e/cli.ts';
 import { RUNNERS, copyProject } from '../../../support/e2e/in-tests.ts';
-import { OTHER_NODES, requireLibraries } from '../../../support/libraries.ts';
+import { requireLibraries } from '../../../support/libraries.ts';
+import { requireOlderNode } from '../../../support/node-versions.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { findInFiles } from '../../../support/secrets.ts';
 
@@ -85,11 +86,7 @@ describe('races inside tests', () => {
     });
   });
 
-  const others = Object.entries(OTHER_NODES).map(([version, node]) => [
-    `node:test ${version} @full`,
-    `${node} --test`,
-  ]);
-  for (const [runner, command] of [...Object.entries(RUNNERS), ...others]) {
+  for (const [runner, command] of Object.entries(RUNNERS)) {
     const pairs = [`${PAY},${PAY}`, `DELETE /orders/:id,${PAY}`];
 
     it(`should find races, with their test and line, and rerun only their file: ${runner}`, async () => {
@@ -107,6 +104,16 @@ describe('races inside tests', () => {
       await assertPasses([...MIGRATE, '--', command], pairs);
     });
   }
+
+  it('should find races in tests that run on an older Node, and none under a lock @full', async function () {
+    const args = [...MIGRATE, '--', `${requireOlderNode(this)} --test`];
+    const pairs = [`${PAY},${PAY}`, `DELETE /orders/:id,${PAY}`];
+    project = copyProject('shop');
+    const found = await search(args);
+    assert.deepEqual([found.code, listPairs(found, 'failed'), found.doubts], [1, pairs, []], found.output);
+    assert.match(readHeldLine(found.findings[0]), /SET state = 'paid'/);
+    await assertPasses(args, pairs);
+  });
 
   it("should race Fastify's inject on postgres.js and Redis, with a database for each test", async () => {
     project = copyProject('cart');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { LIBRARIES, OTHER_NODES, PACKAGES, requireLibraries } from '../../../support/libraries.ts';
+import { LIBRARIES, PACKAGES, requireLibraries } from '../../../support/libraries.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { transcribeInChild } from '../../../tools/determinism/child.ts';
 import { listDifferences, locateTarget, transcribe } from '../../../tools/determinism/transcript.ts';
@@ -62,13 +62,6 @@ describe('libraries in the simulator', () => {
     for (const [at, job] of jobs.entries()) assertPassesAndRepeats(await transcribe(job), theirs[at]);
     assert.equal(new Set(theirs.map(({ lines }) => lines.history.join(''))).size, jobs.length);
   });
-
-  for (const [version, node] of Object.entries(OTHER_NODES))
-    it(`should pass and repeat on Node ${version}`, async () => {
-      const jobs = createJobs(['express', 'fastify', 'bullmq'], 1);
-      const runs = await transcribeInChild([...jobs, ...jobs], node);
-      for (const at of jobs.keys()) assertPassesAndRepeats(runs[at], runs[at + jobs.length]);
-    });
 
   it('should fail the bank on express if it does not lock its rows', async () => {
     const folder = join(scratch.path, 'unlocked');

@@ -1,4 +1,4 @@
-/** Node 22 gives an imported CommonJS module a `require` of its own, so these tests matter most there. */
+/** Node 26.1 gives an imported CommonJS module a `require` of its own, so these tests matter most there. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

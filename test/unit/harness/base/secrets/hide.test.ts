@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { PassThrough } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import * as fc from 'fast-check';
 import { matchesHidden } from '../../../../../harness/base/passwords.ts';
 import {
@@ -41,9 +42,9 @@ const SPELLINGS = [
 
 describe('hiding by value', () => {
   for (const [source, learn] of Object.entries(SOURCES))
-    it(`should hide the secret of a ${source} in every spelling, and keep JSON valid`, () => {
+    it(`should hide the secret of a ${source} in every spelling, and keep JSON valid`, async () => {
       const secrets = anySecret().filter((secret) => source !== 'file' || !secret.includes('"'));
-      fc.assert(
+      await fc.assert(
         fc.property(secrets, (plain) => {
           // The registry keeps what earlier cases have taught it.
           const secret = plain.replace(/^.{3}/, source.slice(0, 3));
@@ -142,12 +143,15 @@ describe('hiding by name', () => {
 });
 
 describe('hideInStream', () => {
-  it('should hide secrets in texts and in buffers, and pass other bytes on', () => {
+  it('should hide secrets in texts and in buffers, and pass other bytes on', async () => {
     learnVariables({ STREAM_KEY: 's4Df7Gh2Jk' });
     const stream = new PassThrough();
     hideInStream(stream);
     for (const chunk of ['s4Df7Gh2Jk ', Buffer.from('s4Df7Gh2Jk '), Buffer.from([0xff])]) stream.write(chunk);
-    assert.equal(stream.read().toString('latin1'), 'hidden(STREAM_KEY) hidden(STREAM_KEY) \xFF');
+    assert.equal(
+      (await buffer(stream.end())).toString('latin1'),
+      'hidden(STREAM_KEY) hidden(STREAM_KEY) \xFF',
+    );
   });
 });
 

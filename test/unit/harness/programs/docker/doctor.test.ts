@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
-import { diagnose, diagnoseDisk, diagnoseMemory, diagnoseNode } from '../../../../../harness/tasks/doctor.ts';
+import { diagnose, diagnoseDisk, diagnoseMemory } from '../../../../../harness/tasks/doctor.ts';
 import { chooseExitCode, render } from '../../../../../harness/cli/doctor.ts';
 
 const OK = { name: 'Docker engine', status: 'ok', detail: '20.10' } as const;
@@ -17,16 +17,6 @@ const LIMITED = {
 const MISSING = { name: 'Docker engine', status: 'missing', detail: 'silence' } as const;
 
 describe('doctor', () => {
-  it('should accept exactly the supported versions of Node', () => {
-    for (const version of ['22.22.0', '24.0.0', '25.1.2'])
-      assert.equal(diagnoseNode(version).status, 'ok', version);
-    for (const version of ['20.20.1', '22.21.9', '18.0.0']) {
-      const finding = diagnoseNode(version);
-      assert.equal(finding.status, 'missing', version);
-      assert.match(finding.remedy ?? '', /npm/);
-    }
-  });
-
   it('should warn of little memory', () => {
     assert.equal(diagnoseMemory(2 ** 29).status, 'limited');
     assert.equal(diagnoseMemory(2 ** 31).status, 'ok');
@@ -39,10 +29,9 @@ describe('doctor', () => {
     assert.match(`${absent.status} ${absent.detail}`, /^missing ENOENT.*nowhere/);
   });
 
-  it('should exit with 0 if nothing is missing, 2 if containers are, and 255 if nothing can run', () => {
+  it('should exit with 0 if nothing is missing, and 2 if containers are', () => {
     assert.equal(chooseExitCode([OK, LIMITED]), 0);
     assert.equal(chooseExitCode([OK, LIMITED, MISSING]), 2);
-    assert.equal(chooseExitCode([MISSING, diagnoseNode('20.0.0')]), 255);
   });
 
   it('should show the cost of a finding and its remedy', () => {

@@ -12,10 +12,8 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { NodeFiles } from '../../../../../harness/simulator/builtins/files/node-files.ts';
 import { withoutWarnings } from '../../../../../harness/simulator/builtins/internals.ts';
 import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
-import { skip } from '../../../../support/skip.ts';
+import { requireRecentNode } from '../../../../support/node-versions.ts';
 import { onHost, runProcess } from './on-host.ts';
-
-const NEEDS_NODE_26 = 'they need Node 26, on which test:all runs them';
 
 describe('simulator: files of an application', () => {
   let cwd: string;
@@ -159,8 +157,8 @@ describe('simulator: files of an application', () => {
       await promisify(fs.writeFile)(at('b'), 'kept', { signal: new AbortController().signal }),
     ]));
 
-  it('should make temporary files and open blobs as Node 26 does', async function () {
-    if (!('mkstemp' in fs)) skip(this, NEEDS_NODE_26);
+  it('should make temporary files and open blobs as Node.js does', async function () {
+    requireRecentNode(this);
     await assertAsReal(async () => {
       const { path, handle } = await fs.promises.mkstemp(at('t'));
       await handle.writeFile('by handle');
@@ -182,8 +180,8 @@ describe('simulator: files of an application', () => {
   });
 
   it('should refuse a native class that it does not simulate, by its name', async function () {
+    requireRecentNode(this);
     const { CpDirJob } = withoutWarnings(() => process.binding('fs'));
-    if (CpDirJob === undefined) skip(this, NEEDS_NODE_26);
     await assert.rejects(
       onHost(async () => assert.throws(() => CpDirJob.prototype.run())),
       /n1 calls CpDirJob\.run\(\) of node:fs, but it is not simulated/,

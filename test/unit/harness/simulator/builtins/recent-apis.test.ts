@@ -1,4 +1,4 @@
-/** What only Node 24 or 26 has. test/integration/sim/libraries/other-nodes.test.ts runs these tests on Node 26. */
+/** Globals and modules that Node.js has gained recently, and that read a clock or reach the real machine. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,21 +7,18 @@ import { pathToFileURL } from 'node:url';
 import { SimCluster } from '../../../../../harness/simulator/cluster.ts';
 import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
 import { stopSimulations } from '../../../../support/hooks.ts';
+import { requireRecentNode } from '../../../../support/node-versions.ts';
 import { skip } from '../../../../support/skip.ts';
 import { runForReal, runSimulated } from './network/scripts.ts';
 
-const MAJOR = Number.parseInt(process.versions.node);
 const IMPORTS = ['perf_hooks', 'util', 'zlib'].map((name) => `import ${name} from 'node:${name}';`).join('');
 
-/** Defines a test for this version of Node.js and later ones. */
-const since = (major: number) => (title: string, test: () => unknown) =>
-  it(title, function () {
-    return MAJOR >= major ? test() : skip(this, `they need Node ${major}, on which test:all runs them`);
-  });
-
-describe('simulator: newer versions of Node.js', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'splitbrain-newer-'));
+describe('simulator: recent APIs of Node.js', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'splitbrain-recent-'));
   let programs = 0;
+  before(function () {
+    requireRecentNode(this);
+  });
   afterEach(stopSimulations);
   after(() => rmSync(directory, { recursive: true }));
 
@@ -48,7 +45,8 @@ describe('simulator: newer versions of Node.js', () => {
     application: inApplication,
     'node program': inNodeProgram,
   })) {
-    since(26)(`should give Temporal the time and zone of Date: ${kind}`, async () => {
+    it(`should give Temporal the time and zone of Date: ${kind}`, async function () {
+      if (!('Temporal' in globalThis)) skip(this, 'this Node was built without Temporal');
       const methods = ['zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO'];
       const [ms, instant, zone, seen] = await evaluate(`[
         Date.now(), Temporal.Now.instant().epochMilliseconds, Temporal.Now.timeZoneId(),
@@ -63,7 +61,7 @@ describe('simulator: newer versions of Node.js', () => {
       assert.deepEqual(seen, expected);
     });
 
-    since(26)(`should date the entries of an archive by the simulated clock: ${kind}`, async () => {
+    it(`should date the entries of an archive by the simulated clock: ${kind}`, async () => {
       const dates = await evaluate(`[
         zlib.ZipEntry.createSync('a', Buffer.alloc(1)),
         await new zlib.ZipBuffer(Buffer.concat([...zlib.createZipArchiveSync([])])).add('a', Buffer.alloc(99)),
@@ -72,38 +70,32 @@ describe('simulator: newer versions of Node.js', () => {
       assert.deepEqual(dates, [EPOCH_MS, EPOCH_MS, 4e11]);
     });
 
-    since(26)(`should begin with an empty sessionStorage: ${kind}`, async () => {
+    it(`should begin with an empty sessionStorage: ${kind}`, async () => {
       const use = `[sessionStorage.length, sessionStorage.setItem('a', 1) ?? null, sessionStorage.getItem('a')]`;
       assert.deepEqual([await evaluate(use), await evaluate(use)], Array(2).fill([0, null, '1']));
     });
 
-    since(26)(`should allow a histogram that needs no clock: ${kind}`, async () => {
+    it(`should allow a histogram that needs no clock: ${kind}`, async () => {
       const create = 'perf_hooks.createSlidingWindowHistogram({ chunks: 2, recordsPerChunk: 1 })';
       assert.equal(await evaluate(`typeof ${create}.record`), 'function');
     });
 
-    for (const [major, call, expression] of [
-      [24, 'locks.request()', "navigator.locks.request('a', () => 1)"],
-      [26, 'util.debounce()', 'util.debounce(String, 1)'],
-      [26, 'util.throttle()', 'util.throttle(String, 1, 1)'],
-      [26, 'ffi.dlopen()', "process.getBuiltinModule('node:ffi').dlopen('absent.so')"],
+    for (const [call, expression] of [
+      ['locks.request()', "navigator.locks.request('a', () => 1)"],
+      ['util.debounce()', 'util.debounce(String, 1)'],
+      ['util.throttle()', 'util.throttle(String, 1, 1)'],
+      ['ffi.dlopen()', "process.getBuiltinModule('node:ffi').dlopen('absent.so')"],
+      ['new ffi.DynamicLibrary()', "new (process.getBuiltinModule('node:ffi').DynamicLibrary)('absent.so')"],
       [
-        26,
-        'new ffi.DynamicLibrary()',
-        "new (process.getBuiltinModule('node:ffi').DynamicLibrary)('absent.so')",
-      ],
-      [
-        26,
         'perf_hooks.createSlidingWindowHistogram()',
         'perf_hooks.createSlidingWindowHistogram({ chunks: 2, chunkDuration: 1 })',
       ],
     ] as const)
-      since(major)(`should refuse ${call}: ${kind}`, () =>
-        assert.rejects(evaluate(expression), ({ message }) => message.includes(` calls ${call}, but `)),
-      );
+      it(`should refuse ${call}: ${kind}`, () =>
+        assert.rejects(evaluate(expression), ({ message }) => message.includes(` calls ${call}, but `)));
   }
 
-  since(26)('should simulate SQLite under its new name', async () => {
+  it('should simulate SQLite under its new name', async () => {
     const database = "new (process.getBuiltinModule('node:sqlite').Database)(':memory:')";
     assert.equal(
       await inApplication(`${database}.prepare('SELECT unixepoch() AS s').get().s`),
@@ -111,31 +103,28 @@ describe('simulator: newer versions of Node.js', () => {
     );
   });
 
-  since(26)('should refuse the file of an archive to a node program', () =>
+  it('should refuse the file of an archive to a node program', () =>
     assert.rejects(
       inNodeProgram("zlib.ZipFile.openSync('absent.zip')"),
       /ZipFile\.openSync\(\), which is a real file/,
-    ),
-  );
+    ));
 
-  for (const [major, name, script] of [
-    [24, 'stream the text of a blob', "for await (const text of new Blob(['é']).textStream()) log(text);"],
+  for (const [name, script] of [
+    ['stream the text of a blob', "for await (const text of new Blob(['é']).textStream()) log(text);"],
     [
-      26,
       'keep items in sessionStorage',
       `const s = sessionStorage; s.setItem('a', 1); s.b = 2; s.setItem('key', 3);
       log(s.length, s.a, s.getItem('b'), s.getItem('key'), s.getItem('c'), s.key(9), Object.keys(s).sort());
       s.removeItem('a'); delete s.b; log(s.key(0)); s.clear(); log(s.length);`,
     ],
     [
-      26,
       'let callbacks capture an uncaught error',
       `process.on('uncaughtException', (error) => log('listener', error));
       for (const n of [1, 2]) process.addUncaughtExceptionCaptureCallback((error) => (log(n, error), error === n));
       for (const n of [1, 2, 3]) setTimeout(() => { throw n; }, n);`,
     ],
   ] as const)
-    since(major)(`should ${name} as a real process does`, async () => {
+    it(`should ${name} as a real process does`, async () => {
       const { output, refusal } = await runSimulated(script);
       assert.deepEqual([output, refusal], [await runForReal(script), undefined]);
     });
