@@ -26,7 +26,9 @@ export function mayWrite(sql: string): boolean {
 export function guardSqlite(check: CheckChanges, onOpen: (path: string) => void): void {
   const drivers = new Drivers(check, onOpen);
   const builtIn = loadBuiltIn();
-  if (builtIn !== undefined) drivers.guardClass(builtIn, 'DatabaseSync');
+  // Later releases of Node 26 export the class under both names.
+  if (builtIn !== undefined)
+    for (const name of ['Database', 'DatabaseSync']) drivers.guardClass(builtIn, name);
   patch(process, 'dlopen', (load, args) => {
     load(args);
     const [{ exports }, file] = args as [{ exports: object }, string];

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mayWrite } from '../../../../../harness/project/files/sqlite-calls.ts';
 
 describe('mayWrite', () => {
@@ -24,5 +25,22 @@ describe('mayWrite', () => {
       'CREATE UNIQUE INDEX IF NOT EXISTS b ON a (n)',
     ];
     assert.deepEqual(reads.filter(mayWrite), []);
+  });
+});
+
+describe('guardSqlite', () => {
+  it("should see a database under each name of Node's class", () => {
+    const module = import.meta.resolve('../../../../../harness/project/files/sqlite-calls.ts');
+    // The patches cannot be undone, so they get a process of their own. The guard refuses to create the file.
+    const script = `
+      import sqlite from 'node:sqlite';
+      import { guardSqlite } from ${JSON.stringify(module)};
+      guardSqlite(() => 'forbid', String);
+      for (const name of Object.keys(sqlite).filter((name) => name.startsWith('Database')))
+        try { new sqlite[name]('/absent/data.sqlite'); } catch ({ code }) { console.log(name, code); }`;
+    const output = execFileSync(process.execPath, ['--input-type=module', '--eval', script], {
+      encoding: 'utf8',
+    });
+    assert.match(output, /^(Database EACCES\n)?DatabaseSync EACCES\n$/);
   });
 });
