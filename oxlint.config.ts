@@ -112,6 +112,11 @@ export default defineConfig({
               'CallExpression[callee.property.name=timeout][arguments.length=1]:not([callee.object.name=AbortSignal])',
             message: 'A busy machine exceeds tighter limits. The timeout in .mocharc.js ends hangs.',
           },
+          {
+            selector:
+              'ExpressionStatement > CallExpression[callee.object.name=fc][callee.property.name=assert]',
+            message: 'Await it, or the test ends without the verdict.',
+          },
         ],
       },
     },

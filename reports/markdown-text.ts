@@ -12,10 +12,8 @@ export function paragraph(label: string, sentences: readonly string[]): string {
 
 /** The text on one line, with no character left that Markdown gives a meaning. */
 export function escaped(text: string): string {
-  return (
-    cut(printable(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()), TEXT_MAX)
-      .replaceAll(/[\\`*_[\]<>|~&#$]|^[-+=]|(?<=^\d+)[.)](?= )/g, '\\$&')
-      // Addresses and mentions become links even when they are escaped. A word joiner keeps them text.
-      .replaceAll(/@|:(?=\/\/)|www(?=\.)/gi, '$&\u2060')
-  );
+  return cut(printable(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()), TEXT_MAX)
+    .replaceAll(/[\\`*_[\]<>|~&#$]|^[-+=]|(?<=^\d+)[.)](?= )/g, '\\$&')
+    // Addresses and mentions become links even when they are escaped. A word joiner keeps them text.
+    .replaceAll(/@|:(?=\/\/)|www(?=\.)/gi, '$&\u2060');
 }

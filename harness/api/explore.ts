@@ -1,5 +1,9 @@
 /** The package's entry `splitbrain/explore`: simulated clusters in a project's own tests. */
-export { default as fc } from 'fast-check';
+// First, because fast-check fails on an old Node without saying why.
+import '../base/node-version.ts';
+
+/** The package fast-check, with the function `check` of its version 4. */
+export * as fc from './fast-check.ts';
 export type { Failure } from '../explore/evaluate/evaluate.ts';
 export { assertMended } from './mended.ts';
 export { clusterProperty } from './property.ts';

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { supportedKinds, type FaultFamily } from '../cluster/fault.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { importUserModule } from '../base/loading/loader.ts';
@@ -97,7 +97,7 @@ interface Found {
 export function clusterProperty(
   target: Target | string | URL,
   options: ClusterPropertyOptions = {},
-): fc.IAsyncPropertyWithHooks<[Scenario]> {
+): fc.Property<[Scenario]> {
   const main = loadInMainContext<{ clusterProperty: typeof clusterProperty }>(import.meta.url);
   if (main !== undefined) return main.clusterProperty(target, options);
   return new ClusterRuns(target, options).property;
@@ -130,7 +130,7 @@ class ClusterRuns {
     }
   }
 
-  get property(): fc.IAsyncPropertyWithHooks<[Scenario]> {
+  get property(): fc.Property<[Scenario]> {
     const testbed = { target: this.#target, families: this.#options.faults ?? [] };
     const budgetMs = duration('clusterProperty: shrinkBudget', this.#options.shrinkBudget ?? '30s');
     const hasTimeLeft = (): boolean =>
@@ -141,7 +141,7 @@ class ClusterRuns {
       return guardExitSync(() => this.#draw(seed));
     };
     const scenarios = new ScenarioArbitrary(draw, buildShrinkRules(testbed), hasTimeLeft);
-    return fc.asyncProperty(
+    return fc.property(
       scenarios.map((scenario) => this.#withText(scenario)),
       (scenario) => this.#run(scenario),
     );

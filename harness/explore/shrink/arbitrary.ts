@@ -2,7 +2,7 @@
  * A fast-check arbitrary for scenarios (complete descriptions of simulated runs). It generates a scenario from a seed,
  * and shrinks a failing scenario through the candidates of candidates.ts. reduce.ts and `clusterProperty` use it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type ShrinkPosition, BEGINNING, listCandidates } from './candidates.ts';
 import type { ShrinkRules } from './rules.ts';
@@ -31,12 +31,12 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
     return typeof value === 'object' && value !== null && 'faults' in value && 'settings' in value;
   }
 
-  shrink(value: Scenario, context?: unknown): fc.Stream<fc.Value<Scenario>> {
+  *shrink(value: Scenario, context?: unknown): Generator<fc.Value<Scenario>, void> {
     // fast-check hands back the context that this class has given to the value.
     const start = (context as ShrinkPosition | undefined) ?? BEGINNING;
-    return fc
-      .stream(listCandidates(value, start, this.#rules))
-      .map(({ scenario, position }) => new fc.Value(scenario, position))
-      .takeWhile(() => this.#shouldContinue());
+    for (const { scenario, position } of listCandidates(value, start, this.#rules)) {
+      if (!this.#shouldContinue()) return;
+      yield new fc.Value(scenario, position);
+    }
   }
 }

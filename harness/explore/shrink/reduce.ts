@@ -3,7 +3,7 @@
  * simpler scenarios that still fail. candidates.ts decides which scenarios it tries, and the session (session.ts)
  * evaluates them and keeps the best.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { ScenarioArbitrary } from './arbitrary.ts';
@@ -50,7 +50,8 @@ async function simplify(session: ShrinkSession, rules: ShrinkRules): Promise<Red
   const arbitrary = new PrefetchingArbitrary(session, rules);
   const passes = async (candidate: Scenario): Promise<boolean> => !(await session.acceptIfFailing(candidate));
   // The only generated value is the session's scenario. It fails, so fast-check begins to shrink it.
-  await fc.check(fc.asyncProperty(arbitrary, passes), { numRuns: 1 });
+  // Without its default plugins, it does not throw that failure.
+  await fc.assert(fc.property(arbitrary, passes), { numRuns: 1, noDefaultPlugins: true });
   return session.isOutOfTime ? 'stopped' : 'finished';
 }
 
@@ -73,13 +74,9 @@ class PrefetchingArbitrary extends ScenarioArbitrary {
     this.#runner = session.runner;
   }
 
-  override shrink(value: Scenario, context?: unknown): fc.Stream<fc.Value<Scenario>> {
-    return fc.stream(this.#prefetch(super.shrink(value, context)));
-  }
-
-  *#prefetch(candidates: Iterable<fc.Value<Scenario>>): Generator<fc.Value<Scenario>, void> {
+  override *shrink(value: Scenario, context?: unknown): Generator<fc.Value<Scenario>, void> {
     const started: fc.Value<Scenario>[] = [];
-    for (const candidate of candidates) {
+    for (const candidate of super.shrink(value, context)) {
       this.#runner.prefetch(candidate.value);
       started.push(candidate);
       while (this.#runner.isBusy) {

@@ -27,12 +27,14 @@ export async function copyInto(
   if (!existsSync(source)) return;
   const real = realpathSync(source);
   const name = target.slice(1);
-  const handOver = ({ stat }: WriteEntry): void => {
-    if (owner !== undefined && stat !== undefined) Object.assign(stat, owner, { mode: stat.mode & ~0o077 });
+  const handOver = (entry: WriteEntry): void => {
+    if (owner !== undefined) Object.assign(entry, owner, { mode: (entry.mode ?? 0) & ~0o077 });
   };
   const archive = Readable.from(
     isFile(real)
-      ? create({ cwd: dirname(real), onWriteEntry: (entry) => (entry.path = name) }, [`./${basename(real)}`])
+      ? create({ cwd: dirname(real), onWriteEntry: (entry) => void (entry.path = name) }, [
+          `./${basename(real)}`,
+        ])
       : create({ cwd: real, prefix: name, onWriteEntry: handOver }, ['.']),
   );
   try {

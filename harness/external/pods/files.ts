@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { Parser } from 'tar';
+import { entriesSync } from 'tar';
 import { tarOfEntries, type TarEntry } from '../../platform/docker/archive.ts';
 import type { Container } from '../../platform/docker/container.ts';
 import { ifMissing } from '../../platform/docker/engine.ts';
@@ -66,10 +66,8 @@ async function rowOf(container: Container, table: string, key: string): Promise<
 
 export function readText(container: Container, path: string): Promise<string> {
   return container.askPatiently(`read ${path} in`, async (made) => {
-    const chunks: Buffer[] = [];
-    const parser = new Parser({ onReadEntry: (entry) => entry.on('data', (chunk) => chunks.push(chunk)) });
-    parser.end(await buffer(await made.getArchive({ path })));
-    return Buffer.concat(chunks).toString();
+    const archive = await buffer(await made.getArchive({ path }));
+    return Array.from(entriesSync(archive), (entry) => entry.text()).join('');
   });
 }
 

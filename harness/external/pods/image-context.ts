@@ -8,7 +8,7 @@ import { access, constants, readFile, readdir } from 'node:fs/promises';
 import { join, posix, relative, resolve, sep } from 'node:path';
 import { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
-import { Pack } from 'tar';
+import { type WriteEntry, create } from 'tar';
 import { UsageError, messageOf } from '../../base/errors.ts';
 
 export interface Context {
@@ -33,15 +33,11 @@ export async function readContext(directory: string, dockerfile: string): Promis
   return {
     dockerfile: inside,
     pack() {
-      const archive = new Pack({
-        cwd: directory,
-        noDirRecurse: true,
-        strict: true,
-        // `docker build` gives all files to root. BuildKit keeps the owners that an archive has.
-        onWriteEntry: ({ stat }) => Object.assign(stat ?? {}, { uid: 0, gid: 0 }),
-      });
-      for (const entry of entries) archive.add(entry);
-      return Readable.from(archive.end());
+      // To tar, a name that begins with "@" means another archive whose entries it should copy.
+      const names = Array.from(entries, (name) => name.replace(/^@/, './@'));
+      // `docker build` gives all files to root. BuildKit keeps the owners that an archive has.
+      const onWriteEntry = (entry: WriteEntry): void => void Object.assign(entry, { uid: 0, gid: 0 });
+      return Readable.from(create({ cwd: directory, noDirRecurse: true, strict: true, onWriteEntry }, names));
     },
   };
 }

@@ -3,12 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { Header } from 'tar/header';
-import { Pax } from 'tar/pax';
+import { PackSync, WriteEntry } from 'tar';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 
 const FRAME_HEADER_BYTES = 8;
-const BLOCK_BYTES = 512;
 const COPY_TRIES = 4;
 
 /**
@@ -51,19 +49,12 @@ export function tarOf(files: ReadonlyMap<string, string>): Buffer {
 }
 
 export function tarOfEntries(entries: readonly TarEntry[]): Buffer {
-  return Buffer.concat([...entries.flatMap(blocksOf), Buffer.alloc(2 * BLOCK_BYTES)]);
-}
-
-/** Header, bytes, and padding to a whole block. A long name needs an extended header first. */
-function blocksOf({ path, content, mode, uid = 0, gid = 0 }: TarEntry): Buffer[] {
-  const bytes = Buffer.from(content ?? '');
-  const fields = { path: path.slice(1), mode, uid, gid, size: bytes.length, mtime: new Date() };
-  const header = Buffer.alloc(BLOCK_BYTES);
-  const isExtended = new Header({ ...fields, type: content === undefined ? 'Directory' : 'File' }).encode(
-    header,
-  );
-  const padding = Buffer.alloc((BLOCK_BYTES - (bytes.length % BLOCK_BYTES)) % BLOCK_BYTES);
-  return [...(isExtended ? [new Pax(fields).encode()] : []), header, bytes, padding];
+  const archive = new PackSync();
+  for (const { path, content, mode, uid = 0, gid = 0 } of entries) {
+    const type = content === undefined ? 'Directory' : 'File';
+    archive.add(new WriteEntry({ path: path.slice(1), type, mode, uid, gid, mtime: new Date() }, content));
+  }
+  return Buffer.concat([...archive.end()]);
 }
 
 /** Unpacks a tar archive into an existing directory, with the system's tar. */

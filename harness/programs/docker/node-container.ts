@@ -86,10 +86,11 @@ export class NodeContainer extends GenericContainer {
         container: new DockerContainerClient(docker),
         info: { containerRuntime: { host: address.address, hostIps: [address] } },
       };
-      // The library's own `start` looks for an engine and then calls this private method. Check it when the library is
-      // updated.
-      const start = this['startContainer'] as (client: unknown) => Promise<unknown>;
-      await start.call(this, client);
+      // The library's own `start` looks for an engine, and removes a container that fails, with its log. It calls this
+      // private method in between. Check it when the library is updated.
+      const start = this['startCreatedContainer'] as (...args: object[]) => Promise<unknown>;
+      const container = await client.container.create({ ...this.createOpts, HostConfig: this.hostConfig });
+      await start.call(this, client, container);
     });
   }
 

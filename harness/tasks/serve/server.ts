@@ -6,12 +6,11 @@ import { once } from 'node:events';
 import { createReadStream, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { createGzip } from 'node:zlib';
 import { createAdaptorServer, type ServerType } from '@hono/node-server';
 import { Hono, type Context } from 'hono';
 import { HTTPException } from 'hono/http-exception';
 import { streamSSE } from 'hono/streaming';
-import { create, type Pack } from 'tar';
+import { create } from 'tar';
 import { hashOf } from '../../../reports/html/markup.ts';
 import { html } from '../../stock/html-report.ts';
 import { compareView } from '../../../reports/suite/compare-view.ts';
@@ -169,16 +168,9 @@ function serveArchive(context: Context, catalogue: Catalogue): Response {
     'Content-Type': 'application/gzip',
     'Content-Disposition': `attachment; filename="${prefix}.tar.gz"`,
   };
-  return send(context, headers, () => compress(create({ cwd, prefix, portable: true }, names)));
-}
-
-/** Compresses the archive. After a cancelled download it drains the rest, so that tar closes its open files. */
-function compress(pack: Pack): Readable {
-  const gzip = createGzip().on('close', () => {
-    pack.unpipe(gzip);
-    pack.resume();
-  });
-  return pack.on('error', (error) => gzip.destroy(error as Error)).pipe(gzip);
+  return send(context, headers, () =>
+    Readable.from(create({ cwd, prefix, portable: true, gzip: true }, names)),
+  );
 }
 
 /** Streams a body. For HEAD it does not open the stream, because no reader would close it. */

@@ -1,5 +1,6 @@
 /** Operations whose values come from fast-check arbitraries. The target's invariants are their only check. */
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
+import { xorshift128plus } from 'pure-rand/generator/xorshift128plus';
 import { invariants } from '../../../checkers/standard/invariants.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Json } from '../../../harness/base/json.ts';
@@ -29,7 +30,7 @@ export function requireArbitraries(where: string, arbitraries: object): void {
  * from its arbitrary, as JSON, and a `key` that no other operation has, which can serve as the id of a request. The
  * target needs `invariants`.
  * @example
- * import fc from 'fast-check';
+ * import * as fc from 'fast-check';
  * export default defineTarget({
  *   name: 'shop',
  *   system: app({ uses: { db: postgres() }, image: 'shop', env: ({ db, port }) => ({ DB: db.url, PORT: port }) }),
@@ -52,11 +53,14 @@ export function randomOperations(
     ),
     rate: RATE,
     generator() {
-      const { noBias, sample } = loadFastCheck();
+      const { Random } = loadFastCheck();
       return fromFunction((index, { random }) => {
         const f = random.pick(names);
         const arbitrary = arbitraries[f] as fc.Arbitrary<unknown>;
-        const [value] = sample(noBias(arbitrary), { seed: random.int(2 ** 31), numRuns: 1 });
+        // fast-check's `sample` is asynchronous. This gives its first value for the seed, without a bias.
+        const source = xorshift128plus(random.int(2 ** 31));
+        source.jump();
+        const { value } = arbitrary.generate(new Random(source), undefined);
         return { f, key: `op${index}`, value: JSON.parse(JSON.stringify(value ?? null)) as Json };
       });
     },

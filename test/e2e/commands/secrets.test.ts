@@ -27,8 +27,8 @@ describe('the secrets of a run', () => {
 
   const inProject = (...path) => join(project.path, ...path);
 
-  function plant(seed) {
-    [planted] = fc.sample(anyPlanting, { seed, numRuns: 1 });
+  async function plant(seed) {
+    [planted] = await fc.sample(anyPlanting, { seed, numRuns: 1 });
     writeProject('secrets', { edits: [['target.ts', 'CODE', planted.code]] }, project.path);
     writeFileSync(inProject('planted.json'), JSON.stringify(planted));
     writeFileSync(inProject('.env'), `MAIL_API_KEY=${planted.dotenv}\n`);
@@ -46,7 +46,7 @@ describe('the secrets of a run', () => {
 
   for (const seed of sized({ quick: [1, 2], full: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] }))
     it(`should be in no file and no output, with the secrets of seed ${seed}`, async () => {
-      plant(seed);
+      await plant(seed);
       const output = await run([...TEST, ...withMirror()], 1);
       assert.deepEqual(findInText(output, planted), []);
       assert.deepEqual(findInFiles(inProject('store'), planted), []);
@@ -55,7 +55,7 @@ describe('the secrets of a run', () => {
     });
 
   it('should be found by that search where nothing tells that they are secrets, and in data on request', async () => {
-    plant(1);
+    await plant(1);
     // Without its parameter, only the server knows that value.
     await run(TEST, 1, { SPLITBRAIN_KEEP_DATA: '1' });
     const found = findInFiles(inProject('store/latest/'), planted);
@@ -64,7 +64,7 @@ describe('the secrets of a run', () => {
   });
 
   it('should leave the verdict to be checked again, and a replay asks for those that it lacks', async () => {
-    plant(1);
+    await plant(1);
     await run([...TEST, ...withMirror()], 1);
     const [stored] = globSync(inProject('store/careless/2*'));
     const mirror = { SPLITBRAIN_SECRET_PARAM_MIRROR: planted.param };
@@ -76,7 +76,7 @@ describe('the secrets of a run', () => {
   });
 
   it("should come from the target's code again for a regression, which has none", async () => {
-    plant(1);
+    await plant(1);
     await run([...TEST, ...withMirror(), '--param', 'source=code'], 1);
     // The variable may also have the whole URL.
     const env = { SPLITBRAIN_SECRET_PARAM_MIRROR: withMirror()[1].replace('mirror=', '') };
@@ -88,7 +88,7 @@ describe('the secrets of a run', () => {
 
   for (const first of ['book', 'echo'])
     it(`should be in no file of a search that shrinks a failure, after a first ${first}`, async () => {
-      plant(1);
+      await plant(1);
       const explore =
         'explore ./target.ts --nemesis none --time-limit 1s --budget 20s --param source=constant';
       const output = await run([...explore.split(' '), '--param', `first=${first}`, ...withMirror()], 1);
@@ -97,14 +97,14 @@ describe('the secrets of a run', () => {
     });
 
   it("should include a header's key that an operation also has", async () => {
-    plant(1);
+    await plant(1);
     await run([...TEST, ...withMirror(), '--param', 'source=header'], 1);
     assert.deepEqual(findInFiles(inProject('store'), planted), []);
     assert.match(readFileSync(inProject('store/latest/history.jsonl'), 'utf8'), /"badge":"hidden\(/);
   });
 
   it('should be asked for if the target has read them from a file', async () => {
-    plant(1);
+    await plant(1);
     await run([...TEST, '--param', 'source=constant'], 1);
     const [stored] = globSync(inProject('store/careless/2*'));
     const [, variable] = /set (SPLITBRAIN_SECRET_\w+) to the value of "password: /.exec(

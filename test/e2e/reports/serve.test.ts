@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
-import { list } from 'tar';
+import { entriesSync } from 'tar';
 import { serveCommand } from '../../../harness/cli/serve.ts';
 import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
@@ -114,10 +114,8 @@ describe('splitbrain serve', () => {
     assert.equal(await statusOf(`/file?run=${run}&name=report.html`), 422);
     const { headers } = await ask(`/file?run=${run}&name=%40%22a`);
     assert.equal(headers['content-disposition'], 'inline; filename="__a"');
-    const names = [];
-    list({ sync: true, onReadEntry: ({ path }) => names.push(path.replace(/^other_[^/]+\//, '')) }).end(
-      (await ask(`/archive?run=${run}`)).body,
-    );
+    const archive = entriesSync((await ask(`/archive?run=${run}`)).body);
+    const names = Array.from(archive, ({ path }) => path.replace(/^other_[^/]+\//, ''));
     assert.deepEqual(names.sort(), ['@"a', 'history.jsonl', 'results.json', 'test.json']);
     for (const path of ['', '..', 'other', 'latest'])
       assert.equal(await statusOf(`/delete?run=${path}`, { origin }, 'POST'), 404);

@@ -1,7 +1,7 @@
 /** Nothing that is unrelated to its bug turns a red suite green. The suites are really planned, run and merged. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import { planSuite } from '../../../harness/tasks/suite/plan.ts';
 import { Simulators, runShard } from '../../../harness/tasks/suite/run.ts';
@@ -58,7 +58,7 @@ describe('a red suite', () => {
     it(`should stay red for "${bug}", whatever known failures, faults and shards are added`, async () => {
       const staysRed = async (added) =>
         assert.equal((await judge([bug], added)).exitCode, bug === 'no leader' ? 2 : 1);
-      await fc.assert(fc.asyncProperty(additions, staysRed), {
+      await fc.assert(fc.property(additions, staysRed), {
         seed: bug.length,
         numRuns: 3,
         endOnFailure: true,
@@ -70,6 +70,6 @@ describe('a red suite', () => {
       const { exitCode, entries } = await judge([], added);
       assert.equal(exitCode, 0, entries[0].words);
     };
-    await fc.assert(fc.asyncProperty(additions, isGreen), { seed: 1, numRuns: 3, endOnFailure: true });
+    await fc.assert(fc.property(additions, isGreen), { seed: 1, numRuns: 3, endOnFailure: true });
   });
 });

@@ -7,7 +7,7 @@
  * SPLITBRAIN_REQUEST_RUNS=100 searches longer.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { targets } from '../../../targets/index.ts';
 import {
@@ -105,7 +105,7 @@ async function attempt(example: Example, nodes: Simulated, bindings: Bindings): 
 function check(subject: Subject): Promise<void> {
   const exactly = (length: number) => ({ minLength: length, maxLength: length });
   const mutations = fc.array(fc.array(mutation, exactly(MUTANTS_EACH)), exactly(subject.examples.length));
-  const property = fc.asyncProperty(mutations, async (all: Mutations) => {
+  const property = fc.property(mutations, async (all: Mutations) => {
     let sent = all;
     let refused = await round(subject, sent, new Map());
     assert.ok(refused.flat().length < all.flat().length, 'no mutant was well-formed');
@@ -117,10 +117,11 @@ function check(subject: Subject): Promise<void> {
     assert.ok(refused.flat().length > 0, 'no mutant was refused');
   });
   // The message names the request. The counterexample would print megabytes.
-  const reporter = ({ failed, errorInstance }: fc.RunDetails<unknown>): void => {
+  const onAllRunsComplete = ({ failed, errorInstance }: fc.RunDetails<unknown>): void => {
     if (failed) throw errorInstance;
   };
-  return fc.assert(property, { seed: 1, numRuns: RUNS, endOnFailure: true, reporter });
+  const reporting = { noDefaultPlugins: true, plugins: [() => ({ onAllRunsComplete })] };
+  return fc.assert(property, { seed: 1, numRuns: RUNS, endOnFailure: true, ...reporting });
 }
 
 describe('generated requests', function () {

@@ -1,5 +1,5 @@
 /** Generated changes to the body of a request. Some leave it well-formed, some do not, and some reach the limits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../targets/lib/sizes.ts';
 

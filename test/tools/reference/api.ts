@@ -207,9 +207,9 @@ function parameterName({
 }
 
 function firstSentence(declaration: ts.Node): string {
-  if (ts.isExportDeclaration(declaration))
-    return `From the package ${declaration.moduleSpecifier?.getText().slice(1, -1)}.`;
   const comment = ts.getJSDocCommentsAndTags(declaration).findLast(ts.isJSDoc)?.comment;
+  if (comment === undefined && ts.isExportDeclaration(declaration))
+    return `From the package ${declaration.moduleSpecifier?.getText().slice(1, -1)}.`;
   const text = (ts.getTextOfJSDocComment(comment) ?? '').split(/\n\s*\n/)[0].replace(/\s+/g, ' ');
   // A full stop inside a code span does not end the sentence.
   return /^(?:`[^`]*`|[^`])*?\.(?= |$)/.exec(text)?.[0] ?? text;

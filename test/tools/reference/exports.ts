@@ -37,6 +37,9 @@ export function listExports(program: ts.Program, path: string): Export[] {
     const original = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
     const reExport = ts.findAncestor(symbol.declarations?.[0], ts.isExportDeclaration);
     const isFromPackage = /^['"][^.]/.test(reExport?.moduleSpecifier?.getText() ?? '');
+    // A namespace has its comment where it is exported.
+    if (reExport && original.flags & ts.SymbolFlags.ValueModule)
+      return { name: symbol.name, declaration: reExport };
     const declaration =
       original.declarations?.find((node) => !node.getSourceFile().isDeclarationFile) ??
       (isFromPackage ? reExport : undefined);

@@ -1,6 +1,6 @@
 /** junit.xml: well-formed whatever is in it, and never kinder than the verdict. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Validity } from '../../../harness/history/checker.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import { junit } from '../../../reports/junit.ts';
@@ -110,7 +110,7 @@ describe('junit.xml', () => {
   it('should be well-formed whatever text a checker gives', async () => {
     const record = sampleRecord({ valid: false, operations: 100 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.string({ unit: 'binary' }),
         fc.string({ unit: 'grapheme' }),
         async (title, explanation) => {

@@ -36,7 +36,7 @@ describe('races in generated applications with bookkeeping', () => {
       const searched = await search(description);
       assert.equal(searched.code, 0, searched.output);
     };
-    await fc.assert(fc.asyncProperty(application, passes), SETTINGS);
+    await fc.assert(fc.property(application, passes), SETTINGS);
   });
 
   it('should fail each in which one request does not take the lock', async () => {
@@ -53,6 +53,6 @@ describe('races in generated applications with bookkeeping', () => {
         searched.output,
       );
     };
-    await fc.assert(fc.asyncProperty(application, fc.nat(), fails), SETTINGS);
+    await fc.assert(fc.property(application, fc.nat(), fails), SETTINGS);
   });
 });

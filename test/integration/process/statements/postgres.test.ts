@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { postgres } from '../../../../harness/databases/postgres/service.ts';
 import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
 import { PostgresFraming } from '../../../../harness/databases/postgres/framing.ts';
@@ -113,7 +113,7 @@ describe('the framing of a real PostgreSQL', () => {
       );
     };
     const steps = fc.array(step, { minLength: 5, maxLength: 20 });
-    await fc.assert(fc.asyncProperty(steps, fc.integer({ min: 1, max: 200 }), pairs), {
+    await fc.assert(fc.property(steps, fc.integer({ min: 1, max: 200 }), pairs), {
       seed: 1,
       numRuns: 40,
     });

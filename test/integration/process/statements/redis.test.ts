@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { redis } from '../../../../harness/databases/redis/service.ts';
 import { withRedis } from '../../../../harness/databases/redis/client.ts';
 import { RedisFraming } from '../../../../harness/databases/redis/framing.ts';
@@ -70,7 +70,7 @@ describe('the framing of a real Redis', () => {
     };
     const steps = fc.array(step, { minLength: 5, maxLength: 20 });
     await withRedis(server.address, 60_000, (other) =>
-      fc.assert(fc.asyncProperty(fc.constant(other), steps, fc.integer({ min: 1, max: 60 }), pairs), {
+      fc.assert(fc.property(fc.constant(other), steps, fc.integer({ min: 1, max: 60 }), pairs), {
         seed: 1,
         numRuns: 150,
       }),

@@ -12,7 +12,7 @@ const FORGETS_OUTBOX = inTarget('existsSync(file)', 'false');
 const FORGETS_LOG = ['server.js', /appendFileSync\(file.*/, ''];
 const OWN_EDITS = [
   inTarget('convergence.with(claims)', 'convergence.with({ edits: { add: fc.nat() } })'),
-  inTarget('import { connect', "import fc from 'fast-check';\nimport { connect"),
+  inTarget('import { connect', "import * as fc from 'fast-check';\nimport { connect"),
 ];
 
 describe('devices in the simulator', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import PgBoss from 'pg-boss';
 import { app, defineTarget, postgres } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import RedisStore from 'rate-limit-redis';
 import { app, defineTarget, redis } from 'splitbrain';

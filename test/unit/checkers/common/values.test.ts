@@ -2,7 +2,7 @@
  * Numbers for values: equal values have the same number and different values have different ones, in every thread.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NIL, Values } from '../../../../checkers/common/values.ts';
 import { canonical, type Json } from '../../../../harness/base/json.ts';
 
@@ -24,8 +24,8 @@ const value: fc.Arbitrary<Json> = fc.oneof(
 const values = fc.array(value, { minLength: 1, maxLength: 300 });
 
 describe('Values', () => {
-  it('should give equal values one number, and different values different ones', () => {
-    fc.assert(
+  it('should give equal values one number, and different values different ones', async () => {
+    await fc.assert(
       fc.property(values, (given) => {
         const numbers = new Values();
         const known = new Map<string, number>([['null', NIL]]);
@@ -61,8 +61,8 @@ describe('Values', () => {
     assert.equal(numbers.at(large), 9500);
   });
 
-  it('should list the values that columns name, and be made of the list with the same numbers', () => {
-    fc.assert(
+  it('should list the values that columns name, and be made of the list with the same numbers', async () => {
+    await fc.assert(
       fc.property(values, values, (given, later) => {
         const all = new Values();
         const ids = given.map((each) => all.idOf(each));

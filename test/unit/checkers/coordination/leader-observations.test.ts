@@ -2,7 +2,7 @@
  * Observations of elections: leaders never go back, and a certain leader is seen.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { leaderObservations } from '../../../../checkers/coordination/leader-observations.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import type { History } from '../../../../harness/history/operation.ts';
@@ -99,9 +99,9 @@ describe('observations of leaders', () => {
     assert.equal(verdict(look(0, 1, null)).valid, 'unknown');
   });
 
-  it('should accept every election without faults, and reject it with a token of another leader', () => {
+  it('should accept every election without faults, and reject it with a token of another leader', async () => {
     let lies = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const history = elections(seed);
         assert.notEqual(verdictOf(history).valid, false);

@@ -2,7 +2,7 @@
  * Sequential nodes: their numbers follow the order of changes and real time, and no node is missing from a list.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sequentialOrder } from '../../../../checkers/coordination/sequential-order.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import type { History } from '../../../../harness/history/operation.ts';
@@ -125,9 +125,9 @@ describe('the order of sequential nodes', () => {
     assert.equal(sequentialOrder.applies(at(...create(0, 1, 0, 1))), true);
   });
 
-  it('should accept every service without faults, and reject it with one wrong number', () => {
+  it('should accept every service without faults, and reject it with one wrong number', async () => {
     let lies = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const history = nodes(seed);
         assert.notEqual(verdictOf(history).valid, false);

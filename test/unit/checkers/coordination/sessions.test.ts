@@ -2,7 +2,7 @@
  * Sessions: finds nodes that end before their session may, or that outlive it.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sessions } from '../../../../checkers/coordination/sessions.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import {
@@ -321,9 +321,9 @@ describe('sessions', () => {
     assert.equal(verdict(register(0, 1, '1')).valid, 'unknown');
   });
 
-  it('should accept every service without faults, and reject it with a certain node missing from a list', () => {
+  it('should accept every service without faults, and reject it with a certain node missing from a list', async () => {
     let lies = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const history = living(seed);
         const { valid, problems } = verdictOf(history);

@@ -2,7 +2,7 @@
  * Watches: finds clients that were notified of a change other than the first, or that missed one.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { watches } from '../../../../checkers/coordination/watches.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import type { History, Operation } from '../../../../harness/history/operation.ts';
@@ -169,9 +169,9 @@ describe('watches', () => {
     assert.equal(verdict(first).valid, 'unknown');
   });
 
-  it('should accept every service without faults, and reject it with one event that is not the first', () => {
+  it('should accept every service without faults, and reject it with one event that is not the first', async () => {
     let lies = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.constantFrom(-1, 1, 2), (seed, off) => {
         const history = watched(seed);
         assert.notEqual(verdictOf(history).valid, false);

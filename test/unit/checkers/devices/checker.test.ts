@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NEW_PROCESS } from '../../../../harness/history/external/background.ts';
 import { convergence, pubSub } from '../../../../targets/workloads/index.ts';
 

@@ -1,6 +1,6 @@
 /** Acknowledged values that are lost, stale or back, in stores with one value for each key and with siblings. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { durability } from '../../../../checkers/index.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import {
@@ -83,9 +83,9 @@ describe('durability', () => {
     assert.deepEqual([fully.details.unread, fully.summary], [0, 'All 2 keys are valid.']);
   });
 
-  it('should agree with its definition', () => {
+  it('should agree with its definition', async () => {
     const operation = fc.oneof(putting('write', 4), getting('read', fc.constantFrom(null, 0, 1, 2, 3)));
-    compare(anyHistory(operation), register, (calls) => {
+    await compare(anyHistory(operation), register, (calls) => {
       const reads = succeeded(calls, 'read');
       const writes = notFailed(calls, 'write');
       const isPossible = (call) =>

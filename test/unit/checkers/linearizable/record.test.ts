@@ -2,7 +2,7 @@
  * Turning entries of a history into columns of calls, and selecting some of these.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ABSENT, NEVER, type Calls } from '../../../../checkers/linearizable/calls.ts';
 import { ClassTable } from '../../../../checkers/linearizable/class-table.ts';
 import { recordCalls } from '../../../../checkers/linearizable/record.ts';
@@ -125,7 +125,7 @@ describe('Calls', () => {
 });
 
 describe('ClassTable', () => {
-  it('should give calls one class if and only if a model could not tell them apart', () => {
+  it('should give calls one class if and only if a model could not tell them apart', async () => {
     const operation = fc.record({
       f: fc.constantFrom('read', 'write'),
       argument: fc.nat(3),
@@ -133,7 +133,7 @@ describe('ClassTable', () => {
       key: fc.constantFrom('x', 'y', undefined),
       ends: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
         const entries = operations.flatMap(({ f, argument, result, key, ends }, process): Entry[] => {
           const more = key === undefined ? {} : { key };

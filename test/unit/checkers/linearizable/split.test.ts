@@ -2,7 +2,7 @@
  * Independent parts of a history, and calls without information.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineModel, models, type Model } from '../../../../checkers/index.ts';
 import { recordCalls } from '../../../../checkers/linearizable/record.ts';
 import {
@@ -73,9 +73,9 @@ describe('splitCalls', () => {
     ]);
   });
 
-  it('should put every call into one part', () => {
+  it('should put every call into one part', async () => {
     const call = fc.record({ value: fc.nat(5), key: fc.constantFrom('a', 'b', 1, undefined) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
         const entries = calls.flatMap(({ value, key }) => write(0, value, key));
         const all = recordCalls(history(...entries));

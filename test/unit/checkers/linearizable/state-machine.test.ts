@@ -2,7 +2,7 @@
  * The state machine gives the same answers as its model, and finds the model's mistakes.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineModel, models, type Model } from '../../../../checkers/index.ts';
 import { recordCalls } from '../../../../checkers/linearizable/record.ts';
 import { ILLEGAL, StateMachine } from '../../../../checkers/linearizable/state-machine.ts';
@@ -38,10 +38,10 @@ function after(machine: StateMachine, operations: readonly ModelOperation[]): nu
 }
 
 describe('StateMachine', () => {
-  it('should answer as its model does, and give equal states one number', () => {
+  it('should answer as its model does, and give equal states one number', async () => {
     const value = fc.constantFrom<Json>(0, 1, [1], { a: 1, b: 2 }, { b: 2, a: 1 }, '1', null);
     const operation = fc.oneof(value.map(write), value.map(read), fc.constant(read(undefined)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 30 }), (operations) => {
         const machine = new StateMachine(models.register, 0);
         let [state, expected]: [number, unknown] = [machine.initial, 0];

@@ -2,14 +2,14 @@
  * Compares the table of steps with a Map, which is obviously correct.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StepTable, UNASKED } from '../../../../checkers/linearizable/step-table.ts';
 
 describe('StepTable', () => {
   const entry = fc.record({ state: fc.nat(500), of: fc.nat(500), next: fc.integer({ min: -1, max: 99 }) });
 
-  it('should answer as a Map does, also if a pair is set again', () => {
-    fc.assert(
+  it('should answer as a Map does, also if a pair is set again', async () => {
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 3000 }), (entries) => {
         const table = new StepTable();
         const map = new Map<string, number>();

@@ -2,7 +2,7 @@
  * Fencing tokens: finds tokens that do not increase, and resources that do not obey them.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fencing } from '../../../../checkers/locks/fencing.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import { at, call, type Timed } from '../timed.ts';
@@ -95,7 +95,7 @@ describe('fencing tokens', () => {
     assert.deepEqual(problems[0].operations, [4, 5, 6, 7]);
   });
 
-  it('should agree with comparing all pairs of grants and of writes', () => {
+  it('should agree with comparing all pairs of grants and of writes', async () => {
     const grant = fc.record({
       from: fc.nat(40),
       took: fc.integer({ min: 1, max: 12 }),
@@ -103,7 +103,7 @@ describe('fencing tokens', () => {
       reads: fc.boolean(),
     });
     const tokens = fc.array(fc.nat(6), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(grant, { minLength: 1, maxLength: 8 }), tokens, (grants, effects) => {
         // Each by a process of its own, all at different times.
         const spans = grants.map(({ from, took, token, reads }, index) => {

@@ -2,7 +2,7 @@
  * Lost updates: finds writes that overwrote an unread version. Failed updates and late effects are accepted.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lostUpdate } from '../../../../checkers/locks/lost-update.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import { at, call, type Timed } from '../timed.ts';
@@ -93,9 +93,9 @@ describe('lost updates', () => {
     assert.equal(verdict(read(0, [])).valid, 'unknown');
   });
 
-  it('should accept all sequential updates, and reject them with one wrong base', () => {
+  it('should accept all sequential updates, and reject them with one wrong base', async () => {
     const length = fc.integer({ min: 2, max: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(length, fc.nat(), fc.integer({ min: 1, max: 40 }), (count, at, by) => {
         const wrong = 1 + (at % (count - 1));
         const updates = (bent: boolean): Timed[][] =>

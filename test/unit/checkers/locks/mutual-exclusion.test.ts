@@ -2,7 +2,7 @@
  * Mutual exclusion: finds certain overlaps by the holders' own knowledge, and accepts possible ones.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mutualExclusion } from '../../../../checkers/locks/mutual-exclusion.ts';
 import type { Verdict } from '../../../../harness/history/checker.ts';
 import { at, call, type Timed } from '../timed.ts';
@@ -84,7 +84,7 @@ describe('mutual exclusion', () => {
     assert.equal(verdict([[0, 1, 'invoke', 'acquire']]).valid, 'unknown');
   });
 
-  it('should agree with comparing all pairs of holds', () => {
+  it('should agree with comparing all pairs of holds', async () => {
     const hold = fc.record({
       process: fc.nat(4),
       from: fc.nat(1000),
@@ -92,7 +92,7 @@ describe('mutual exclusion', () => {
       untilMs: fc.nat(150),
       reads: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(hold, { minLength: 1, maxLength: 12 }), (drawn) => {
         // The holds of one process follow one another, all at different times.
         const ends = new Map<number, number>();

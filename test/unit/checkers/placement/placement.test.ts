@@ -3,7 +3,7 @@
  * same function that nodes use.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { placement } from '../../../../checkers/index.ts';
 import { logPlacement } from '../../../../targets/lib/rings/placement-log.ts';
 import { hash32, HashRing } from '../../../../targets/lib/rings/ring.ts';
@@ -114,10 +114,10 @@ describe('placement', () => {
     assert.deepEqual(titles({ n1: [loaded(6000)] }), ['n1 has too many keys in epoch 1']);
   });
 
-  it('should never reject a correct ring, with any names, weights and numbers of virtual nodes', () => {
+  it('should never reject a correct ring, with any names, weights and numbers of virtual nodes', async () => {
     const node = fc.record({ name: fc.string({ minLength: 1 }), weight: fc.constantFrom(0.5, 1, 2) });
     const members = fc.uniqueArray(node, { selector: ({ name }) => name, minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(members, members, fc.constantFrom(2, 20, 160), (before, after, virtualNodes) => {
         const rings = [before, after].map((nodes) => new HashRing(nodes, { virtualNodes }));
         assert.deepEqual(titles({ n1: logOf(...rings), n2: logOf(...rings) }), []);

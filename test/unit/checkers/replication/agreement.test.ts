@@ -2,7 +2,7 @@
  * Agreement on a log, by the digests in the nodes' logs and by the values that clients read.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { agreement } from '../../../../checkers/index.ts';
 import type { CheckContext, LogEntry, Verdict } from '../../../../harness/history/checker.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -85,9 +85,9 @@ describe('agreement', () => {
     assert.equal(run({ n1: [applied(1, 'a')], n2: [applied(1, 'a'), applied(2, 'b')] }).examined?.judged, 2);
   });
 
-  it('should accept any logs of one sequence, and reject them with one digest changed', () => {
+  it('should accept any logs of one sequence, and reject them with one digest changed', async () => {
     const indices = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(indices, indices, (one, two) => {
         const note = (index: number): LogEntry => applied(index, `d${index}`);
         const [first = 0] = one;

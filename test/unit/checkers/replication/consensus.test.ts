@@ -3,7 +3,7 @@
  * object that decides once, under random overlapping operations.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { consensus } from '../../../../checkers/index.ts';
 import type { LogEntry, Verdict } from '../../../../harness/history/checker.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -106,8 +106,8 @@ describe('consensus', () => {
     assert.equal(run(whole(1, 'read', null, null)).valid, 'unknown');
   });
 
-  it('should accept every history of an object that decides once, and reject it with one answer changed', () => {
-    fc.assert(
+  it('should accept every history of an object that decides once, and reject it with one answer changed', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 2, max: 12 }), (seed, count) => {
         const entries = simulated(createRandom(seed), count);
         assert.equal(run(entries).valid, true);

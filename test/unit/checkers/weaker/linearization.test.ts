@@ -1,6 +1,6 @@
 /** A linearization as the proof of weaker properties. sequential.test.ts checks the order that comes from it. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   checkSequential,
   checkSessions,
@@ -49,7 +49,7 @@ describe('a linearization', () => {
     assert.equal(checkSequential(reading(12), { model }).valid, true);
   });
 
-  it('should prove the properties of registers with recurring values, as brute force finds', () => {
+  it('should prove the properties of registers with recurring values, as brute force finds', async () => {
     const shape = { operationsMax: 8, reads: 6, clients: 3, keys: 1, lags: [0, 0, 1, 2], cas: true };
     const seen = new Set<boolean>();
     const property = fc.property(registerHistories(shape).map(withFewValues), (recorded) => {
@@ -60,7 +60,7 @@ describe('a linearization', () => {
       assert.equal(checkTwoAtomicity(recorded, options).valid, true);
       assert.equal(checkSessions(recorded, options).valid, true);
     });
-    fc.assert(property, { numRuns: 500, seed: 1 });
+    await fc.assert(property, { numRuns: 500, seed: 1 });
     assert.equal(seen.size, 2);
   });
 });

@@ -3,7 +3,7 @@
  * so that fast-check can shrink them. A read returns the latest value or, as often as the shape says, an older one,
  * so that a wrong history is only slightly wrong.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json } from '../../../../harness/base/json.ts';
 import type { History, Operation } from '../../../../harness/history/operation.ts';
 import { TICK, type Entry } from '../histories.ts';

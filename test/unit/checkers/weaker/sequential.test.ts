@@ -3,7 +3,7 @@
  * all completed operations and any crashed ones.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fifoQueue } from '../../../../checkers/models/fifo-queue.ts';
 import { kv } from '../../../../checkers/models/kv.ts';
 import { Choice, defineModel, oneOf, type Model } from '../../../../checkers/models/model.ts';
@@ -204,10 +204,10 @@ describe('checkSequential against brute force', () => {
     'a store with compare-and-set and few values': { model: kv, cas: true, keys: 2, few: true },
   };
   for (const [name, { model, cas, keys, few }] of Object.entries(SUBJECTS)) {
-    it(`should agree on ${RUNS} histories of ${name}`, () => {
+    it(`should agree on ${RUNS} histories of ${name}`, async () => {
       const seen = { true: 0, false: 0 };
       const shape = { operationsMax: 8, reads: 6, clients: 3, keys, lags: [0, 0, 1, 1, 2, 3], cas };
-      fc.assert(
+      await fc.assert(
         fc.property(registerHistories(shape), (unique) => {
           const recorded = few ? withFewValues(unique) : unique;
           const expected = isSequential(recorded, model, INIT);

@@ -3,7 +3,7 @@
  * writes that each read must have seen by the formulas of Viotti and Vukolić.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkSessions, type Guarantee } from '../../../../checkers/weaker/sessions.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { pairCalls, type History } from '../../../../harness/history/operation.ts';
@@ -215,11 +215,11 @@ const ALL: readonly Guarantee[] = [
 
 describe('checkSessions against the definitions', () => {
   const RUNS = sized({ quick: 600, full: 6_000 });
-  it(`should agree on ${RUNS} histories, on every set of guarantees`, () => {
+  it(`should agree on ${RUNS} histories, on every set of guarantees`, async () => {
     const seen: Record<string, number> = {};
     const shape = { operationsMax: 12, reads: 9, clients: 3, keys: 1, lags: [0, 1, 2, 3], cas: true };
     const histories = fc.oneof(registerHistories(shape), registerHistories({ ...shape, keys: 2 }));
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (recorded) => {
         const result = checkSessions(recorded, { init: INIT });
         const byKey = [...Map.groupBy(eventsOf(recorded), ({ key }) => key).values()];

@@ -3,7 +3,7 @@
  * linearizable by brute force, and with a nanosecond less it is not.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { register } from '../../../../checkers/models/register.ts';
 import { measureStaleness } from '../../../../checkers/weaker/staleness.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -116,10 +116,10 @@ function apart(recorded: History): History {
 
 describe('measureStaleness against its definition', () => {
   const RUNS = sized({ quick: 1000, full: 10_000 });
-  it(`should agree on ${RUNS} histories`, () => {
+  it(`should agree on ${RUNS} histories`, async () => {
     const seen = { linearizable: 0, stale: 0, hopeless: 0 };
     const shape = { operationsMax: 7, reads: 6, clients: 4, keys: 1, lags: [0, 0, 0, 0, 1, 1, 2, 3] };
-    fc.assert(
+    await fc.assert(
       fc.property(registerHistories(shape), (recorded) => {
         const { deltaNs, valid } = measureStaleness(recorded, { init: INIT });
         const isAtomic = (delta: number): boolean =>

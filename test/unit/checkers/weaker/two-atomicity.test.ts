@@ -3,7 +3,7 @@
  * one of the two latest values.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineModel } from '../../../../checkers/models/model.ts';
 import { checkTwoAtomicity } from '../../../../checkers/weaker/two-atomicity.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -103,10 +103,10 @@ const twoVersions = defineModel<readonly Json[]>({
 
 describe('checkTwoAtomicity against brute force', () => {
   const RUNS = sized({ quick: 1000, full: 20_000 });
-  it(`should agree on ${RUNS} histories`, () => {
+  it(`should agree on ${RUNS} histories`, async () => {
     const seen = { true: 0, false: 0 };
     const shape = { operationsMax: 11, reads: 6, clients: 3, keys: 1, lags: [0, 1, 1, 2, 2, 3] };
-    fc.assert(
+    await fc.assert(
       fc.property(registerHistories(shape), (recorded) => {
         const expected = isLinearizable(recorded, twoVersions, INIT);
         assert.equal(checkTwoAtomicity(recorded, { init: INIT }).valid, expected);

@@ -2,7 +2,7 @@
  * Small histories whose answers are drawn at random, so that most of them are wrong. Oracles tell which ones. An oracle
  * repeats a checker's definition in the plainest way, however slow.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Checker, Verdict } from '../../../../harness/history/checker.ts';
 import { pairCalls, type Call, type Operation } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -70,18 +70,18 @@ export function judged(checker: Checker, ...entries: readonly Entry[]): Verdict 
 }
 
 /** Compares a checker with an oracle on many histories, and makes sure that both verdicts occur. */
-export function compare(
+export async function compare(
   histories: fc.Arbitrary<Operation[]>,
   checker: Checker,
   oracle: (calls: readonly Call[]) => unknown,
-): void {
+): Promise<void> {
   const seen = new Set<unknown>();
   const property = fc.property(histories, (operations) => {
     const { valid } = verdictOf(checker, operations);
     seen.add(valid);
     return valid === oracle(pairCalls(operations));
   });
-  fc.assert(property, { numRuns: sized({ quick: 500, full: 3000 }), seed: 7 });
+  await fc.assert(property, { numRuns: sized({ quick: 500, full: 3000 }), seed: 7 });
   if (!seen.has(true) || !seen.has(false)) throw new Error(`only ${[...seen].join()} occurred`);
 }
 

@@ -1,6 +1,6 @@
 /** Banks: each read must show the same total. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bank } from '../../../../checkers/index.ts';
 import type { BankOptions } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -85,8 +85,8 @@ describe('bank', () => {
     });
   });
 
-  it('should accept all reads of a correct bank, and reject any that misses a part of a transfer', () => {
-    fc.assert(
+  it('should accept all reads of a correct bank, and reject any that misses a part of a transfer', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const random = createRandom(seed);
         const balances: Record<string, number> = { a: 50, b: 50, c: 0 };

@@ -1,6 +1,6 @@
 /** Reads that show a write without those that had finished before it began. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { causalReverse } from '../../../../checkers/index.ts';
 import type { Call } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -61,7 +61,7 @@ describe('causal-reverse', () => {
     assert.equal(valid(...write(1)), 'unknown');
   });
 
-  it('should agree with a comparison of all pairs of writes', () => {
+  it('should agree with a comparison of all pairs of writes', async () => {
     const values = fc.shuffledSubarray([0, 1, 2]);
     const operations = anyHistory(fc.oneof(putting('write', 3), getting('read', values)));
     const oracle =
@@ -81,7 +81,7 @@ describe('causal-reverse', () => {
         };
         return reads.length === 0 ? 'unknown' : reads.every(isRight);
       };
-    compare(operations, causalReverse(), oracle(true));
-    compare(operations, causalReverse({ unordered: true }), oracle(false));
+    await compare(operations, causalReverse(), oracle(true));
+    await compare(operations, causalReverse({ unordered: true }), oracle(false));
   });
 });

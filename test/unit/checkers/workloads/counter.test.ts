@@ -1,6 +1,6 @@
 /** Counters: each read must give a sum that was possible while it ran. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { counter } from '../../../../checkers/index.ts';
 import type { Call } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -79,7 +79,7 @@ describe('counter', () => {
     });
   });
 
-  it('should agree with a search through all sums of unit steps', () => {
+  it('should agree with a search through all sums of unit steps', async () => {
     const step: fc.Arbitrary<Drawn> = fc.record({
       f: fc.constant('add'),
       argument: fc.constantFrom(1, -1),
@@ -97,7 +97,7 @@ describe('counter', () => {
       }
       return sums;
     };
-    compare(operations, counter(), (calls) =>
+    await compare(operations, counter(), (calls) =>
       succeeded(calls, 'read').length === 0
         ? 'unknown'
         : succeeded(calls, 'read').every((one) => {

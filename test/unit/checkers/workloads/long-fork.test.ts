@@ -1,6 +1,6 @@
 /** Reads that disagree on the order of the writes. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { longFork } from '../../../../checkers/index.ts';
 import type { Call } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -63,12 +63,12 @@ describe('long-fork', () => {
     });
   });
 
-  it('should agree with a comparison of all pairs of reads on the same keys', () => {
+  it('should agree with a comparison of all pairs of reads on the same keys', async () => {
     const value = fc.constantFrom(null, 1);
     const shown = fc.record({ x: value, y: value, z: value }).map(operationsOn);
     const shows = (call: Call): boolean[] =>
       (resultOf(call) as Json[][]).map((operation) => operation[2] !== null);
-    compare(anyHistory(getting('read', shown)), longFork(), (calls) => {
+    await compare(anyHistory(getting('read', shown)), longFork(), (calls) => {
       const reads = succeeded(calls, 'read').map(shows);
       const isWithin = (one: boolean[], other: boolean[]): boolean =>
         one.every((is, key) => !is || other[key] === true);

@@ -1,6 +1,6 @@
 /** Sets that are read again and again: lost, stale, duplicated and unexpected elements. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { setFull } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { alone, TICK, type Entry } from '../histories.ts';
@@ -78,7 +78,7 @@ describe('set-full', () => {
     assert.equal(valid(...add(1), ...alone(1, 'read', null, null)), 'unknown');
   });
 
-  it('should agree with its definition', () => {
+  it('should agree with its definition', async () => {
     const elements = fc.subarray([0, 1, 2]);
     const operations = anyHistory(fc.oneof(putting('add', 3), getting('read', elements)));
     const shows = (read: Parameters<typeof ended>[0], element: Json): boolean =>
@@ -105,7 +105,7 @@ describe('set-full', () => {
         }
         return isFound || 'unknown';
       };
-    compare(operations, setFull(), verdictWith(false));
-    compare(operations, setFull({ maxStalenessNs: 0 }), verdictWith(true));
+    await compare(operations, setFull(), verdictWith(false));
+    await compare(operations, setFull({ maxStalenessNs: 0 }), verdictWith(true));
   });
 });

@@ -1,6 +1,6 @@
 /** Queues without an order: what goes in must come out, once. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { totalQueue } from '../../../../checkers/index.ts';
 import type { Call } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
@@ -99,12 +99,12 @@ describe('total-queue', () => {
     assert.equal(valid(...drain()), 'unknown');
   });
 
-  it('should agree with a search through all pairs of enqueues and dequeues', () => {
+  it('should agree with a search through all pairs of enqueues and dequeues', async () => {
     const taken = fc.constantFrom(null, 0, 1);
     const operations = anyHistory(
       fc.oneof(putting('enqueue', 2), putting('enqueue', 2), getting('dequeue', taken)),
     );
-    compare(operations, totalQueue, (calls) => oracle(calls));
+    await compare(operations, totalQueue, (calls) => oracle(calls));
   });
 });
 

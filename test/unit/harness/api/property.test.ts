@@ -66,13 +66,10 @@ describe('clusterProperty and the kind of problem', () => {
 });
 
 describe('clusterProperty and the search space of a target', () => {
-  const sample = (changes) =>
-    fc
-      .sample(clusterProperty({ ...target(['kill']), ...changes }, { timeLimit: '100ms' }), {
-        seed: 1,
-        numRuns: 20,
-      })
-      .flat();
+  async function sample(changes) {
+    const property = clusterProperty({ ...target(['kill']), ...changes }, { timeLimit: '100ms' });
+    return (await fc.sample(property, { seed: 1, numRuns: 20, noPredicateExecution: true })).flat();
+  }
 
   it('should pass a correct target that needs timely messages', async () => {
     // Without timely messages, run 29 commits too early.
@@ -80,14 +77,14 @@ describe('clusterProperty and the search space of a target', () => {
     await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true });
   });
 
-  it('should lose and hold back messages only if the target can bear that', () => {
+  it('should lose and hold back messages only if the target can bear that', async () => {
     const isLate = ({ settings }) => settings.loss > 0 || settings.late !== undefined;
-    assert.ok(sample({}).some(isLate));
-    assert.ok(!sample({ needsTimelyMessages: true }).some(isLate));
+    assert.ok((await sample({})).some(isLate));
+    assert.ok(!(await sample({ needsTimelyMessages: true })).some(isLate));
   });
 
-  it("should vary the target's searchOptions", () => {
-    const batches = sample({ searchOptions: { batch: { oneOf: [1, 2] } } }).map(
+  it("should vary the target's searchOptions", async () => {
+    const batches = (await sample({ searchOptions: { batch: { oneOf: [1, 2] } } })).map(
       ({ options }) => options?.batch,
     );
     assert.deepEqual(new Set(batches), new Set([undefined, 1, 2]));

@@ -1,10 +1,10 @@
 /** Exact decimals, compared with integers of a common unit. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compare, exactNumber, isDecimal, minus, modulo, plus } from '../../../../harness/base/decimal.ts';
 
 describe('decimals', () => {
-  it('should compute as integers do', () => {
+  it('should compute as integers do', async () => {
     const integer = fc.nat(25).chain((digits) => fc.bigInt(-(10n ** BigInt(digits)), 10n ** BigInt(digits)));
     const property = fc.property(integer, integer, fc.constantFrom(0, 2, 6, 7, 18), (a, step, scale) => {
       const decimal = (units: bigint) => exactNumber(`${units}e-${scale}`);
@@ -13,10 +13,10 @@ describe('decimals', () => {
       assert.equal(Math.sign(compare(decimal(a + step), decimal(a))), Math.sign(Number(step)));
       if (step > 0) assert.equal(modulo(decimal(a), decimal(step)), decimal(((a % step) + step) % step));
     });
-    fc.assert(property, { seed: 1, numRuns: 3000 });
+    await fc.assert(property, { seed: 1, numRuns: 3000 });
   });
 
-  it('should have one spelling, which is a number where that prints the same value', () => {
+  it('should have one spelling, which is a number where that prints the same value', async () => {
     for (const [value, ...texts] of [
       [1.5, '1.50', '15e-1', '1.5000000000000000000000'],
       [1e21, '1000000000000000000000', '1E+21'],
@@ -25,7 +25,7 @@ describe('decimals', () => {
     ])
       for (const text of texts) assert.equal(exactNumber(text), value);
     const doubles = fc.double({ noNaN: true, noDefaultInfinity: true });
-    fc.assert(
+    await fc.assert(
       fc.property(doubles, (number) => exactNumber(number.toExponential()) === number),
       { seed: 1 },
     );

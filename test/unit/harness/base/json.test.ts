@@ -1,6 +1,6 @@
 /** Canonical text, equality and copies of JSON values, compared with JSON.stringify and JSON.parse. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Json,
   canonical,
@@ -22,8 +22,8 @@ const reversed = (value: Json): Json => {
 };
 
 describe('canonical JSON', () => {
-  it('should not depend on the order of properties, and tell values apart otherwise', () => {
-    fc.assert(
+  it('should not depend on the order of properties, and tell values apart otherwise', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (one, other) => {
         const [a, b] = [one as Json, other as Json];
         assert.equal(canonical(a), canonical(reversed(a)));
@@ -40,9 +40,9 @@ describe('canonical JSON', () => {
       assert.equal(canonical({ [text]: text }), JSON.stringify({ [text]: text }));
   });
 
-  it('should write long lists as it writes short ones, item by item', () => {
+  it('should write long lists as it writes short ones, item by item', async () => {
     const item = fc.oneof(fc.integer(), fc.double(), fc.string(), fc.boolean(), fc.constant(null));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 30 }), fc.boolean(), (items, hasObject) => {
         const list: readonly Json[] = hasObject ? [...items, { b: 1, a: items }] : items;
         assert.equal(canonical(list), `[${list.map(canonical).join(',')}]`);
@@ -103,8 +103,8 @@ const { value } = fc.letrec<{ value: unknown }>((tie) => ({
 }));
 
 describe('received', () => {
-  it('should be what writing and parsing gives', () => {
-    fc.assert(
+  it('should be what writing and parsing gives', async () => {
+    await fc.assert(
       fc.property(value, (sent) => {
         const expected: unknown = JSON.parse(JSON.stringify(sent));
         assert.deepEqual(JSON.stringify(received(sent as Json)), JSON.stringify(expected));
@@ -115,9 +115,9 @@ describe('received', () => {
     assert.deepEqual(received(odd), { date: '1970-01-01T00:00:00.000Z', bytes: { 0: 1, 1: 2 } });
   });
 
-  it('should be measured exactly, and never above the cheap bound', () => {
+  it('should be measured exactly, and never above the cheap bound', async () => {
     const worst = ['\0\ud800', -0.0000012345678901234567, { '\0': [] }];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.jsonValue({ stringUnit: 'binary' }), fc.constantFrom(...worst)), (sent) => {
         assert.equal(textBytes(sent), Buffer.byteLength(JSON.stringify(sent)));
         assert.ok(textBytes(sent) <= textBytesAtMost(sent));

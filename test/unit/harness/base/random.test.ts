@@ -1,6 +1,6 @@
 /** Seeded random numbers: fixed draws, forks, bounds and distribution. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Random, createRandom } from '../../../../harness/base/random.ts';
 
 const draws = (random: Random): unknown[] => [
@@ -24,8 +24,8 @@ describe('createRandom', () => {
     assert.notEqual(drawn.fork('a').next(), drawn.fork('b').next());
   });
 
-  it('should stay within bounds', () => {
-    fc.assert(
+  it('should stay within bounds', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.integer({ min: 1, max: 1000 }), (seed, bound) => {
         const random = createRandom(seed);
         for (let draw = 0; draw < 20; draw++) {
@@ -49,8 +49,8 @@ describe('createRandom', () => {
     for (const count of counts) assert.ok(Math.abs(count - 1000) < 150, counts.join(' '));
   });
 
-  it('should shuffle into a permutation, and pick what is there', () => {
-    fc.assert(
+  it('should shuffle into a permutation, and pick what is there', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer()), fc.nat(), (items, seed) => {
         const shuffled = createRandom(seed).shuffle(items);
         assert.deepEqual([...shuffled].sort(), [...items].sort());

@@ -1,6 +1,6 @@
 /** Binary search, compared with a linear scan. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstIndexWhere, lowerBound } from '../../../../harness/base/searching.ts';
 
 /** Sorted numbers with repeats, a value that may lie outside of them, and a range that may be empty. */
@@ -17,8 +17,8 @@ function scan(low: number, high: number, holds: (index: number) => boolean): num
 }
 
 describe('firstIndexWhere', () => {
-  it('should find the index that a linear scan finds, and look only inside the range', () => {
-    fc.assert(
+  it('should find the index that a linear scan finds, and look only inside the range', async () => {
+    await fc.assert(
       fc.property(searches, ({ sorted, value, low, high }) => {
         const holds = (index: number): boolean => {
           assert(index >= low && index < high);
@@ -31,8 +31,8 @@ describe('firstIndexWhere', () => {
 });
 
 describe('lowerBound', () => {
-  it('should find the index that a linear scan finds, in a range and in a whole typed array', () => {
-    fc.assert(
+  it('should find the index that a linear scan finds, in a range and in a whole typed array', async () => {
+    await fc.assert(
       fc.property(searches, ({ sorted, value, low, high }) => {
         const holds = (index: number): boolean => sorted[index] >= value;
         assert.equal(lowerBound(sorted, value, low, high), scan(low, high, holds));

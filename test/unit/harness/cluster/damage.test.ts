@@ -1,6 +1,6 @@
 /** Computes damage from the contents of files. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   applyEdit,
   flipBits,
@@ -44,8 +44,8 @@ describe('damage', () => {
     );
   });
 
-  it('should flip bits, and restore them', () => {
-    fc.assert(
+  it('should flip bits, and restore them', async () => {
+    await fc.assert(
       fc.property(disks, fc.array(place, { maxLength: 8 }), (contents, places) => {
         const { edits, done } = flipBits(contents, places);
         const flipped = applied(contents, edits);
@@ -124,8 +124,8 @@ describe('damage', () => {
     assert.equal(swapBlocks(disk({ a: 'text' }), [[0, 0.3]]).done.length, 1);
   });
 
-  it('should only move bytes when it exchanges blocks', () => {
-    fc.assert(
+  it('should only move bytes when it exchanges blocks', async () => {
+    await fc.assert(
       fc.property(disks, fc.array(fc.tuple(place, place), { maxLength: 4 }), (contents, pairs) => {
         const swapped = applied(contents, swapBlocks(contents, pairs).edits);
         const sizes = (of: Contents): [string, number][] =>

@@ -2,7 +2,7 @@
  * Single operations, functions, and combinators that change operations one by one.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import {
   Workers,
@@ -66,8 +66,8 @@ describe('basic generators', () => {
     assert.equal(first?.key, 'x');
   });
 
-  it('should give as many operations as the limit, or all if there are fewer', () => {
-    fc.assert(
+  it('should give as many operations as the limit, or all if there are fewer', async () => {
+    await fc.assert(
       fc.property(fc.nat(30), fc.nat(30), (most, available) => {
         const given = functions(limit(most, repeat(op('read'), available)));
         assert.equal(given.length, Math.min(most, available));

@@ -1,6 +1,6 @@
 /** Concurrent independent keys. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import {
   clients,
@@ -33,8 +33,8 @@ const work = (key: unknown) =>
   );
 
 describe('concurrent keys', () => {
-  it("should give each key to one group of threads, with that key's own operations", () => {
-    fc.assert(
+  it("should give each key to one group of threads, with that key's own operations", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.integer({ min: 1, max: 9 }),

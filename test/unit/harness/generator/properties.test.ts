@@ -2,7 +2,7 @@
  * Properties of all trees of combinators, checked on random trees.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Generator, GeneratorContext, Step, Thread } from '../../../../harness/generator/generator.ts';
 import {
   any,
@@ -172,9 +172,9 @@ function questionsOf(start: Generator, seed: string): Question[] {
 }
 
 describe('every generator', () => {
-  it('should give only valid operations, for idle threads', () => {
+  it('should give only valid operations, for idle threads', async () => {
     let given = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(trees, fc.string(), (generator, seed) => {
         given += run(validate(generator), seed).length;
       }),
@@ -183,8 +183,8 @@ describe('every generator', () => {
     assert.ok(given > 1000, `trees that give no operations prove nothing: ${given}`);
   });
 
-  it('should give the same history for the same seed', () => {
-    fc.assert(
+  it('should give the same history for the same seed', async () => {
+    await fc.assert(
       fc.property(trees, fc.string(), (generator, seed) => {
         assert.deepEqual(run(generator, seed), run(generator, seed));
       }),
@@ -192,9 +192,9 @@ describe('every generator', () => {
     );
   });
 
-  it('should answer the same when asked again, at once and after its operations were taken', () => {
+  it('should answer the same when asked again, at once and after its operations were taken', async () => {
     let operations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(tree, fc.string(), (generator, seed) => {
         for (const { generator: asked, context, answer } of questionsOf(generator, seed)) {
           assert.deepEqual(visible(settle(asked, context()).step), answer);
@@ -206,8 +206,8 @@ describe('every generator', () => {
     assert.ok(operations > 1000, `too few operations to prove anything: ${operations}`);
   });
 
-  it('should begin nothing at the end of a time limit or after it', () => {
-    fc.assert(
+  it('should begin nothing at the end of a time limit or after it', async () => {
+    await fc.assert(
       fc.property(trees, fc.nat(60), (generator, ms) => {
         const history = simulate(timeLimit(ms, generator), imperfectOutcomes, {
           clients: CLIENTS,
@@ -219,8 +219,8 @@ describe('every generator', () => {
     );
   });
 
-  it('should be cut off by a limit and by nothing else', () => {
-    fc.assert(
+  it('should be cut off by a limit and by nothing else', async () => {
+    await fc.assert(
       fc.property(trees, fc.nat(40), (generator, most) => {
         const all = invocationsOf(run(generator, 'seed'));
         const some = invocationsOf(run(limit(most, generator), 'seed'));

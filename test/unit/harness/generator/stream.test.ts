@@ -2,7 +2,7 @@
  * The same seed gives the same draws, whatever the timing.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Generator } from '../../../../harness/generator/generator.ts';
 import type { Outcomes } from '../../../../harness/generator/index.ts';
 import {
@@ -52,8 +52,8 @@ function run(
 }
 
 describe('random streams', () => {
-  it('should give the same operations of clients and nemesis for a seed, whatever the completions', () => {
-    fc.assert(
+  it('should give the same operations of clients and nemesis for a seed, whatever the completions', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.string(), fc.string(), (seed, one, two) => {
         const generator = clientsAndNemesis(workload, faults);
         const [first, second] = [run(generator, seed, one), run(generator, seed, two)];

@@ -2,7 +2,7 @@
  * Limits on threads and processes: splits, groups and reservations.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import {
   any,
@@ -40,8 +40,8 @@ describe('threads', () => {
     for (const { f, process } of given) assert.equal(f === 'kill', process === 'nemesis');
   });
 
-  it('should show a generator its own threads only', () => {
-    fc.assert(
+  it('should show a generator its own threads only', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 6 }), fc.nat(5), fc.nat(), (count, chosen, seed) => {
         const own = chosen % count;
         const generator = onThreads((thread) => thread === own, repeat(op('read'), 20));
@@ -77,8 +77,8 @@ describe('threads', () => {
     }
   });
 
-  it('should reserve threads in order and give the rest to the last', () => {
-    fc.assert(
+  it('should reserve threads in order and give the rest to the last', async () => {
+    await fc.assert(
       fc.property(fc.nat(4), fc.nat(), (more, seed) => {
         const count = 3 + more;
         const groups = reserve(
@@ -168,8 +168,8 @@ describe('until ok', () => {
     );
   });
 
-  it('should begin nothing after a success of its own', () => {
-    fc.assert(
+  it('should begin nothing after a success of its own', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.nat(), (count, seed) => {
         const options = { clients: count, seed: String(seed) };
         const history = simulate(clients(untilOk(repeat(op('read')))), imperfectOutcomes, options);

@@ -1,6 +1,6 @@
 /** Pace and limits of time. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import {
   any,
@@ -81,8 +81,8 @@ describe('time', () => {
     assert.deepEqual(given, ['0:start', '25:stop', '60:start', '85:stop']);
   });
 
-  it('should give nothing at the end of the time limit or after it, and something before', () => {
-    fc.assert(
+  it('should give nothing at the end of the time limit or after it, and something before', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 300 }), fc.nat(), (ms, seed) => {
         const generator = timeLimit(ms, stagger(5, reads));
         const times = invocationsOf(simulate(generator, imperfectOutcomes, { seed: String(seed) })).map(

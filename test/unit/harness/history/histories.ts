@@ -1,7 +1,7 @@
 /**
  * Arbitrary histories that follow the rules for processes, for property tests of formats and of the recorder.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation, OperationType, ProcessId } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 

@@ -1,6 +1,6 @@
 /** Packed histories: checkers and reports get exactly the entries that were recorded. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import { type Block, PackedHistory, pack, unpack } from '../../../../harness/history/formats/packed.ts';
 import { anyJson, histories } from './histories.ts';
@@ -21,9 +21,9 @@ const DISTINCT = Array.from({ length: 10_000 }, (_, at): Operation => ({
 }));
 
 describe('packed history', () => {
-  it('should give back any history', () => {
+  it('should give back any history', async () => {
     const fields = { values: anyJson, keys: anyJson, errors: anyJson, times: true, nodes: true };
-    fc.assert(
+    await fc.assert(
       fc.property(histories({ ...fields, nemesis: true, echo: false }), (history) => {
         assert.deepEqual(entriesIn(pack(history)), history);
       }),
@@ -31,11 +31,11 @@ describe('packed history', () => {
     assert.deepEqual(entriesIn(pack(DISTINCT)), DISTINCT);
   });
 
-  it('should have each entry once, whenever it is packed or unpacked', () => {
+  it('should have each entry once, whenever it is packed or unpacked', async () => {
     const steps = fc.array(fc.constantFrom('small', 'large', 'unsized', 'pack', 'unpack'), {
       size: 'medium',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (taken) => {
         const history = new PackedHistory();
         let live: readonly Operation[] | undefined;

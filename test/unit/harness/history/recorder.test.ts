@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HarnessError } from '../../../../harness/base/errors.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import { parseHistory } from './parse.ts';
@@ -62,7 +62,7 @@ describe('recorder', () => {
     assert.deepEqual(parseHistory(disk.content, 'h').history, recorder.operations);
   });
 
-  it('should record any history so that it is read back the same', () => {
+  it('should record any history so that it is read back the same', async () => {
     const everything = {
       values: anyJson,
       keys: anyJson,
@@ -72,7 +72,7 @@ describe('recorder', () => {
       nemesis: true,
       echo: false,
     };
-    fc.assert(
+    await fc.assert(
       fc.property(histories(everything), (history) => {
         const { disk, sink } = smallDisk(Infinity);
         const recorder = recordTo('h', sink);

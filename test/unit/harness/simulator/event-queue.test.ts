@@ -1,6 +1,6 @@
 /** Compares the heap with a sorted list. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EventQueue, subjectOf, type SimEvent } from '../../../../harness/simulator/event-queue.ts';
 
 const eventOf = (time: number, tie: number, sequence: number): SimEvent => ({
@@ -17,9 +17,9 @@ const eventOf = (time: number, tie: number, sequence: number): SimEvent => ({
 const keyOf = ({ time, tie, sequence }: SimEvent): number[] => [time, tie, sequence];
 
 describe('simulator: event queue', () => {
-  it('should return events by time, then draw, then age, without removed ones', () => {
+  it('should return events by time, then draw, then age, without removed ones', async () => {
     const step = fc.record({ time: fc.nat(5), tie: fc.nat(2), removed: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const queue = new EventQueue();
         const events = steps.map(({ time, tie }, sequence) => eventOf(time, tie, sequence));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Queued, RunQueue } from '../../../../harness/suite/queue.ts';
 import { parseShard, sharesOf } from '../../../../harness/suite/shards.ts';
 
@@ -10,7 +10,7 @@ describe('shards', () => {
     together: fc.constantFrom(undefined, undefined, 'a', 'b'),
   });
 
-  it('should give every run to one shard, and no shard more than one piece above another', () => {
+  it('should give every run to one shard, and no shard more than one piece above another', async () => {
     const property = fc.property(
       fc.array(piece, { minLength: 1 }),
       fc.integer({ min: 1, max: 9 }),
@@ -37,7 +37,7 @@ describe('shards', () => {
         assert.ok(Math.max(...loads) - Math.min(...loads) <= Math.max(...pieces) + 1e-6);
       },
     );
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('should count shards from 1', () => {

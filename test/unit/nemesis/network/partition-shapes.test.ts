@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import {
@@ -49,8 +49,8 @@ describe('shapes of partitions', () => {
     assert.deepEqual(sees(five, cut, 'n5'), ['n1', 'n4', 'n5']);
   });
 
-  it('should give every node of a ring a majority, no two the same one', () => {
-    fc.assert(
+  it('should give every node of a ring a majority, no two the same one', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 4, max: 12 }), fc.nat(), (count, seed) => {
         const nodes = nodesOf(count);
         const cut = majoritiesRing(nodes, createRandom(seed));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { liveLine, type LiveState } from '../../../../reports/terminal/live-line.ts';
 
 const state: LiveState = {
@@ -28,8 +28,8 @@ describe('live line', () => {
     assert.match(liveLine({ ...state, phase: 'healing' }, 200), /^healing · /);
   });
 
-  it('should never be longer than the terminal, nor break the line', () => {
-    fc.assert(
+  it('should never be longer than the terminal, nor break the line', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string()), fc.integer({ min: 1, max: 200 }), (faults, columns) => {
         const line = liveLine({ ...state, faults }, columns);
         assert(line.length <= columns);

@@ -1,6 +1,6 @@
 /** Every line of a file is in exactly one split, wherever the borders fall. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { linesOf, readSplit, splitsOf } from '../../../../targets/batch/splits.ts';
 
 async function linesIn(bytes, splitBytes, beyondBytes = 4096) {
@@ -15,7 +15,7 @@ describe('splits', () => {
   it('should give every line once, with any line ends and with or without a byte-order mark', async () => {
     const line = fc.string({ unit: fc.constantFrom('a', ' ', 'ü', '😀') });
     const forms = [fc.constantFrom('\n', '\r\n'), fc.constantFrom('', '\uFEFF'), fc.boolean()];
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(line),
       fc.nat(20),
       fc.nat(5),

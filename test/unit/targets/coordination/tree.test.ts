@@ -3,7 +3,7 @@
  * and complete snapshots.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json } from '../../../../harness/base/json.ts';
 import type { TreeCommand, TreeQuery } from '../../../../targets/coordination/requests.ts';
 import { Tree } from '../../../../targets/coordination/tree.ts';
@@ -247,7 +247,7 @@ describe('tree of the coordination service', () => {
     assert.ok(oldest.version > 1);
   });
 
-  it('should behave the same after a snapshot at any point', () => {
+  it('should behave the same after a snapshot at any point', async () => {
     const path = fc.constantFrom('/a', '/a/x', '/a/y', '/b', '/b/x');
     const common = {
       session: fc.integer({ min: 1, max: 4 }),
@@ -268,7 +268,7 @@ describe('tree of the coordination service', () => {
       fc.record({ f: fc.constant('set'), ...common, data: fc.integer(), version, create: fc.boolean() }),
       fc.record({ f: fc.constant('delete'), ...common, version }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(command, { maxLength: 30 }),
         fc.array(command, { maxLength: 10 }),

@@ -1,6 +1,6 @@
 /** Merkle trees of many sizes: equal for equal keys, and different just where the keys differ. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FEW_KEYS, MerkleTree, PARTS } from '../../../../targets/dynamo-kv/merkle-tree.ts';
 
 type Digests = readonly (readonly [key: string, digest: number])[];
@@ -31,7 +31,7 @@ const pairs = fc.record({
 });
 
 describe('Merkle tree', () => {
-  it('should find exactly the keys that differ', () => {
+  it('should find exactly the keys that differ', async () => {
     const property = fc.property(pairs, ({ size, missing, changed }) => {
       const all: Digests = Array.from({ length: size }, (_, index) => [`key ${index}`, index + 1]);
       const others = all
@@ -44,7 +44,7 @@ describe('Merkle tree', () => {
       assert.deepEqual(differences(a, b).sort(), expected.toSorted());
       assert.equal(a.digest === b.digest, expected.length === 0);
     });
-    fc.assert(property, { seed: 1, numRuns: 150 });
+    await fc.assert(property, { seed: 1, numRuns: 150 });
   });
 
   it('should be the same after deletions as if the keys had never been there', () => {

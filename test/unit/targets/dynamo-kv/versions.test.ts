@@ -1,6 +1,6 @@
 /** Sets of dots, and joins of versions: compared with plain sets, and in any order. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NOTHING_SEEN, seenAfter } from '../../../../targets/dynamo-kv/contexts.ts';
 import { dotsOf, has, union, type Dot } from '../../../../targets/dynamo-kv/dots.ts';
 import { joinLatest, joinSiblings, nameOf, type Version } from '../../../../targets/dynamo-kv/versions.ts';
@@ -9,7 +9,7 @@ const SEED = { seed: 1 };
 const dot = fc.tuple(fc.constantFrom('n1.1', 'n1.2', 'n2.1'), fc.integer({ min: 1, max: 9 }));
 
 describe('dots', () => {
-  it('should contain exactly the dots that were joined', () => {
+  it('should contain exactly the dots that were joined', async () => {
     const property = fc.property(fc.array(dot), dot, (dots: Dot[], other: Dot) => {
       const set = union(dots.map(dotsOf));
       assert.equal(
@@ -19,7 +19,7 @@ describe('dots', () => {
       for (const ranges of Object.values(set))
         for (const [at, [first]] of ranges.entries()) assert.ok(at === 0 || first > ranges[at - 1][1] + 1);
     });
-    fc.assert(property, { ...SEED, numRuns: 1000 });
+    await fc.assert(property, { ...SEED, numRuns: 1000 });
   });
 
   it('should be as short as a version vector once there is no gap', () => {
@@ -74,7 +74,7 @@ const delivered = written.chain((versions) =>
 
 describe('joins of versions', () => {
   for (const [name, join] of Object.entries({ joinSiblings, joinLatest })) {
-    it(`should give the same versions in whatever order they arrive, and however often: ${name}`, () => {
+    it(`should give the same versions in whatever order they arrive, and however often: ${name}`, async () => {
       const property = fc.property(delivered, ({ versions, order, half }) => {
         const together = (some: Version[]) => some.reduce((copy, version) => join(copy, [version]), []);
         assert.deepEqual(
@@ -82,16 +82,16 @@ describe('joins of versions', () => {
           together(versions),
         );
       });
-      fc.assert(property, { ...SEED, numRuns: 1000 });
+      await fc.assert(property, { ...SEED, numRuns: 1000 });
     });
   }
 
-  it('should keep exactly the versions that no other one has seen', () => {
+  it('should keep exactly the versions that no other one has seen', async () => {
     const property = fc.property(written, (versions) => {
       const kept = versions.reduce((copy, version) => joinSiblings(copy, [version]), []).map(nameOf);
       const latest = versions.filter((each) => !versions.some(({ past }) => has(past, each.dot))).map(nameOf);
       assert.deepEqual(kept, latest.toSorted());
     });
-    fc.assert(property, { ...SEED, numRuns: 1000 });
+    await fc.assert(property, { ...SEED, numRuns: 1000 });
   });
 });

@@ -4,7 +4,7 @@
  * and torn writes, because both use the same journal.)
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SlotLog, type Accepted } from '../../../../targets/multi-paxos/log.ts';
 import { LOG_FILE, SNAPSHOT_FILE, Storage } from '../../../../targets/multi-paxos/storage.ts';
 import { encodeRecord } from '../../../../targets/lib/storage/record.ts';
@@ -99,13 +99,13 @@ describe('multi-paxos storage', () => {
 });
 
 describe('multi-paxos log', () => {
-  it('should behave like a plain map after any writes and compactions', () => {
+  it('should behave like a plain map after any writes and compactions', async () => {
     const step = fc.record({
       from: fc.integer({ min: 1, max: 20 }),
       count: fc.integer({ min: 1, max: 4 }),
       compact: fc.nat(8),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const log = new SlotLog();
         const model = new Map<number, number>();

@@ -2,7 +2,7 @@
  * The log in memory, compared with the simplest model of it: a list without a prefix.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RaftLog, type Entry } from '../../../../targets/raft/log.ts';
 import { ofVoters } from '../../../../targets/raft/members.ts';
 
@@ -11,9 +11,9 @@ const MEMBERS = ofVoters(['n1', 'n2', 'n3']);
 const entries = (terms: readonly number[]): Entry[] => terms.map((term) => ({ term, command: null }));
 
 describe('raft log', () => {
-  it('should behave like a plain list after any writes and compactions', () => {
+  it('should behave like a plain list after any writes and compactions', async () => {
     const step = fc.record({ back: fc.nat(5), count: fc.nat(5), compact: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const log = new RaftLog(MEMBERS);
         const model: number[] = [];

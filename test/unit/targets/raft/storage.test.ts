@@ -3,7 +3,7 @@
  * cannot cause stops the node with a message that names the remedy.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeDisk } from '../../../../harness/node/program.ts';
 import type { Entry } from '../../../../targets/raft/log.ts';
 import { ofVoters } from '../../../../targets/raft/members.ts';
@@ -76,7 +76,7 @@ describe('raft storage', () => {
   it('should recover an earlier state from a file that is cut off at any byte', async () => {
     const { bytes, histories } = await someFile();
     await fc.assert(
-      fc.asyncProperty(fc.nat(bytes.length), async (length) => {
+      fc.property(fc.nat(bytes.length), async (length) => {
         const { disk, state } = memoryDisk(new Map([[LOG_FILE, bytes.slice(0, length)]]));
         const storage = await Storage.open(disk, MEMBERS);
         assert.ok(histories.includes(describeLog(storage)), `cut at ${length}`);
@@ -101,7 +101,7 @@ describe('raft storage', () => {
   it('should refuse a file with any changed byte, also in the last record', async () => {
     const { bytes } = await someFile();
     await fc.assert(
-      fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (at, mask) => {
+      fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (at, mask) => {
         const damaged = bytes.map((byte, index) => (index === at ? byte ^ mask : byte));
         await assert.rejects(
           Storage.open(memoryDisk(new Map([[LOG_FILE, damaged]])).disk, MEMBERS),

@@ -3,7 +3,7 @@
  * be found cheaply.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineModel, models, type Model } from '../../../../../checkers/index.ts';
 import type { Calls } from '../../../../../checkers/linearizable/calls.ts';
 import { Clusters } from '../../../../../checkers/linearizable/explain/clusters.ts';
@@ -78,8 +78,8 @@ describe('Minimizer', () => {
     .uniqueArray(fc.nat(2 * VALUES - 1), { minLength: 1, maxLength: 4 })
     .map((some) => some.sort((a, b) => a - b));
 
-  it('should keep the calls that are impossible together, wherever they are, and no other', () => {
-    fc.assert(
+  it('should keep the calls that are impossible together, wherever they are, and no other', async () => {
+    await fc.assert(
       fc.property(someCalls, (guilty) => {
         assert.deepEqual(new Minimizer(calls, machine, impossible(guilty)).minimize(), core(guilty));
         const needed = guilty.at(-1);

@@ -2,7 +2,7 @@
  * The timeline: at each position the same calls are open, whether a search comes forward or back.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NEVER, type Calls } from '../../../../../checkers/linearizable/calls.ts';
 import { hasBit } from '../../../../../checkers/linearizable/frontier/open-calls.ts';
 import { NO_CALL, Timeline } from '../../../../../checkers/linearizable/frontier/timeline.ts';
@@ -57,7 +57,7 @@ function recorded(name: string, clients: number): { readonly calls: Calls; reado
 describe('Timeline', () => {
   for (const name of ['register', 'cas-register', 'fifo-queue', 'a model that declares nothing']) {
     for (const clients of [2, 32, 33, 70]) {
-      it(`should have the same calls open at a place, wherever it comes from: ${name}, ${clients} clients`, () => {
+      it(`should have the same calls open at a place, from any direction: ${name}, ${clients} clients`, async () => {
         const { calls, machine } = recorded(name, clients);
         const forward = new Timeline(calls, machine, OPTIONS);
         const expected = [openNow(forward, calls)];
@@ -69,7 +69,7 @@ describe('Timeline', () => {
         assert.equal(forward.returns, calls.completed);
         assert.ok(forward.open.words >= Math.floor(clients / 40));
         const walked = new Timeline(calls, machine, OPTIONS);
-        fc.assert(
+        await fc.assert(
           fc.property(fc.array(fc.nat(forward.returns), { maxLength: 20 }), (walk) => {
             for (const position of walk) {
               walked.moveTo(position);

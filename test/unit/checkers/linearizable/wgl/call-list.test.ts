@@ -1,6 +1,6 @@
 /** The list from which the search takes calls out, and into which it puts them back. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { recordCalls } from '../../../../../checkers/linearizable/record.ts';
 import { CallList } from '../../../../../checkers/linearizable/wgl/call-list.ts';
 import { history, type Entry } from '../../histories.ts';
@@ -32,7 +32,7 @@ describe('CallList', () => {
     assert.deepEqual(contents(list), all);
   });
 
-  it('should be restored when all calls are put back in reverse order', () => {
+  it('should be restored when all calls are put back in reverse order', async () => {
     const CALLS = 60;
     const entries = [
       ...Array.from({ length: CALLS }, (_, process): Entry => [process, 'invoke', 'read']),
@@ -40,7 +40,7 @@ describe('CallList', () => {
     ];
     const calls = recordCalls(history(...entries));
     const order = fc.uniqueArray(fc.nat(CALLS - 1), { maxLength: CALLS });
-    fc.assert(
+    await fc.assert(
       fc.property(order, (lifted) => {
         const list = new CallList(calls);
         const all = contents(list);

@@ -2,14 +2,14 @@
  * Compares the set of configurations with a set of strings, which is obviously correct.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Configurations } from '../../../../../checkers/linearizable/wgl/configurations.ts';
 
 describe('Configurations', () => {
-  it('should remember sets of calls with states exactly as a set of strings does', () => {
+  it('should remember sets of calls with states exactly as a set of strings does', async () => {
     const edges = fc.constantFrom(0, 5, 31, 32, 63, 64, 99, 100, 131, 132, 139);
     const walk = fc.array(fc.record({ call: edges, state: fc.nat(2) }), { minLength: 1, maxLength: 400 });
-    fc.assert(
+    await fc.assert(
       fc.property(walk, (moves) => {
         const reached = new Configurations(100, 40);
         const calls = new Set(Array.from({ length: 70 }, (_, call) => call));

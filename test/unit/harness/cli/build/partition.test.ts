@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listReachable, partition } from '../../../../../harness/cli/build/partition.ts';
 
 const SIZE = 12;
@@ -20,7 +20,7 @@ describe('the chunks of the package', () => {
     );
   });
 
-  it('should have no cycle, keep code in its folder, and give a root only its own modules', () => {
+  it('should have no cycle, keep code in its folder, and give a root only its own modules', async () => {
     const property = fc.property(modules, indexes, (all, roots) => {
       const graph = new Map(all.map(({ imports }, at) => [at, imports.filter((other) => other < at)]));
       const chunks = partition(
@@ -45,6 +45,6 @@ describe('the chunks of the package', () => {
         assert.deepEqual(new Set(loaded), listReachable(graph, [root]));
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });

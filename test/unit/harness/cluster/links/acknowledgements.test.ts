@@ -1,6 +1,6 @@
 /** Acknowledgements stay correct for the sender while messages are lost and duplicated. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Acknowledgements } from '../../../../../harness/cluster/links/acknowledgements.ts';
 import { decodeFrame, encodeFrame, FRAME, framesIn } from '../../../../../harness/node/network/frames.ts';
 
@@ -54,33 +54,37 @@ describe('acknowledgements', () => {
     assert.deepEqual(counts(acknowledgements.pass(ack(120))), [{ bytes: 70 }]);
   });
 
-  it('should reach the number of sent bytes when all is read, and never decrease', () => {
+  it('should reach the number of sent bytes when all is read, and never decrease', async () => {
     const message = fc.record({
       bytes: fc.integer({ min: 1, max: 50 }),
       fate: fc.constantFrom('as is', 'lost', 'copy'),
     });
-    fc.assert(
-      fc.property(fc.array(message, { minLength: 1 }), fc.infiniteStream(fc.nat(60)), (messages, steps) => {
-        const acknowledgements = new Acknowledgements();
-        let [sent, received, read, told] = [0, 0, 0, 0];
-        const hear = (bytes: Buffer | undefined): void => {
-          for (const count of counts(bytes) as { bytes: number }[]) {
-            assert.ok(count.bytes >= told && count.bytes <= sent);
-            told = count.bytes;
+    await fc.assert(
+      fc.property(
+        fc.array(message, { minLength: 1 }),
+        fc.iterator(fc.nat(60), { minLength: Infinity }),
+        (messages, steps) => {
+          const acknowledgements = new Acknowledgements();
+          let [sent, received, read, told] = [0, 0, 0, 0];
+          const hear = (bytes: Buffer | undefined): void => {
+            for (const count of counts(bytes) as { bytes: number }[]) {
+              assert.ok(count.bytes >= told && count.bytes <= sent);
+              told = count.bytes;
+            }
+          };
+          for (const { bytes, fate } of messages) {
+            const [arrives, stands] = [fate === 'lost' ? 0 : bytes, fate === 'copy' ? 0 : bytes];
+            received += arrives;
+            sent += stands;
+            acknowledgements.left(arrives, stands);
+            hear(acknowledgements.owed());
+            read = Math.min(received, read + Number(steps.next().value));
+            hear(acknowledgements.pass(ack(read)));
           }
-        };
-        for (const { bytes, fate } of messages) {
-          const [arrives, stands] = [fate === 'lost' ? 0 : bytes, fate === 'copy' ? 0 : bytes];
-          received += arrives;
-          sent += stands;
-          acknowledgements.left(arrives, stands);
-          hear(acknowledgements.owed());
-          read = Math.min(received, read + Number(steps.next().value));
-          hear(acknowledgements.pass(ack(read)));
-        }
-        hear(acknowledgements.pass(ack(received)));
-        assert.equal(told, sent);
-      }),
+          hear(acknowledgements.pass(ack(received)));
+          assert.equal(told, sent);
+        },
+      ),
     );
   });
 });

@@ -1,6 +1,6 @@
 /** The token bucket with a fake clock. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TokenBucket } from '../../../../../harness/cluster/links/token-bucket.ts';
 
 describe('token bucket', () => {
@@ -18,9 +18,9 @@ describe('token bucket', () => {
     assert.deepEqual(bucket.reserve(10, 5), { count: 10, due: 26 });
   });
 
-  it('should never exceed the rate by more than a burst, and reach it', () => {
+  it('should never exceed the rate by more than a burst, and reach it', async () => {
     const rates = fc.integer({ min: 1000, max: 1_000_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(rates, fc.array(fc.integer({ min: 1, max: 65_536 }), { minLength: 1 }), (rate, sizes) => {
         const bucket = new TokenBucket(rate, 0);
         const burst = Math.max(256, rate / 20);

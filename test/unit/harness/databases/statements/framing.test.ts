@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFraming } from '../../../../../harness/databases/framing.ts';
 import { HttpFraming } from '../../../../../harness/databases/http/framing.ts';
 import { PostgresFraming } from '../../../../../harness/databases/postgres/framing.ts';
@@ -26,10 +26,10 @@ function converse(framing, turns, sizes = [Infinity]) {
   });
 }
 
-function assertAnyChunks(Framing, turns, expected) {
+async function assertAnyChunks(Framing, turns, expected) {
   assert.deepEqual(converse(new Framing(), turns), expected);
   const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (given) => assert.deepEqual(converse(new Framing(), turns, given), expected)),
     { seed: 1, numRuns: 50 },
   );
@@ -53,7 +53,7 @@ describe("the framing of PostgreSQL's protocol", () => {
     [message('p', 'hunter2\0'), message('R', int(0, 4)) + message('Z', 'I')],
   ];
 
-  it('should find statements, transactions and commits in chunks of any size', () => {
+  it('should find statements, transactions and commits in chunks of any size', async () => {
     const turns = [
       ...LOGIN,
       [message('Q', 'BEGIN\0'), done('BEGIN', 'T')],
@@ -67,7 +67,7 @@ describe("the framing of PostgreSQL's protocol", () => {
       [message('Q', 'SELECT big\0'), message('D', values('x'.repeat(9000))) + done('SELECT 1', 'I')],
       [message('Q', 'DELETE FROM u\0'), message('E', 'SERROR\0Mno u\0\0') + message('Z', 'I')],
     ];
-    assertAnyChunks(PostgresFraming, turns, [
+    await assertAnyChunks(PostgresFraming, turns, [
       'BEGIN → BEGIN [inside]',
       'SELECT n FROM t WHERE k = $1 -- tea → SELECT 1: 7 [inside]',
       'UPDATE t SET n = $1 -- 6 → UPDATE 1 [inside]',
@@ -173,7 +173,7 @@ describe("the framing of Redis's protocol", () => {
   const command = (...words) =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 
-  it('should find commands, transactions and commits in chunks of any size', () => {
+  it('should find commands, transactions and commits in chunks of any size', async () => {
     const turns = [
       [command('auth', 'hunter2'), '+OK\r\n'],
       [command('set', 'a', '1') + command('get', 'b'), '+OK\r\n$-1\r\n'],
@@ -184,7 +184,7 @@ describe("the framing of Redis's protocol", () => {
       [command('hgetall', 'h'), `>3\r\n+message\r\n+news\r\n+hi\r\n%1\r\n+k\r\n*0\r\n`],
       [command('incr', 'h'), '-WRONGTYPE no\r\n'],
     ];
-    assertAnyChunks(RedisFraming, turns, [
+    await assertAnyChunks(RedisFraming, turns, [
       'AUTH *** → OK',
       'SET a 1 → OK [commit]',
       'GET b → nil',
@@ -231,7 +231,7 @@ describe('the framing of HTTP', () => {
     );
   const OK = 'HTTP/1.1 200 OK';
 
-  it('should show method, path and body without secrets, and take all but reads for commits', () => {
+  it('should show method, path and body without secrets, and take all but reads for commits', async () => {
     const turns = [
       [message('GET /rates?apiKey=hunter2 HTTP/1.1', '', ''), chunked(OK)],
       [
@@ -242,7 +242,7 @@ describe('the framing of HTTP', () => {
       [message('HEAD /a HTTP/1.1'), message(OK, '', 'Content-Length: 90\r\n')],
       [message('POST /b HTTP/1.1', '\0\x01') + message('DELETE /b HTTP/1.1'), message(OK) + message(OK)],
     ];
-    assertAnyChunks(HttpFraming, turns, [
+    await assertAnyChunks(HttpFraming, turns, [
       'GET /rates?apiKey=*** → 200',
       'POST /charges { "order": 7, "token": "***" } → 402 [commit]',
       'PUT /a {"a":1} → 204 [commit]',

@@ -1,6 +1,6 @@
 /** What mysql2 and MariaDB never send. test/integration/process/statements/mysql.test.ts has what they do send. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MysqlFraming } from '../../../../../harness/databases/mysql/framing.ts';
 import { findReply } from '../../../../../harness/databases/statements/decode.ts';
 
@@ -69,9 +69,9 @@ function converse(turns, { wanted = 0, offered = undefined, sizes = [Infinity] }
   return lines;
 }
 
-function assertAnyChunks(turns, expected, options = {}) {
+async function assertAnyChunks(turns, expected, options = {}) {
   assert.deepEqual(converse(turns, options), expected);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (sizes) =>
       assert.deepEqual(converse(turns, { ...options, sizes }), expected),
     ),
@@ -88,9 +88,9 @@ describe("the framing of MySQL's protocol", () => {
     assert.throws(() => new MysqlFraming().received(packet(0, error(1040, 'Too many'))), /not a greeting/);
   });
 
-  it('should read results without EOF packets, but only if both sides can', () => {
+  it('should read results without EOF packets, but only if both sides can', async () => {
     const rows = [join(1), column(LONG), string('7'), ok(0, INSIDE | MORE, 0xfe)];
-    assertAnyChunks(
+    await assertAnyChunks(
       [
         [
           query('CALL stock(); UPDATE item SET n = 1'),
@@ -107,12 +107,12 @@ describe("the framing of MySQL's protocol", () => {
       { wanted: CAN.noEof },
     );
     const withEof = [[query('SELECT 7'), response(join(1), column(LONG), eof(), string('7'), eof())]];
-    assertAnyChunks(withEof, ['SELECT 7 → SELECT 1: 7'], { wanted: CAN.noEof, offered: CAN.base });
+    await assertAnyChunks(withEof, ['SELECT 7 → SELECT 1: 7'], { wanted: CAN.noEof, offered: CAN.base });
   });
 
-  it('should leave out query attributes', () => {
+  it('should leave out query attributes', async () => {
     const attribute = join(int(STRING, 2), string('trace'));
-    assertAnyChunks(
+    await assertAnyChunks(
       [
         [command(3, 0, 1, 'DO 1'), response(ok())],
         [command(3, 1, 1, 0, 1, attribute, string('abc'), 'DO 2'), response(ok())],
@@ -140,11 +140,11 @@ describe("the framing of MySQL's protocol", () => {
     );
   });
 
-  it('should remember the types that are sent only once, and follow long data and cursors', () => {
+  it('should remember the types that are sent only once, and follow long data and cursors', async () => {
     const execute = (...rest) => command(0x17, int(4, 4), 0, int(1, 4), 0, ...rest);
     const row = join(0, 0, int(2 ** 32 - 5, 4));
     const withoutColumns = response(join(1, 0), eof(), row, eof());
-    assertAnyChunks(
+    await assertAnyChunks(
       [
         [
           command(0x16, 'SELECT f(?, ?)'),
@@ -165,21 +165,21 @@ describe("the framing of MySQL's protocol", () => {
     );
   });
 
-  it('should read a bulk that is sent before its statement is prepared, and skip progress reports', () => {
+  it('should read a bulk that is sent before its statement is prepared, and skip progress reports', async () => {
     const sql = 'INSERT INTO user (id, `password`) VALUES (?, ?)';
     const rows = [0, int(1, 4), 0, string('hunter2'), 2, 1];
     const bulk = command(0xfa, int(2 ** 32 - 1, 4), int(0x80, 2), int(LONG, 2), int(STRING, 2), ...rows);
     const described = response(prepared(1, 0, 2), column(STRING), column(STRING), eof());
-    assertAnyChunks(
+    await assertAnyChunks(
       [[join(command(0x16, sql), bulk), join(described, response(error(0xff_ff, ''), ok(2)))]],
       [`(prepare) ${sql} → ok`, `${sql} -- 1, ***, default, null → INSERT 2 [commit]`],
     );
   });
 
-  it("should not take a file's packets for commands when their numbers wrap around", () => {
+  it("should not take a file's packets for commands when their numbers wrap around", async () => {
     const sql = "LOAD DATA LOCAL INFILE 'f' INTO TABLE t";
     const file = Array.from({ length: 300 }, (_, at) => packet(at + 2, join(3, 'DO 1')));
-    assertAnyChunks(
+    await assertAnyChunks(
       [
         [query(sql), response(join(0xfb, 'f'))],
         [join(...file, packet(302, join())), response(ok(200))],

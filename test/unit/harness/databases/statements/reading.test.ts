@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { loadModule, parseSync } from 'libpg-query';
 import { tokenizeSql } from '../../../../../harness/base/sql.ts';
 import { HttpFraming } from '../../../../../harness/databases/http/framing.ts';
@@ -137,7 +137,7 @@ describe("the reading of PostgreSQL's statements", () => {
     assert.equal(read(`WITH b AS (${select(3000)}) DELETE FROM a`).kind, 'write');
   });
 
-  it('should accept a text that ends anywhere, and keep the tables that it has so far', () => {
+  it('should accept a text that ends anywhere, and keep the tables that it has so far', async () => {
     const property = fc.property(fc.constantFrom(...OF_ORMS, ...BY_HAND), fc.nat(), (sql, seed) => {
       const tokens = tokenizeSql(sql);
       const listNames = (count) =>
@@ -146,7 +146,7 @@ describe("the reading of PostgreSQL's statements", () => {
       const lost = listNames(seed % tokens.length).filter((name) => !listNames(Infinity).includes(name));
       assert.ok(lost.length <= 1, lost.join());
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
   });
 
   it('should hide secrets, and no other values', () => {

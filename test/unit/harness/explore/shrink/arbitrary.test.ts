@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from '../../../../../harness/api/fast-check.ts';
 import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
 import type { ShrinkRules } from '../../../../../harness/explore/shrink/rules.ts';
 import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
@@ -30,9 +30,9 @@ function requireWellFormed(scenario: Scenario): void {
 }
 
 describe('ScenarioArbitrary', () => {
-  it('should offer only well-formed scenarios, each simpler than the last', () => {
+  it('should offer only well-formed scenarios, each simpler than the last', async () => {
     let offered = 0;
-    let value = fc.sample(arbitrary(), { seed: 1, numRuns: 1 })[0] as Scenario;
+    let [value] = await fc.sample(arbitrary(), { seed: 1, numRuns: 1 });
     let context: unknown;
     // Takes every seventeenth scenario, so that all passes occur at all sizes.
     for (let taken = 0; taken < 60; taken++) {
@@ -51,11 +51,11 @@ describe('ScenarioArbitrary', () => {
   });
 
   /** The result of fast-check's shrinking for this property. */
-  function shrunk(
+  async function shrunk(
     fails: (scenario: Scenario) => boolean,
     first?: Scenario,
     rules: ShrinkRules = RULES,
-  ): Scenario {
+  ): Promise<Scenario> {
     const scenarios =
       first === undefined
         ? arbitrary()
@@ -65,13 +65,13 @@ describe('ScenarioArbitrary', () => {
             () => true,
           );
     const property = fc.property(scenarios, (scenario) => !fails(scenario));
-    const { counterexample } = fc.check(property, { seed: 1, numRuns: 1 });
+    const { counterexample } = await fc.check(property, { seed: 1, numRuns: 1 });
     assert.ok(counterexample !== null);
     return counterexample[0];
   }
 
-  it('should end with only the final operations if everything fails', () => {
-    const scenario = shrunk(() => true);
+  it('should end with only the final operations if everything fails', async () => {
+    const scenario = await shrunk(() => true);
     const { operations, faults: planned, nodes, concurrency, final, progressLimitMs, timeLimitMs } = scenario;
     assert.deepEqual(
       { operations, planned, nodes, concurrency, final, progressLimitMs, timeLimitMs },
@@ -90,12 +90,12 @@ describe('ScenarioArbitrary', () => {
     assert.equal(scenario.settings.loss, 0);
   });
 
-  it('should keep only the parts that the failure needs', () => {
+  it('should keep only the parts that the failure needs', async () => {
     const needed = ({ operations = [], faults: planned, nodes }: Scenario): boolean =>
       nodes.length >= 3 &&
       operations.filter(({ thread }) => thread === 0).length >= 2 &&
       planned.some(({ plan, start, end }) => plan.family === 'kill' && end - start >= 100);
-    const { operations = [], faults: planned, nodes, concurrency } = shrunk(needed);
+    const { operations = [], faults: planned, nodes, concurrency } = await shrunk(needed);
     assert.deepEqual(nodes, ['n1', 'n2', 'n3']);
     assert.equal(concurrency, 1);
     assert.deepEqual(
@@ -111,7 +111,7 @@ describe('ScenarioArbitrary', () => {
     );
   });
 
-  it('should drop the options, rare paths and late messages that the failure does not need', () => {
+  it('should drop the options, rare paths and late messages that the failure does not need', async () => {
     const rule = {
       types: ['ack', 'vote'],
       chance: 1,
@@ -131,29 +131,29 @@ describe('ScenarioArbitrary', () => {
       'page' in options &&
       rarePaths >= 0.25 &&
       late.some(({ types, mostMs }) => Array.isArray(types) && types.includes('vote') && mostMs >= 200);
-    const some = shrunk(needed, drawn);
+    const some = await shrunk(needed, drawn);
     assert.deepEqual([some.options, some.rarePaths], [{ page: 7 }, 0.25]);
     assert.deepEqual(some.settings.late, [{ ...rule, types: ['vote'], mostMs: 200, untilMs: 0 }]);
-    const none = shrunk(() => true, drawn);
+    const none = await shrunk(() => true, drawn);
     assert.deepEqual([none.options, none.rarePaths, none.settings.late], [undefined, undefined, undefined]);
   });
 
-  it('should lower a limit that was not drawn, if fewer operations then suffice', () => {
+  it('should lower a limit that was not drawn, if fewer operations then suffice', async () => {
     const overflows = ({ options, operations = [] }: Scenario): boolean =>
       operations.length > Number(options?.['page'] ?? 20);
     const ranges = {
       other: { page: { least: 1, most: 20 } },
       [madeUp('1').workload]: { batch: { least: 1, most: 9 }, page: { least: 2, most: 20 } },
     };
-    const { options, operations } = shrunk(overflows, madeUp('1'), { ...RULES, ranges });
+    const { options, operations } = await shrunk(overflows, madeUp('1'), { ...RULES, ranges });
     assert.deepEqual([options, operations?.length], [{ page: 2 }, 3]);
   });
 
-  it('should try another seed if a simpler scenario passes with its own', () => {
+  it('should try another seed if a simpler scenario passes with its own', async () => {
     // Without any one of these, the seed decides whether the scenario fails.
     const lucky = ({ seed, operations = [] }: Scenario): boolean =>
       operations.length > 1 && (operations.length === 200 || (Number(seed) + operations.length) % 3 === 0);
-    assert.equal(shrunk(lucky).operations?.length, 2);
+    assert.equal((await shrunk(lucky)).operations?.length, 2);
   });
 
   it('should stop when the time is over', () => {
@@ -162,9 +162,9 @@ describe('ScenarioArbitrary', () => {
     assert.equal([...stopped.shrink(madeUp('1'))].length, 10);
   });
 
-  it('should generate the same for the same seed of fast-check, and something else for another', () => {
-    const of = (seed: number): Scenario | undefined => fc.sample(arbitrary(), { seed, numRuns: 1 })[0];
-    assert.deepEqual(of(1), of(1));
-    assert.notDeepEqual(of(1), of(2));
+  it('should generate the same for the same seed of fast-check, and something else for another', async () => {
+    const sample = (seed: number): Promise<Scenario[]> => fc.sample(arbitrary(), { seed, numRuns: 1 });
+    assert.deepEqual(await sample(1), await sample(1));
+    assert.notDeepEqual(await sample(1), await sample(2));
   });
 });

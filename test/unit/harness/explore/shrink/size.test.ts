@@ -1,6 +1,6 @@
 /** What shrinking returns: never more than it got, with faults that processes have, and after few runs. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { shrinkReal } from '../../../../../harness/explore/shrink/real/real.ts';
 import { hashScenario } from '../../../../../harness/explore/shrink/candidate-runner.ts';
@@ -47,7 +47,7 @@ describe('the size of a shrunk run', () => {
   for (const [where, shrinker] of Object.entries(shrinkers))
     it(`should never be above that of the given run ${where}, whenever shrinking stops`, async () => {
       let smaller = 0;
-      const property = fc.asyncProperty(fc.nat(), fc.integer({ min: 1, max: 12 }), async (seed, runsMax) => {
+      const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 12 }), async (seed, runsMax) => {
         const given = { ...WHOLE, seed: String(seed) };
         const first = run(given, given);
         const stop = new AbortController();

@@ -1,6 +1,6 @@
 /** Records of whole calls, and other names for fields: what they become, and when the user must choose. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ReadOptions } from '../../../../../harness/history/formats/read.ts';
 import { parseHistory } from '../parse.ts';
 import { pairCalls, precedes } from '../../../../../harness/history/operation.ts';
@@ -105,7 +105,7 @@ describe('records of whole calls', () => {
     assert.deepEqual(times(lines({ op: 'get', startMs: 1, endMs: 2.5 })), [1e6, 2.5e6]);
   });
 
-  it('should precede each other only by their times, or within a client', () => {
+  it('should precede each other only by their times, or within a client', async () => {
     const plans = fc.array(fc.tuple(fc.nat(3), fc.nat(1), fc.nat(2), fc.nat(5)), {
       minLength: 1,
       maxLength: 14,
@@ -137,7 +137,7 @@ describe('records of whole calls', () => {
         }
       }
     });
-    fc.assert(property, { seed: 38, numRuns: 300 });
+    await fc.assert(property, { seed: 38, numRuns: 300 });
   });
 });
 

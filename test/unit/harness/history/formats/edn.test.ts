@@ -2,7 +2,7 @@
  * EDN, form by form: the JSON for each, errors, and that reading reverses writing.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readEdn } from '../../../../../harness/history/formats/edn/reader.ts';
 import { writeEdn } from '../edn-writer.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
@@ -121,8 +121,8 @@ describe('EDN', () => {
     assert.deepEqual(lines('[1]\n;2'), [[1, 1]]);
   });
 
-  it('should read back any JSON that it wrote', () => {
-    fc.assert(
+  it('should read back any JSON that it wrote', async () => {
+    await fc.assert(
       fc.property(anyJson, (value) => assert.deepEqual(read(writeEdn(value)), [value])),
       { numRuns: 500 },
     );

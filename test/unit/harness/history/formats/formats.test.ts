@@ -2,7 +2,7 @@
  * In every format, reading a written history gives the same history, as far as the format can express it.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { findFormat, formats, type FormatName } from '../../../../../harness/history/formats/read.ts';
@@ -55,8 +55,8 @@ const written: Operation = { ...write, index: 1, time: 9, type: 'ok' };
 describe('history formats', () => {
   for (const { name } of formats) {
     if (name === 'plume') continue;
-    it(`should read back what it wrote as ${name}, recognised by content`, () => {
-      fc.assert(
+    it(`should read back what it wrote as ${name}, recognised by content`, async () => {
+      await fc.assert(
         fc.property(histories(expressible[name]), (history) => {
           const read = parseHistory(formatHistory(history, name), 'a file');
           assert.equal(read.format, name);
@@ -68,9 +68,9 @@ describe('history formats', () => {
   }
 
   for (const name of ['jepsen-edn', 'jepsen-json'] as const) {
-    it(`should read back independent tuples as ${name}`, () => {
+    it(`should read back independent tuples as ${name}`, async () => {
       const independent = { independent: true };
-      fc.assert(
+      await fc.assert(
         fc.property(histories(everything), (history) => {
           const text = formatHistory(history, name, independent);
           assert.deepEqual(parseHistory(text, 'a file', independent).history, history);

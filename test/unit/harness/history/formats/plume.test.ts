@@ -2,7 +2,7 @@
  * Plume's format for transactions: reading, errors, and that reading reverses writing.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { parseHistory } from '../parse.ts';
 import { formatHistory } from '../writers.ts';
@@ -90,9 +90,9 @@ describe('plume', () => {
     assert.equal(refusal(lines('r(1,1,1,1)')), 'accepted');
   });
 
-  it('should read back what it wrote', () => {
+  it('should read back what it wrote', async () => {
     const drawn = fc.array(fc.tuple(fc.nat(3), microOperations), { minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(drawn, (transactions) => {
         const made = history(...transactions.map(([session, value]) => transaction(session, 'ok', value)));
         const again = parseHistory(formatHistory(made, 'plume'), 'h');

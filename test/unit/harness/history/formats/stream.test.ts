@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HistoryBuilder } from '../../../../../harness/history/formats/builder.ts';
 import type { HistoryFormat } from '../../../../../harness/history/formats/format.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
@@ -55,8 +55,8 @@ describe('streaming histories', () => {
   const everything = { values: anyJson, keys: anyJson, errors: anyJson, times: true, nodes: true };
   const any = histories({ ...everything, nemesis: true, echo: false });
   for (const format of formats.filter(({ name }) => /^j/.test(name))) {
-    it(`should parse ${format.name} however it is cut`, () => {
-      fc.assert(
+    it(`should parse ${format.name} however it is cut`, async () => {
+      await fc.assert(
         fc.property(any, (made) => {
           assert.deepEqual(byLine(format, formatHistory(made, format.name)), made);
         }),

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json } from '../../../../../harness/base/json.ts';
 import {
   DamagedFrame,
@@ -28,9 +28,9 @@ function cut(bytes: Buffer, sizes: readonly number[]): Buffer[] {
 }
 
 describe('frames', () => {
-  it('should come out as they went in, however the bytes were cut', () => {
+  it('should come out as they went in, however the bytes were cut', async () => {
     const bodies = fc.array(fc.jsonValue({ maxDepth: 2 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, fc.array(fc.integer({ min: 1, max: 40 })), (messages, sizes) => {
         const sent = messages.map((message) => JSON.parse(JSON.stringify(message)) as Json);
         const bytes = Buffer.concat(sent.map((body) => encodeFrame(FRAME.message, body)));
@@ -57,10 +57,10 @@ describe('frames', () => {
     assert.throws(() => new FrameSplitter().push(header), /claims 16777217 bytes/);
   });
 
-  it('should detect any single damaged bit behind the checksum', () => {
+  it('should detect any single damaged bit behind the checksum', async () => {
     const frame = encodeFrame(FRAME.message, { term: 3, entry: 'x' });
     assert.deepEqual(decodeFrame(frame).body, { term: 3, entry: 'x' });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), (place) => {
         const other = damaged(frame, place);
         assert.equal(

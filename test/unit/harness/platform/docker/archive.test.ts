@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { demultiplex, tarOf, unpack, unpackLive } from '../../../../../harness/platform/docker/archive.ts';
 
 function frame(stream: 1 | 2, payload: string): Buffer {
@@ -19,8 +19,8 @@ describe('docker archive', () => {
   beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'splitbrain-test-'))));
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  it('should join the streams of an output into one text, in order', () => {
-    fc.assert(
+  it('should join the streams of an output into one text, in order', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.constantFrom(1, 2), fc.string({ unit: 'grapheme' }))), (frames) => {
         const output = Buffer.concat(frames.map(([stream, payload]) => frame(stream, payload)));
         assert.equal(demultiplex(output), frames.map(([, payload]) => payload).join(''));

@@ -1,6 +1,6 @@
 /** Packet filter rules, derived from the present state of the links. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { redirectsOf, rulesOf } from '../../../../../harness/platform/docker/rules.ts';
 
 const ADDRESSES = new Map([
@@ -32,9 +32,9 @@ describe('docker rules', () => {
     assert.equal(rulesOf('n3', [FIRST_CUT], ADDRESSES, false), rulesOf('n3', [], ADDRESSES, false));
   });
 
-  it('should have one rule for each cut that affects the node', () => {
+  it('should have one rule for each cut that affects the node', async () => {
     const links = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => ({ from, to })));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.subarray(links), fc.constantFrom(...NODES), (cuts, node) => {
         const touching = cuts.filter(({ from, to }) => from === node || to === node);
         const drops = rulesOf(node, cuts, ADDRESSES, false).match(/-j DROP/g) ?? [];

@@ -1,7 +1,7 @@
 /** The interpreter: which client gets an operation and when, and the order of the records. */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Completion } from '../../../../../harness/client/client.ts';
 import { ClientWorker } from '../../../../../harness/client/worker.ts';
 import { Workers } from '../../../../../harness/generator/context.ts';
@@ -110,7 +110,7 @@ describe('interpreter', () => {
   it('should never give a process two operations at once, nor reuse a process that ended in info', async () => {
     const outcomes = fc.array(fc.constantFrom<Completion['type']>('ok', 'fail', 'info'), { minLength: 1 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         outcomes,
         fc.integer({ min: 1, max: 4 }),
         fc.boolean(),

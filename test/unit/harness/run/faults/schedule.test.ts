@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quickOutcomes, simulate } from '../../../../../harness/generator/index.ts';
 import { canonical } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
@@ -70,8 +70,8 @@ describe('generateSchedule', () => {
     assert.deepEqual(plans(['kill']), plans(['kill', 'pause', 'partition']));
   });
 
-  it('should separate faults of one family, end them in time, and number them in order', () => {
-    fc.assert(
+  it('should separate faults of one family, end them in time, and number them in order', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1000, max: 60_000 }), (seed, limitMs) => {
         const schedule = draw(seed, ['partition', 'kill', 'pause'], limitMs);
         schedule.forEach((fault, index) => {

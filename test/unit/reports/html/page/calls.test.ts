@@ -1,6 +1,6 @@
 /** Lanes, binary search, filters and merged pixels: what the timeline draws, without a canvas. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pairCalls, type Operation } from '../../../../../harness/history/operation.ts';
 import { CallTable, OUTCOMES } from '../../../../../reports/html/page/call-table.ts';
 import { lowerBound } from '../../../../../harness/base/searching.ts';
@@ -25,7 +25,7 @@ function callsOf(history: readonly Operation[], concurrency: number) {
 }
 
 describe('calls on the timeline', () => {
-  it('should pair entries like the checkers do, even in a damaged history', () => {
+  it('should pair entries like the checkers do, even in a damaged history', async () => {
     const entries = fc.array(
       fc.tuple(fc.constantFrom(0, 1, 'nemesis'), fc.constantFrom('invoke', ...OUTCOMES)),
       { size: 'medium' },
@@ -37,7 +37,7 @@ describe('calls on the timeline', () => {
         pairCalls(history),
       );
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('should put every process into the lane of its thread', () => {
@@ -49,13 +49,13 @@ describe('calls on the timeline', () => {
     assert(calls.every(({ invoke, lane }) => lane === Number(invoke.process) % 10));
   });
 
-  it('should never let two calls of a lane overlap, whatever the numbers of the processes', () => {
+  it('should never let two calls of a lane overlap, whatever the numbers of the processes', async () => {
     const process = fc.record({
       id: fc.nat(1000),
       from: fc.nat(100),
       length: fc.integer({ min: 1, max: 50 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(process, { selector: ({ id }) => id }),
         fc.integer({ min: 1, max: 5 }),
@@ -98,8 +98,8 @@ describe('calls on the timeline', () => {
     assert.equal(callAt(lane, 30, 3), undefined);
   });
 
-  it('should search like a linear search', () => {
-    fc.assert(
+  it('should search like a linear search', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 50 })),
         fc.integer({ min: -1, max: 51 }),
@@ -172,8 +172,8 @@ describe('merged pixels', () => {
     );
   });
 
-  it('should cover each painted pixel once and no other, also at the edges', () => {
-    fc.assert(
+  it('should cover each painted pixel once and no other, also at the edges', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.integer({ min: -5, max: 25 }), fc.nat(2))), (marks) => {
         const pixels = new Int8Array(20).fill(-1);
         for (const [at, rank] of marks) keepWorst(pixels, at, at + 0.5, rank);

@@ -1,6 +1,6 @@
 /** Columns: whatever goes in comes out. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import {
@@ -33,8 +33,8 @@ const operation: fc.Arbitrary<Operation> = fc.record(
 );
 
 describe('columns of the page', () => {
-  it('should give back the history that was packed, through JSON', () => {
-    fc.assert(
+  it('should give back the history that was packed, through JSON', async () => {
+    await fc.assert(
       fc.property(fc.array(operation), (history) => {
         const packed = JSON.parse(JSON.stringify(packHistory(history))) as ReturnType<typeof packHistory>;
         assert.deepEqual(unpackHistory(packed), history);

@@ -1,10 +1,10 @@
 /** Room on the timeline for the calls that a problem names. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { laneHeights, periodAround, spreadOut } from '../../../../../reports/html/page/marked.ts';
 
 describe('marked calls', () => {
-  it('should lie side by side within the plot, each wide enough to see', () => {
+  it('should lie side by side within the plot, each wide enough to see', async () => {
     const times = fc.array(fc.integer({ min: -50, max: 250 }), { maxLength: 20 });
     const property = fc.property(times, (unsorted) => {
       const ends = unsorted.toSorted((a, b) => a - b);
@@ -18,7 +18,7 @@ describe('marked calls', () => {
         free = to;
       }
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('should stay true to scale where there is room', () => {

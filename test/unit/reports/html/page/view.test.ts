@@ -1,6 +1,6 @@
 /** The time view, its ticks, and the statistics over it. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { placeCalls } from '../../../../../reports/html/page/calls.ts';
 import { bucketOf, byCompletion, toBuckets } from '../../../../../reports/html/page/stats.ts';
 import { faultRows } from '../../../../../reports/html/page/fault-rows.ts';
@@ -14,13 +14,13 @@ import {
 import { sampleRecord } from '../../../../support/run-record.ts';
 
 describe('time view', () => {
-  it('should stay within its bounds whatever is asked of it', () => {
+  it('should stay within its bounds whatever is asked of it', async () => {
     const step = fc.tuple(
       fc.constantFrom('zoom', 'pan', 'show'),
       fc.double({ min: -3, max: 3, noNaN: true }),
       fc.double({ min: 0, max: 1, noNaN: true }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), fc.constantFrom(0, -5e9, 12e9), (steps, min) => {
         const view = new TimeView(30e9, min);
         for (const [kind, amount, share] of steps) {

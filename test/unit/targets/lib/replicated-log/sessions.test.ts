@@ -2,7 +2,7 @@
  * The state machine: the effect of commands, duplicates that change nothing, and complete snapshots.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json, JsonObject } from '../../../../../harness/base/json.ts';
 import { AuditedMachine } from '../../../../../targets/lib/replicated-log/audit.ts';
 import {
@@ -142,7 +142,7 @@ describe('replicated store', () => {
     assert.deepEqual(machine.apply(7, write(4)), DONE);
   });
 
-  it('should behave the same after a snapshot at any point', () => {
+  it('should behave the same after a snapshot at any point', async () => {
     const key = fc.constantFrom('x', 'y');
     const once = fc.option(fc.record({ session: fc.integer({ min: 1, max: 4 }), sequence: fc.nat(5) }));
     const commands = fc.oneof(
@@ -156,7 +156,7 @@ describe('replicated store', () => {
         .tuple(fc.constantFrom<UpdateName>('add', 'remove'), fc.nat(2), once)
         .map(([f, v, o]) => command(f, SET, v, o)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(commands), fc.array(commands), (before, after) => {
         const original = new AuditedMachine(new SessionStore(2), recording().context);
         const restored = new AuditedMachine(new SessionStore(2), recording().context);

@@ -1,6 +1,6 @@
 /** The bound for loads, with hot keys, weights and nodes that leave. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BoundedLoads } from '../../../../../targets/lib/rings/bounded-loads.ts';
 import { HashRing } from '../../../../../targets/lib/rings/ring.ts';
 
@@ -8,9 +8,9 @@ const KEYS = Array.from({ length: 300 }, (_, index) => `key/${index}`);
 const names = (count) => Array.from({ length: count }, (_, index) => `n${index + 1}`);
 
 describe('bounded loads', () => {
-  it('should never give a node more than its bound, even if all load is for one key', () => {
+  it('should never give a node more than its bound, even if all load is for one key', async () => {
     const key = fc.constantFrom('hot', 'x', 'y', 'z');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { maxLength: 200 }), fc.constantFrom(0, 0.25, 1), (keys, epsilon) => {
         const loads = new BoundedLoads(new HashRing(names(5)), epsilon);
         keys.forEach((each, at) => {

@@ -1,6 +1,6 @@
 /** Jump consistent hashing, beside the algorithm as published. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jumpHash } from '../../../../../targets/lib/rings/jump.ts';
 
 describe('jump hash', () => {
@@ -15,8 +15,8 @@ describe('jump hash', () => {
     return bucket;
   }
 
-  it('should give the same buckets as the published algorithm', () => {
-    fc.assert(
+  it('should give the same buckets as the published algorithm', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 2 ** 32 - 1 }),
         fc.integer({ min: 1, max: 5000 }),

@@ -1,6 +1,6 @@
 /** The hash ring, beside a simple model of it, and the promises that make hashing consistent. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hash32, HashRing } from '../../../../../targets/lib/rings/ring.ts';
 
 const KEYS = Array.from({ length: 2000 }, (_, index) => `key/${index}`);
@@ -22,8 +22,8 @@ function modelOwners(nodes, virtualNodes, key) {
 }
 
 describe('hash ring', () => {
-  it('should find the nodes from the key on, in order, once each', () => {
-    fc.assert(
+  it('should find the nodes from the key on, in order, once each', async () => {
+    await fc.assert(
       fc.property(members, fc.constantFrom(1, 4, 20), fc.string(), (nodes, virtualNodes, key) => {
         const ring = new HashRing(nodes, { virtualNodes });
         const expected = modelOwners(nodes, virtualNodes, key);

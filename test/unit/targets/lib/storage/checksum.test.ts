@@ -3,13 +3,13 @@
  */
 import assert from 'node:assert/strict';
 import { crc32 as reference } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32, crc32OfValue } from '../../../../../targets/lib/storage/checksum.ts';
 
 describe('crc32', () => {
-  it("should equal another implementation's CRC-32", () => {
+  it("should equal another implementation's CRC-32", async () => {
     assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
-    fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.equal(crc32(bytes), reference(bytes))));
+    await fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.equal(crc32(bytes), reference(bytes))));
   });
 
   it('should cover the whole canonical text of a value, of any length', () => {
@@ -20,9 +20,9 @@ describe('crc32', () => {
     assert.equal(crc32OfValue({ b: 1, a: 2 }), reference('{"a":2,"b":1}'));
   });
 
-  it('should continue the checksum of earlier bytes', () => {
+  it('should continue the checksum of earlier bytes', async () => {
     const bytes = fc.uint8Array({ size: 'medium' });
     const continues = (a, b) => crc32(b, crc32(a)) === reference(Buffer.concat([a, b]));
-    fc.assert(fc.property(bytes, bytes, continues), { seed: 1 });
+    await fc.assert(fc.property(bytes, bytes, continues), { seed: 1 });
   });
 });

@@ -1,6 +1,6 @@
 /** A user's state on its way through a snapshot. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { raftNode } from '../../../../../targets/raft/group/node.ts';
 import { restoreState, saveState } from '../../../../../targets/raft/group/saved-state.ts';
 import { Fabric } from '../../../../support/targets/fabric.ts';
@@ -13,7 +13,7 @@ describe("a user's saved state", () => {
     assert.deepEqual([saveState(state), restoreState(state)], [state, state]);
   });
 
-  it('should restore any data', () => {
+  it('should restore any data', async () => {
     const data = fc.anything({
       withBigInt: true,
       withMap: true,
@@ -22,7 +22,7 @@ describe("a user's saved state", () => {
       withSparseArray: true,
     });
     const examples = [{ a: undefined }, [-0], [NaN], new Date(5), saveState(1n), { ['__proto__']: 1n }];
-    fc.assert(
+    await fc.assert(
       fc.property(data, (state) => assert.deepEqual(copy(state), state)),
       { seed: 1, numRuns: 500, examples: examples.map((state) => [state]) },
     );

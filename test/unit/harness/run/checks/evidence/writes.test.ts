@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Columns } from '../../../../../../harness/history/external/statement.ts';
 import { mayOverlap } from '../../../../../../harness/run/checks/evidence/accesses.ts';
 
@@ -42,8 +42,8 @@ describe('mayOverlap', () => {
     assert.equal(mayOverlap(ofStock({}), { table: 'orders', picks: {} }), false);
   });
 
-  it('should not depend on the order of its arguments', () => {
-    fc.assert(
+  it('should not depend on the order of its arguments', async () => {
+    await fc.assert(
       fc.property(anyAccess, anyAccess, (a, b) => mayOverlap(a, b) === mayOverlap(b, a)),
       { seed: 1, numRuns: 2000 },
     );

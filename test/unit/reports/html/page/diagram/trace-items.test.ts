@@ -1,6 +1,6 @@
 /** Items of a trace: found by time, filtered, put into words; and what they make of a node's lane. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLeading, spansOf } from '../../../../../../reports/html/page/diagram/node-spans.ts';
 import {
   isLost,
@@ -31,9 +31,9 @@ const message = (time: number, more: Partial<TraceItem> = {}): TraceItem =>
   at(time, { kind: 'message', to: 'n2', type: 'vote', content: { type: 'vote', term: 3 }, ...more });
 
 describe('items of a trace', () => {
-  it('should be found by time, messages as long as they are on their way', () => {
+  it('should be found by time, messages as long as they are on their way', async () => {
     const stretch = fc.tuple(fc.nat(100), fc.option(fc.nat(30), { freq: 9 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(stretch), fc.nat(100), fc.nat(50), (stretches, from, length) => {
         const all = stretches
           .map(([time, took]) => message(time, took === null ? {} : { end: time + took }))
