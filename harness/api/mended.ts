@@ -12,7 +12,7 @@ import { describeScenario } from '../explore/describe.ts';
 import { createLocalEvaluator } from '../explore/evaluate/local-evaluator.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
-import { readStoredRun } from '../explore/stored-run.ts';
+import { readStoredRun } from '../run/repro/stored-run.ts';
 import { runtimeFieldForSimulation, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 

@@ -10,7 +10,7 @@
 import type { Runtime } from '../cluster/cluster.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import type { StoredRun } from './stored-run.ts';
+import type { StoredRun } from '../run/repro/stored-run.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
 import { measureLengthMs, withShortGaps } from './shrink/simplify/timeline.ts';
 

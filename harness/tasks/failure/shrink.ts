@@ -7,7 +7,7 @@ import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
-import type { StoredRun } from '../../explore/stored-run.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
 import { pickTimedProblem } from '../../explore/shrink/pick-problem.ts';
 import { listGuesses } from '../../explore/shrink/guesses.ts';
 import { shrinkReal } from '../../explore/shrink/real/real.ts';

@@ -4,8 +4,8 @@
  */
 import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
-import type { HistoryComparison } from '../../explore/compare-histories.ts';
-import type { StoredRun } from '../../explore/stored-run.ts';
+import type { HistoryComparison } from '../../run/repro/compare-histories.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
 import type { Validity } from '../../history/checker.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { equal, type Json } from '../../base/json.ts';

@@ -8,7 +8,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { countNeighbours, makeNeighbour } from '../../explore/regression/neighbours.ts';
 import { listRegressionRequirements } from '../../explore/regression/regression.ts';
-import { readStoredRun } from '../../explore/stored-run.ts';
+import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
 import {

@@ -12,7 +12,7 @@ import {
   listRegressionPreconditions,
   listRegressionRequirements,
 } from '../../../../harness/explore/regression/regression.ts';
-import { readStoredRun } from '../../../../harness/explore/stored-run.ts';
+import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
 import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';

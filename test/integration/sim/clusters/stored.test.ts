@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { readStoredRun } from '../../../../harness/explore/stored-run.ts';
+import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
 import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';
 import { HARNESS } from '../../../../harness/simulator/application/tcp.ts';
 import { currentHost } from '../../../../harness/simulator/guard/host.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { restoreSecrets } from '../../../../../harness/base/secrets/operations.ts';
 import { learnVariables } from '../../../../../harness/base/secrets/variables.ts';
-import { compareHistories } from '../../../../../harness/explore/compare-histories.ts';
+import { compareHistories } from '../../../../../harness/run/repro/compare-histories.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import { recordTo } from '../../../../../harness/history/recorder.ts';
 

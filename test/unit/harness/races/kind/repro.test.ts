@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { selectFindings } from '../../../../../harness/explore/replay.ts';
+import { selectFindings } from '../../../../../harness/run/repro/replay.ts';
 import { listFailingRaces } from '../../../../../harness/history/external/races.ts';
 import { decodeFinding } from '../../../../../harness/history/findings/finding.ts';
 import { formatName } from '../../../../../harness/history/findings/key.ts';

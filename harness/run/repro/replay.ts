@@ -4,15 +4,15 @@
  * since the run was stored, and the user may ask for another runtime. The checks report such a mismatch before anything
  * starts, with the file and the field of the stored run that no longer fit.
  */
-import { didYouMean, UsageError } from '../base/errors.ts';
-import type { Runtime } from '../cluster/cluster.ts';
-import { requiredAbilities } from '../cluster/fault.ts';
-import { findRunTraits } from '../history/external/run-traits.ts';
-import { isNamed } from '../history/findings/finding.ts';
-import { formatName } from '../history/findings/key.ts';
-import { findKind } from '../run/kind.ts';
-import type { Testbed } from '../run/testbed.ts';
-import { simRuntime } from '../simulator/runtime.ts';
+import { didYouMean, UsageError } from '../../base/errors.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import { requiredAbilities } from '../../cluster/fault.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
+import { isNamed } from '../../history/findings/finding.ts';
+import { formatName } from '../../history/findings/key.ts';
+import { findKind } from '../kind.ts';
+import type { Testbed } from '../testbed.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
 import type { StoredRun } from './stored-run.ts';
 
 /**

@@ -3,11 +3,11 @@
  * for byte, so the comparison is of the lines of the history file. A difference means that the code has changed, or
  * that it is not deterministic. A hidden secret matches any text, because machines differ in the secrets they know.
  */
-import { formatLine } from '../history/formats/jsonl.ts';
-import type { History } from '../history/operation.ts';
+import { formatLine } from '../../history/formats/jsonl.ts';
+import type { History } from '../../history/operation.ts';
 import type { StoredRun } from './stored-run.ts';
-import { CREDENTIALS } from '../history/external/background.ts';
-import { matchesHidden } from '../base/passwords.ts';
+import { CREDENTIALS } from '../../history/external/background.ts';
+import { matchesHidden } from '../../base/passwords.ts';
 
 /** Earlier releases recorded each login in such an entry, which moved the indexes of all later entries. */
 const OLD_ENTRY = `"process":"nemesis","type":"info","f":"${CREDENTIALS}"`;

@@ -8,21 +8,20 @@
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { UsageError } from '../base/errors.ts';
-import { defined } from '../base/json.ts';
-import { restoreSecrets } from '../base/secrets/operations.ts';
-import { findRunTraits } from '../history/external/run-traits.ts';
-import { locateTarget } from '../run/checkout.ts';
-import { asksForFaults } from '../run/checks/requirements.ts';
-import { readRepro, type Repro } from '../run/repro/repro.ts';
-import { readStoredRepro } from '../run/repro/run-repro.ts';
-import { toScenario } from '../run/repro/stored-plan.ts';
-import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
-import { simRuntime } from '../simulator/runtime.ts';
-import { RUN_FILES } from '../store/directory.ts';
-import { loadRun } from '../store/load.ts';
-import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
-import type { Failure } from './evaluate/evaluate.ts';
+import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import { restoreSecrets } from '../../base/secrets/operations.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
+import { locateTarget } from '../checkout.ts';
+import { asksForFaults } from '../checks/requirements.ts';
+import { readRepro, type Repro } from './repro.ts';
+import { readStoredRepro } from './run-repro.ts';
+import { toScenario } from './stored-plan.ts';
+import type { RequestedFaults, Scenario } from './scenario.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
+import { RUN_FILES } from '../../store/directory.ts';
+import { loadRun } from '../../store/load.ts';
+import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
 
 /** The parts of an earlier run that a repetition needs. */
 export interface StoredRun {
