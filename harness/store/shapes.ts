@@ -88,11 +88,6 @@ const habitsShape = z.strictObject({
   impatience: z.strictObject({ share: z.number().min(0).max(1), lateMs: z.number().min(0) }).exactOptional(),
 } satisfies FieldShapes<Habits>);
 
-export const relatedNamesShape = z.object({
-  formerNames: z.array(z.string()).optional(),
-  cause: z.string().optional(),
-});
-
 const racesShape = z.strictObject({
   budgetMs: z.number().positive(),
   record: z.union([z.string().min(1), z.literal(true)]).exactOptional(),

@@ -15,7 +15,7 @@ import type { GateFinding } from './gate.ts';
 import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
 import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
-import { type Finding, groupByCause, isNamed, isSameFinding, listKeys } from '../history/findings/finding.ts';
+import { type Finding, groupByCause, isNamed, isSameFinding } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
@@ -83,8 +83,8 @@ function findKnown({ known }: Rules, run: RunFacts, finding: Finding): Header['k
 }
 
 /** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
-export function isKept({ kind, kept }: JournalEntry, finding: Finding): boolean {
-  const keys = listKeys(finding).flatMap((key) => [key, withoutPlace(key), { check: key.check }]);
+export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean {
+  const keys = [key, withoutPlace(key), { check: key.check }];
   return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
 }
 

@@ -16,7 +16,7 @@ import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
-import { relatedNamesShape, shownShape, environmentShape, runKindMarkShapes } from '../store/shapes.ts';
+import { shownShape, environmentShape, runKindMarkShapes } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
 import { hideInJson } from '../base/secrets/hide.ts';
 
@@ -141,7 +141,10 @@ const runShape = z.object({
   sentence: z.string().optional(),
   /** For each failure of a search for races: its own sentence, and the pairs of requests that have shown it. */
   findings: z
-    .record(z.string(), relatedNamesShape.extend({ sentence: z.string(), pairs: z.array(texts) }))
+    .record(
+      z.string(),
+      z.object({ sentence: z.string(), pairs: z.array(texts), cause: z.string().optional() }),
+    )
     .optional(),
   /** Why a search for races that has failed could not have passed either. */
   doubt: z.string().optional(),

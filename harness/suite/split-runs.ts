@@ -17,7 +17,7 @@ export interface RunPart extends RunLine {
 
 /** One of the run's `failures`, with what else its line knows of it. */
 export function readFinding({ findings }: Pick<RunLine, 'findings'>, failure: string): Finding {
-  return decodeFinding(failure, findings?.[failure]);
+  return decodeFinding(failure, findings?.[failure]?.cause);
 }
 
 /** The sentence under one of the run's failures. A journal has only that of the first, and those of findings. */

@@ -102,8 +102,6 @@ export interface Anomaly {
   readonly table?: string;
   /** If no request reads its data: the entry of the target's `ignore` that leaves it out, such as `access_log`. */
   readonly ignore?: string;
-  /** What earlier releases have called it. Known failures and regressions with such a name mean it too. */
-  readonly formerNames?: readonly Pick<Anomaly, 'kind' | 'origin'>[];
 }
 
 export interface TestName {
@@ -193,17 +191,16 @@ export function findRaceEntry(history: History): RaceEntry | undefined {
   return entry?.value as RaceEntry | undefined;
 }
 
-export interface Race extends Finding, Omit<RaceFinding, 'cause' | 'formerNames'> {
+export interface Race extends Finding, Omit<RaceFinding, 'cause'> {
   /** Whether it fails the run. A warning does in a strict search. */
   readonly fails: boolean;
 }
 
 /** The findings of each cause. Failures come before warnings, among the groups and within each. */
 export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findings' | 'strict'>): Race[][] {
-  const races = findings.map(({ cause, formerNames, ...rest }): Race => ({
+  const races = findings.map(({ cause, ...rest }): Race => ({
     ...rest,
     key: toKey(rest),
-    formerKeys: formerNames?.map(toKey),
     cause: cause && toKey(cause),
     fails: strict || rest.severity === 'failure',
   }));
@@ -220,9 +217,8 @@ export function listFailingRaces(history: History): KeptFinding[] | undefined {
   const failing = groupRaces(entry).flatMap((group) =>
     group
       .filter(({ fails }) => fails)
-      .map(({ key, formerKeys, requests, pairs, table = group[0].table }) => ({
+      .map(({ key, requests, pairs, table = group[0].table }) => ({
         key,
-        formerKeys,
         // A recorded request that has failed alone may need the starting state of its pair.
         requests: pairs.some(({ length }) => length === requests.length)
           ? requests

@@ -1,13 +1,11 @@
 /**
  * A finding of any search: one way in which a target fails. Excuses, regressions, `--finding` and the comparison with a
- * base commit all match it here. Released files have names in place of keys, and are decoded where they are read.
+ * base commit all match it here. Files have names in place of keys, and are decoded where they are read.
  */
 import { type FindingKey, type Triggers, covers, formatFailure, parseName, withoutPlace } from './key.ts';
 
 export interface Finding {
   readonly key: FindingKey;
-  /** Its keys in earlier releases, which users' files may still have. */
-  readonly formerKeys?: readonly FindingKey[] | undefined;
   /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */
   readonly cause?: FindingKey | undefined;
 }
@@ -38,26 +36,8 @@ export interface Sightings {
   readonly afterMs: number;
 }
 
-/** What journals and repros keep of a finding beside its name. */
-export interface RelatedNames {
-  readonly formerNames?: string[] | undefined;
-  readonly cause?: string | undefined;
-}
-
-export function decodeFinding(name: string, { formerNames, cause }: RelatedNames = {}): Finding {
-  return {
-    key: parseName(name),
-    formerKeys: formerNames?.map((former) => parseName(former)),
-    cause: cause === undefined ? undefined : parseName(cause),
-  };
-}
-
-export function encodeRelated({ formerKeys, cause }: Finding): RelatedNames {
-  return { formerNames: formerKeys?.map(formatFailure), cause: cause && formatFailure(cause) };
-}
-
-export function listKeys({ key, formerKeys = [] }: Finding): FindingKey[] {
-  return [key, ...formerKeys];
+export function decodeFinding(name: string, cause?: string): Finding {
+  return { key: parseName(name), cause: cause === undefined ? undefined : parseName(cause) };
 }
 
 /**
@@ -66,8 +46,7 @@ export function listKeys({ key, formerKeys = [] }: Finding): FindingKey[] {
  * @param faults the run's confirmed faults, as `family:kind`
  */
 export function isNamed(finding: Finding, name: string, faults?: readonly string[]): boolean {
-  const given = parseName(name, 'user');
-  return listKeys(finding).some((key) => covers(given, key, faults));
+  return covers(parseName(name, 'user'), finding.key, faults);
 }
 
 /** Whether one of the known failures means a run's failure of this name. */
@@ -76,10 +55,9 @@ export function isKnownFailure(known: readonly string[], name: string, faults?: 
   return known.some((one) => isNamed(finding, one, faults));
 }
 
-/** Whether another run has shown the same finding under this key, perhaps with other code or an earlier release. */
+/** Whether another run has shown the same finding under this key, perhaps with other code. */
 export function isSameFinding(finding: Finding, other: FindingKey): boolean {
-  const wanted = formatFailure(withoutPlace(other));
-  return listKeys(finding).some((key) => formatFailure(withoutPlace(key)) === wanted);
+  return formatFailure(withoutPlace(finding.key)) === formatFailure(withoutPlace(other));
 }
 
 /**

@@ -20,12 +20,14 @@ export interface FindingKey {
   readonly kind?: string | undefined;
   /** A message, a place in the code, or the data of a race. */
   readonly origin?: string | undefined;
-  /** For an uncaught error: `sell of shop.ts`. Early releases did not tell such errors apart by it. */
+  /** For an uncaught error: `sell of shop.ts`. */
   readonly thrownIn?: string | undefined;
   readonly triggers?: Triggers | undefined;
 }
 
 export const THROWN_IN = ', thrown in ';
+/** The database's error at the end of the origin of a race, as in `entry, SQLSTATE 40001`. */
+const ERROR_CODE = /, (?:SQLSTATE \w+|error \d+)$/;
 const WITHOUT_FAULTS = ' without faults';
 const FAULTS = /^(.+)(?: without faults| under ([^\s\]]+(?: (?:and|or) [^\s\]]+)*))$/;
 /** A kind that a user has named may have brackets too, so the origin is in the last ones. */
@@ -76,7 +78,8 @@ export function hasFaults(faults: readonly string[], needs: readonly string[]): 
 }
 
 /**
- * Whether a user's key means this failure. It may end its origin with `*`, or leave out the place or the whole origin.
+ * Whether a user's key means this failure. It may end its origin with `*`, or leave out the place, the code of an
+ * error, or the whole origin.
  *
  * @param faults the run's confirmed faults, as `family:kind`
  */
@@ -92,6 +95,7 @@ function coversOrigin(given: FindingKey, key: FindingKey): boolean {
   const wanted = formatOrigin(given);
   const own = formatOrigin(key);
   if (given.origin === undefined || wanted === own || wanted === key.origin) return true;
+  if (wanted === own.replace(ERROR_CODE, '')) return true;
   // A user copies the name from a report, which has its secrets hidden.
   if (matchesHidden(wanted, own)) return true;
   // The star of a pattern of keys is a part of its name, so `user:*` does not mean `user:*:balance`.

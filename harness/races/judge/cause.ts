@@ -35,11 +35,6 @@ export interface Cause {
    * The finding is then named after this table.
    */
   readonly staleTable?: TableRef;
-  /**
-   * The causes that earlier releases report for the same difference. Users list findings by name as known failures, so
-   * the names of these causes must still match.
-   */
-  readonly formerCauses?: readonly Cause[];
 }
 
 /** Returns the two parts of a finding's name. The origin is a table, or `table.column`. */
@@ -47,12 +42,4 @@ export function nameCause({ kind, row, column, staleTable }: Cause): Pick<Anomal
   if (staleTable !== undefined) return { kind, origin: staleTable.table };
   const hasColumn = column !== undefined && row.kind === 'row';
   return { kind, origin: hasColumn ? `${row.table}.${column}` : row.table };
-}
-
-export function addFormerCauses<T extends Cause>(cause: T, formerCauses: readonly Cause[]): T {
-  return { ...cause, formerCauses: [...(cause.formerCauses ?? []), ...formerCauses] };
-}
-
-export function listWithFormerCauses(cause: Cause): Cause[] {
-  return [cause, ...(cause.formerCauses ?? [])];
 }

@@ -3,23 +3,17 @@
  * two copies of a webhook each read `event`, find nothing, and run `SET credits = credits + 500`. The wrong balance
  * looks like a lost update, but an atomic increment cannot lose one. The cause is the *stale read* of `event`, which
  * has allowed the increment, so the finding must be `stale check [event]`.
- *
- * `formerCauses` are the names that earlier releases give to the same race, which users' known failures may still use.
  */
-import { equal } from '../../base/json.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type ObservedStatement, listUsedTables, reads, writes } from '../observation/statement.ts';
-import { type Cause, addFormerCauses, listWithFormerCauses, nameCause } from './cause.ts';
+import type { Cause } from './cause.ts';
 import type { Evidence } from './evidence.ts';
-import { findLastChangedRead, findStaleRead } from './stale-read.ts';
+import { findStaleRead } from './stale-read.ts';
 
 /** Returns the cause unchanged unless its wrong columns were only incremented. */
 export function blameReadBeforeIncrement(cause: Cause, evidence: Evidence): Cause {
   if (!isOnlyIncremented(cause, evidence.trial)) return cause;
-  const blamed = blameRead(cause, findStaleRead(evidence, cause.row));
-  const formerlyBlamed = blameRead(cause, findLastChangedRead(evidence));
-  const hasSameName = equal(nameCause(blamed), nameCause(formerlyBlamed));
-  return hasSameName ? blamed : addFormerCauses(blamed, [formerlyBlamed]);
+  return blameRead(cause, findStaleRead(evidence, cause.row));
 }
 
 /** Whether both requests write some of the wrong columns, and change all of those by atomic increments only. */
@@ -37,13 +31,12 @@ function isOnlyIncremented({ row, contestedColumns = [] }: Cause, trial: Observa
 /** Renames the cause after the stale read. `staleRead` is undefined if no such read was found. */
 function blameRead(cause: Cause, staleRead: ObservedStatement | undefined): Cause {
   const { row, column } = cause;
-  const formerCauses = listWithFormerCauses(cause);
   const readsWrongTable = staleRead !== undefined && reads(staleRead, row);
   if (staleRead !== undefined && !readsWrongTable) {
     const staleTable = listUsedTables(staleRead).at(0);
-    if (staleTable !== undefined) return { kind: 'stale check', row, column, staleTable, formerCauses };
+    if (staleTable !== undefined) return { kind: 'stale check', row, column, staleTable };
   }
   // Unlike `lost update`, this name is right for increments: both have counted, and together they have gone too far.
   if (cause.kind === 'limit exceeded') return cause;
-  return { kind: readsWrongTable ? 'stale check' : 'inconsistent data', row, column, formerCauses };
+  return { kind: readsWrongTable ? 'stale check' : 'inconsistent data', row, column };
 }

@@ -65,13 +65,10 @@ function judgeData(evidence: Evidence): JudgedAnomaly[] {
 /** Keeps the first anomaly of each name, which consists of kind and origin, and prepares it for the report. */
 function mergeByName(anomalies: readonly JudgedAnomaly[]): JudgedAnomaly[] {
   const groups = Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`);
-  return [...groups.values()].map(mergeGroup);
+  return [...groups.values()].map(([first]) => finishAnomaly(first));
 }
 
-/** The result has the `formerNames` of the whole group: the names that earlier releases give to these anomalies. */
-function mergeGroup(group: readonly JudgedAnomaly[]): JudgedAnomaly {
-  const { origin, sentence, remedy, ignore, formerNames: _, ...otherFields } = group[0];
-  const formerNames = group.flatMap((anomaly) => anomaly.formerNames ?? []);
+function finishAnomaly({ origin, sentence, remedy, ignore, ...otherFields }: JudgedAnomaly): JudgedAnomaly {
   // `ignore` is present if no request reads the wrong data, such as `audit_log` or `audit_log.total`. It says something
   // about the origin only if it names the same table or column.
   const isUnread = ignore !== undefined && (ignore === origin || ignore.startsWith(`${origin}.`));
@@ -85,7 +82,6 @@ function mergeGroup(group: readonly JudgedAnomaly[]): JudgedAnomaly {
     remedy: toSingleLine(remedy),
     ...(suggestsIgnore && { ignore: toSingleLine(ignore) }),
     isUnread,
-    ...(formerNames.length > 0 && { formerNames }),
   };
 }
 

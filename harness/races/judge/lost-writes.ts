@@ -74,10 +74,6 @@ function reportWrongSuccess(
 ): Anomaly {
   const [mismatch] = shown;
   const { table, row } = mismatch;
-  // Earlier releases only warn about a row with a wrong value, and users may list that warning as a known failure.
-  const wasOnlyWarning = severity === 'failure' && !isMissingWrite(mismatch);
-  // They also fail a lost best-effort row, and a known failure with that name must still excuse a strict search.
-  const wasFailure = severity === 'warning' && evidence.profile.bookkeeping.isOptional(mismatch);
   return {
     severity,
     kind: severity === 'warning' ? OTHER_DATA_KIND : 'lost write',
@@ -85,9 +81,5 @@ function reportWrongSuccess(
     sentence: `${evidence.sentenceStart} reported success, but ${describeFaultEffect(mismatch, evidence)}`,
     remedy: WRITE_REMEDIES[row.kind](`\`${table}\``),
     ...showData(shown, evidence.expected, evidence),
-    formerNames: [
-      ...(wasOnlyWarning ? [{ kind: OTHER_DATA_KIND, origin: table }] : []),
-      ...(wasFailure ? [{ kind: 'lost write', origin: table }] : []),
-    ],
   };
 }

@@ -5,12 +5,10 @@
  * Many schemas declare no foreign keys, so a reference is first recognised by its value alone, as a *link*. Small ids
  * are often equal by chance, so the schema and the *serial orders*, in which the requests ran one after the other, then
  * sort out the coincidences. The *trial* is the run with the race.
- *
- * `formerCauses` are the names that earlier releases give to the same race, which users' known failures may still use.
  */
 import { type Mismatch, type Row, type State, filterByTable, isDeleted } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
-import { type Cause, listWithFormerCauses } from './cause.ts';
+import type { Cause } from './cause.ts';
 import type { Evidence } from './evidence.ts';
 import { sampleRows } from './sample-rows.ts';
 
@@ -34,27 +32,25 @@ export function considerOrphan(mismatch: Mismatch, fallback: Cause, evidence: Ev
   if (links.length === 0) return fallback;
   const references = links.filter((link) => schemaAllowsLink(row, link)).map(({ column }) => column);
   const referenceColumn = references.find((column) => ID_COLUMN.test(column)) ?? references.at(0);
-  const orphan: Cause = { kind: 'orphaned row', row, referenceColumn };
 
   // An old number that has gone up or down is a count and not a reference. And no serial order leaves an orphan.
   const isCount = columns.some((column) => typeof row.before?.[column] === 'number');
   const isInSerialOrder = evidence.serialStates.some((state) => hasEqualRow(state, row));
-  if (isInSerialOrder || isCount) return { ...fallback, formerCauses: [orphan] };
-  if (referenceColumn !== undefined) return { ...orphan, formerCauses: listWithFormerCauses(fallback) };
-  return classifyNonOrphan(fallback, orphan, evidence);
+  if (isInSerialOrder || isCount) return fallback;
+  if (referenceColumn !== undefined) return { kind: 'orphaned row', row, referenceColumn };
+  return classifyNonOrphan(fallback, evidence);
 }
 
-/** Names a row whose links the schema rules out. `orphan` is the cause that has been rejected. */
-function classifyNonOrphan(fallback: Cause, orphan: Cause, { trial, trialState }: Evidence): Cause {
-  const { row } = orphan;
+/** Names a row whose links the schema rules out. */
+function classifyNonOrphan(fallback: Cause, { trial, trialState }: Evidence): Cause {
+  const { row } = fallback;
   // Any extra row looks like a duplicate at first. But it is not one if the trial has written no second row there.
   const isFalseDuplicate = fallback.kind === 'duplicate row' && filterByTable(trialState, row).length === 1;
-  if (!isFalseDuplicate) return { ...fallback, formerCauses: [orphan] };
+  if (!isFalseDuplicate) return fallback;
   const isMissedByDelete = trial.sent.some(
     (statement) => statement.traits.verb === 'delete' && writes(statement, row),
   );
-  const kind = isMissedByDelete ? 'phantom row' : 'inconsistent data';
-  return { kind, row, formerCauses: [orphan, ...listWithFormerCauses(fallback)] };
+  return { kind: isMissedByDelete ? 'phantom row' : 'inconsistent data', row };
 }
 
 /** Lists the columns in which one request has written the key of a row that only the other request deletes. */

@@ -32,8 +32,6 @@ const WORDING = {
   },
 };
 type RaceKind = keyof typeof WORDING;
-/** Earlier releases report the same races under these kinds, which users may list as known failures. */
-const FORMER_KINDS = ['inconsistent data', 'duplicate row', 'repeated call'];
 
 interface SerialComparison {
   readonly expected: State;
@@ -73,7 +71,6 @@ function reportWrongTable(
     sentence: `${inTrial}, ${trial.requests[0]} ${events}; ${inSerialRun}, it ${verb}s ${instead}`,
     remedy,
     ...showData(tableMismatches, expected, evidence),
-    formerNames: FORMER_KINDS.map((formerKind) => ({ kind: formerKind, origin })),
   };
 }
 

@@ -69,7 +69,6 @@ function reportCause(evidence: Evidence, { expected, mismatches }: Comparison, c
     remedy: suggestRemedy(cause, decidedBy, evidence),
     ...showData([described, ...orderedMismatches], expected, evidence),
     table: cause.row.table,
-    formerNames: (cause.formerCauses ?? []).map(nameCause),
     decidedBy,
   };
 }

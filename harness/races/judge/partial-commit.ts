@@ -34,25 +34,18 @@ export function reportPartialCommit(
     severity === 'failure'
       ? findFailedTable(listStatements(trial, loser), [...aloneStates[loser], ...trialState])
       : undefined;
-  const nameOrigin = ({ table }: Mismatch, isFirst: boolean): string =>
-    isFirst ? (failedTable ?? table) : table;
 
   const mismatchesByTable = groupReadTablesFirst(mismatches, evidence);
   return mismatchesByTable.map((tableMismatches, index) => {
     const [mismatch] = tableMismatches;
     const isFirst = index === 0;
-    const origin = nameOrigin(mismatch, isFirst);
-    // In earlier releases, the first anomaly is that of the alphabetically first table, which begins `mismatches`.
-    // Users may list the resulting names as known failures, so those names must still match.
-    const formerOrigin = nameOrigin(mismatch, mismatch === mismatches[0]);
     return {
       severity,
       kind: 'partial commit',
-      origin,
+      origin: isFirst ? (failedTable ?? mismatch.table) : mismatch.table,
       sentence: describeLeftover(mismatch, comparison, evidence),
       remedy: `${USE_ONE_TRANSACTION} ${HANDLE_CONFLICT}`,
       ...showData(isFirst ? mismatchesByTable.flat() : tableMismatches, expected, evidence),
-      formerNames: formerOrigin === origin ? [] : [{ kind: 'partial commit', origin: formerOrigin }],
     };
   });
 }

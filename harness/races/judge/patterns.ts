@@ -6,8 +6,6 @@
  * They compare three kinds of runs from the same data: the *trial*, in which two requests have overlapped, the *serial
  * orders*, in which the requests ran one after the other, and each request *alone*. A *mismatch* is a row that the
  * trial has left differently than a serial order. A *check* is a query of a request that a serial order refuses.
- *
- * `formerCauses` are the names that earlier releases give to the same race, which users' known failures may still use.
  */
 import {
   type Mismatch,
@@ -21,7 +19,7 @@ import {
   isSameTable,
 } from '../observation/state.ts';
 import { reads } from '../observation/statement.ts';
-import { type Cause, addFormerCauses } from './cause.ts';
+import type { Cause } from './cause.ts';
 import type { RaceEvidence } from './checks.ts';
 import { considerOrphan } from './orphans.ts';
 import { sampleRows } from './sample-rows.ts';
@@ -41,14 +39,10 @@ export function classifyMismatches(mismatches: readonly Mismatch[], race: RaceEv
  * an exceeded limit, but only follows from the duplicate.
  */
 function absorbRenumberedRows(causes: readonly Cause[]): Cause[] {
-  const listRenumbered = ({ kind, row }: Cause): Cause[] =>
-    kind === 'duplicate row'
-      ? causes.filter((cause) => cause.kind === 'limit exceeded' && isSameTable(cause.row, row))
-      : [];
-  const renumbered = causes.flatMap(listRenumbered);
-  return causes
-    .filter((cause) => !renumbered.includes(cause))
-    .map((cause) => addFormerCauses(cause, listRenumbered(cause)));
+  const duplicates = causes.filter(({ kind }) => kind === 'duplicate row');
+  const isRenumbered = ({ kind, row }: Cause): boolean =>
+    kind === 'limit exceeded' && duplicates.some((duplicate) => isSameTable(duplicate.row, row));
+  return causes.filter((cause) => !isRenumbered(cause));
 }
 
 function classifyMismatch(mismatch: Mismatch, race: RaceEvidence): Cause {
@@ -67,10 +61,7 @@ function classifyExtraRow(row: Row, race: RaceEvidence): Cause {
   // One request clears the table, and has missed the new row of the other request.
   const deletesFromTable = aloneStates.some((state) => hasTable(state.filter(isDeleted), row));
   if (deletesFromTable) return { kind: 'phantom row', row };
-  const duplicate: Cause = { kind: 'duplicate row', row };
-  return exceedsListedRows(row, race)
-    ? { kind: 'limit exceeded', row, formerCauses: [duplicate] }
-    : duplicate;
+  return { kind: exceedsListedRows(row, race) ? 'limit exceeded' : 'duplicate row', row };
 }
 
 /**
@@ -123,7 +114,7 @@ function classifySharedRow(
   // For example, one request has set `paid_at` and the other `cancelled_at`, although either should stop the other.
   const hasWritesOfBoth =
     contestedColumns.length === 0 && columns.every((column) => found?.cells.has(column));
-  if (hasWritesOfBoth) return { kind: 'stale check', row, formerCauses: [{ kind: 'lost update', row }] };
+  if (hasWritesOfBoth) return { kind: 'stale check', row };
 
   // A value that neither request leaves alone, such as a stock of -1, has the effects of both. No update was lost.
   const hasCombinedValue = contestedColumns.some((column) =>

@@ -88,14 +88,12 @@ export function judgeSerialError({ schedule, trial, alone }: Experiment): Anomal
 export function nameByError(warning: Anomaly, statements: readonly ObservedStatement[]): JudgedAnomaly {
   const failed = statements.findLast(({ reply }) => reply.errorCode !== undefined);
   if (failed?.reply.errorCode === undefined) return warning;
-  const { kind, origin, sentence } = warning;
+  const { origin, sentence } = warning;
   const { errorCode } = failed.reply;
   return {
     ...warning,
     origin: `${origin}, ${errorCode}`,
     sentence: `${sentence}. The database replied with ${redactMessage(failed.outcome)}`,
     errorCode,
-    // A known failure without a code matches every code.
-    formerNames: [{ kind, origin }],
   };
 }

@@ -5,7 +5,7 @@
  * wrong table gets a cause of its own, and so does each separate race within a table.
  */
 import { type Mismatch, isSameTable, toTableKey } from '../observation/state.ts';
-import { type Cause, type CauseKind, addFormerCauses } from './cause.ts';
+import type { Cause, CauseKind } from './cause.ts';
 import type { Evidence } from './evidence.ts';
 import { type RankedCause, rankCauses } from './ranking.ts';
 
@@ -22,15 +22,13 @@ export function selectCauses(
   mismatches: readonly Mismatch[],
   wrongTables: ReadonlySet<string>,
 ): Cause[] {
-  const ranked = rankCauses(evidence, mismatches);
-  const [likeliest, ...lessLikely] = ranked;
+  const [likeliest, ...lessLikely] = rankCauses(evidence, mismatches);
   const selected = [likeliest];
   for (const cause of lessLikely.filter(({ row }) => wrongTables.has(toTableKey(row)))) {
     const inSameTable = selected.filter(({ row }) => isSameTable(row, cause.row));
     if (inSameTable.length === 0 || isSeparateRace(cause, inSameTable, mismatches)) selected.push(cause);
   }
-  const likeliestWithFormer = addFormerCauses(likeliest, listFormerOrphanCauses(ranked, selected));
-  return sortReadTablesFirst(selected.with(0, likeliestWithFormer), evidence);
+  return sortReadTablesFirst(selected, evidence);
 }
 
 /** A table that a check reads comes first, and then a table that the application reads at all. */
@@ -48,19 +46,4 @@ function isSeparateRace(cause: Cause, selected: readonly Cause[], mismatches: re
   if (!mismatches.some(({ row }) => row === cause.row)) return false;
   const inSameRow = selected.filter(({ row }) => row.id === cause.row.id);
   return inSameRow.every(({ column }) => column !== undefined && column !== cause.column);
-}
-
-/**
- * Returns the unselected causes under which earlier releases report this race, so that users' known failures still
- * match. Those releases miss some orphaned rows, and then name the race after the best cause of another kind. They also
- * take some rows for orphans that are not.
- */
-function listFormerOrphanCauses(ranked: readonly Cause[], selected: readonly Cause[]): Cause[] {
-  const isOrphan = ({ kind }: Cause): boolean => kind === 'orphaned row';
-  const bestNonOrphan = ranked.find((cause) => !isOrphan(cause));
-  const unselected = ranked.filter((cause) => !selected.includes(cause));
-  return [
-    ...unselected.filter((cause) => cause === bestNonOrphan),
-    ...unselected.flatMap((cause) => cause.formerCauses?.filter(isOrphan) ?? []),
-  ];
 }

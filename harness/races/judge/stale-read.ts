@@ -83,15 +83,6 @@ export function findStaleRead(
   return suspects.at(-1)?.statement;
 }
 
-/**
- * Returns the read that earlier releases blame, whether or not the application has used its reply. Users may list the
- * names that follow from this read as known failures.
- */
-export function findLastChangedRead(evidence: Evidence): ObservedStatement | undefined {
-  const changedReads = listChangedReads(evidence).map(({ statement }) => statement);
-  return changedReads.findLast((statement) => !isLocking(statement)) ?? changedReads.at(-1);
-}
-
 /** Returns the rows that the other request, which has not sent the statement, changes when it runs alone. */
 function listChangesOfOtherRequest({ aloneStates }: Evidence, statement: ObservedStatement): State {
   return aloneStates[otherPosition(statement.by)];

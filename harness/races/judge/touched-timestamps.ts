@@ -6,13 +6,11 @@
  *
  * So such a cause is *doubtful* unless a query checks its column, and a doubtful cause is dropped if something else
  * explains the race.
- *
- * `formerCauses` are the names that earlier releases give to the same race, which users' known failures may still use.
  */
 import { isSameTable } from '../observation/state.ts';
 import { isRead, mayRead, reads } from '../observation/statement.ts';
 import { hasMask } from '../observation/words.ts';
-import { type Cause, addFormerCauses, listWithFormerCauses } from './cause.ts';
+import type { Cause } from './cause.ts';
 import type { Evidence } from './evidence.ts';
 import { findStaleRead } from './stale-read.ts';
 
@@ -31,15 +29,7 @@ export function dropTouchedTimestamps(
   const dropped = listBetterExplained(doubtful, ranked, evidence);
   const kept = ranked.filter((cause) => !dropped.includes(cause));
   if (kept.length === 0) return ranked;
-
-  // The cause that takes the place of a dropped cause, overall or in its table, gets it as a former cause.
-  const findReplacement = (droppedCause: Cause): Cause | undefined =>
-    droppedCause === ranked[0] ? kept[0] : kept.find(({ row }) => isSameTable(row, droppedCause.row));
-  return kept.map((cause) => {
-    const replaced = dropped.filter((droppedCause) => findReplacement(droppedCause) === cause);
-    if (!isColumnAmbiguous(cause, doubtful)) return addFormerCauses(cause, replaced);
-    return { ...cause, column: undefined, formerCauses: [...listWithFormerCauses(cause), ...replaced] };
-  });
+  return kept.map((cause) => (isColumnAmbiguous(cause, doubtful) ? { ...cause, column: undefined } : cause));
 }
 
 function isAboutMaskedColumn({ row, column }: Cause): boolean {

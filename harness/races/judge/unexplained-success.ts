@@ -9,7 +9,7 @@
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk } from '../observation/observation.ts';
 import { type Row, type State, filterByTable, toMismatch } from '../observation/state.ts';
-import { type Cause, nameCause } from './cause.ts';
+import { nameCause } from './cause.ts';
 import { describeMismatch } from './describe-mismatch.ts';
 import { compareSuccesses } from './double-success.ts';
 import type { Evidence, JudgedAnomaly } from './evidence.ts';
@@ -54,7 +54,6 @@ export function judgeUnexplainedSuccess(
         'If only one request may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],
       table: row.table,
-      formerNames: cause === undefined ? [] : listFormerNames(cause),
       decidedBy: findDecidingStatement(evidence, row),
     },
   ];
@@ -90,14 +89,4 @@ function describeSuccess(trial: Observation, succeededSerially: readonly boolean
   const successes = haveBothSucceeded ? 'both succeeded' : `let ${unexplained} succeed`;
   const loser = haveBothSucceeded && requests[0] === requests[1] ? 'the second request' : unexplained;
   return `${describePair(trial)} ${successes}, but ${did}, as if ${loser} had been turned away`;
-}
-
-/**
- * Other interleavings of the same race leave wrong data, and earlier releases report only that data. So a known failure
- * with the name of the cause must match this anomaly too.
- */
-function listFormerNames(cause: Cause): NonNullable<Anomaly['formerNames']> {
-  const formerNames = (cause.formerCauses ?? []).map(nameCause);
-  const formerOrigins = formerNames.map(({ origin }) => ({ kind: UNEXPLAINED_SUCCESS, origin }));
-  return [nameCause(cause), ...formerNames, ...formerOrigins];
 }

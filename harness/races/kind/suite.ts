@@ -13,7 +13,6 @@ import {
   type RaceSettings,
   readRaceSettings,
 } from '../../history/external/races.ts';
-import { encodeRelated } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
 import { COMPLETE_RUN } from '../../run/checks/requirements.ts';
@@ -66,7 +65,7 @@ function collectFindings(checks: readonly CheckResult[], races: readonly Race[])
       findings[name] ??= {
         sentence: problem === undefined ? check.summary : problemSentence(problem),
         pairs: pairs.filter((pair) => pair.length > 0).map((pair) => [...pair]),
-        ...(race && encodeRelated(race)),
+        ...(race?.cause && { cause: formatName(race.cause) }),
       };
     }
   return findings;

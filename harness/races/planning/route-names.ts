@@ -1,23 +1,18 @@
 /**
- * Keeps the names of recorded requests stable across all recordings of one search, and across releases of splitbrain.
+ * Keeps the names of recorded requests stable across all recordings of one search.
  * sources/record/namer.ts proposes two names for each request:
  *
  * - the *literal* name has the words of the path, as in `POST /rooms/oak/bookings`;
  * - the *general* name has `:id` for each word that names a row, as in `POST /rooms/:id/bookings`.
  *
  * The general name is preferred, because tests may put a random word into a path, and a rerun of the tests must find
- * the same request again. But earlier releases used the literal name, so users' `ignore` lists, regressions and known
- * failures may still have that name.
+ * the same request again. But a user who has written the literal name in `ignore` or `--only` means that one row.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import { toRouteName } from '../observation/observation.ts';
 import type { Ignored } from '../profile/ignored.ts';
-import { matchesGivenNames, toFormerName } from './selection.ts';
 
 export class RouteNames {
-  /** For each name that `pick` has returned: the literal names of its requests. */
-  readonly #literalNames = new Map<string, Set<string>>();
   /** For each place in the tests (see `remember`): the name of the first request that was recorded there. */
   readonly #namesByPlace = new Map<string, string>();
   readonly #rememberedNames = new Set<string>();
@@ -32,12 +27,8 @@ export class RouteNames {
 
   /** Returns the general name, unless the target's `ignore`, `--only` or a regression has the literal name. */
   pick(generalName: string, literalName: string): string {
-    const isLiteralInUse =
-      this.#ignored.isIgnored(literalName) ||
-      this.#selectedRoutes.some((route) => matchesGivenNames([literalName], [route]));
-    const name = isLiteralInUse ? literalName : generalName;
-    getOrInsert(this.#literalNames, name, () => new Set()).add(literalName);
-    return name;
+    const isLiteralInUse = this.#ignored.isIgnored(literalName) || this.#selectedRoutes.includes(literalName);
+    return isLiteralInUse ? literalName : generalName;
   }
 
   /**
@@ -56,17 +47,5 @@ export class RouteNames {
    */
   recall(name: string, place: string): string {
     return this.#rememberedNames.has(name) ? name : (this.#namesByPlace.get(place) ?? name);
-  }
-
-  /** Returns the other names that earlier releases gave this request. A known failure with such a name matches too. */
-  listFormerNames(name: string): string[] {
-    const route = toRouteName(name);
-    const literalNames = [...(this.#literalNames.get(route) ?? [route])];
-    const formerRoutes = new Set(
-      literalNames.flatMap((literalName) => [literalName, toFormerName(literalName)]),
-    );
-    formerRoutes.delete(route);
-    // This keeps a leading `another`. The replacement is a function, so that a `$` in the route is not special.
-    return [...formerRoutes].map((formerRoute) => name.replace(route, () => formerRoute));
   }
 }

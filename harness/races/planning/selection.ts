@@ -3,18 +3,15 @@
  * (sources/) call this for each *starting state*: a state of the data, with the requests to race from there.
  *
  * `--only pay,cancel` selects that pair. `--only pay` selects the request by itself, which is then tested under faults
- * and against its own background jobs. Regressions use the same setting, so names from earlier releases must match too.
+ * and against its own background jobs. Regressions use the same setting.
  */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { fnv1a } from '../../base/fnv.ts';
-import { toRoute } from '../../databases/route.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import { type Pair, type StartingState, toRequestsKey } from './starting-state.ts';
 
 /** The lowest bits of FNV-1a are poorly mixed: all pairs of a request with itself have the same last bit. */
 const WEAK_HASH_BITS = 8;
-/** The path in the name of a recorded request: `/orders/:id` in `POST /orders/:id`. */
-const PATH_IN_NAME = /(?<=[A-Z] )\/\S*/;
 
 /** What the search tests from one starting state. */
 export interface Selection {
@@ -46,23 +43,9 @@ export function isSelected(requests: readonly string[], { only, part }: RaceSett
   return hash % part.count === part.index - 1;
 }
 
-/**
- * Returns the name that earlier releases gave a recorded request. They wrote `:id` for each part of the path that is
- * not plain words, so `POST /api/sendOTP` was `POST /api/:id`.
- */
-export const toFormerName = (name: string): string => name.replace(PATH_IN_NAME, toRoute);
-
-/** Whether `givenNames` are the current or former names of exactly these one or two requests, in any order. */
+/** Whether `givenNames` are the names of exactly these one or two requests, in any order. */
 export function matchesGivenNames(requests: readonly string[], givenNames: readonly string[]): boolean {
-  const givenKey = toRequestsKey(givenNames);
-  return givenKey === toRequestsKey(requests) || givenKey === toRequestsKey(toFormerNames(requests));
-}
-
-function toFormerNames(requests: readonly string[]): string[] {
-  const formerNames = requests.map(toFormerName);
-  // If two different requests had the same former name, the second was called `another POST /api/:id`.
-  const haveSameFormerName = requests[0] !== requests[1] && formerNames[0] === formerNames[1];
-  return haveSameFormerName ? [formerNames[0], `another ${formerNames[1]}`] : formerNames;
+  return toRequestsKey(givenNames) === toRequestsKey(requests);
 }
 
 /** Throws a UsageError if `--only` names a request that is not among `knownNames`, unless that list is empty. */
@@ -71,9 +54,7 @@ export function assertKnownRequests(
   { only, record, tests }: RaceSettings,
 ): void {
   const acceptedNames = knownNames.flatMap((name) => [name, `another ${name}`]);
-  const isKnown = (givenName: string): boolean =>
-    acceptedNames.some((name) => matchesGivenNames([name], [givenName]));
-  const unknownName = only?.flat().find((name) => !isKnown(name));
+  const unknownName = only?.flat().find((name) => !acceptedNames.includes(name));
   if (unknownName === undefined || knownNames.length === 0) return;
   const source = (record ?? tests) === undefined ? 'target' : 'recording';
   throw new UsageError(

@@ -90,7 +90,7 @@ export class SearchContext {
     this.options = options;
     this.profile = new AppProfile(new ProfileData(options.ignore));
     this.routes = new RouteNames(this.profile.ignored, options.settings.only);
-    this.findings = new Findings(this.profile, this.routes, options.onFinding);
+    this.findings = new Findings(this.profile, options.onFinding);
     // An address such as `localhost:1025` becomes the path of a file that does not exist.
     const rules = createFileRules(options.projectFolders, options.settings.allow);
     this.fileRules = { ...rules, store: resolvePath(join(options.directory, '../..')) };

@@ -10,7 +10,6 @@
 import type { Anomaly, UnknownReason, RaceFinding } from '../../history/external/races.ts';
 import { type AppSession, UNREPEATABLE_RUN_CAUSES } from '../execution/app-session.ts';
 import { StoppedCopy } from '../execution/file-writers.ts';
-import type { RouteNames } from '../planning/route-names.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { type Confirmation, rerunExperiment, runUntilLeak } from './confirm.ts';
@@ -45,12 +44,10 @@ export class Findings {
   readonly suspicions: Suspicions;
   /** The routes that have left a transaction open. leaks.ts adds them, and keeps them out of further runs. */
   readonly leakingRoutes = new Set<string>();
-  readonly #routes: RouteNames;
   readonly #onFinding: (finding: RaceFinding) => void;
 
-  constructor(profile: AppProfile, routes: RouteNames, onFinding: (finding: RaceFinding) => void) {
+  constructor(profile: AppProfile, onFinding: (finding: RaceFinding) => void) {
     this.suspicions = new Suspicions(profile);
-    this.#routes = routes;
     this.#onFinding = onFinding;
   }
 
@@ -170,7 +167,7 @@ export class Findings {
     for (const anomaly of this.suspicions.judge(confirmation).anomalies) {
       const suspicion = this.suspicions.find(anomaly);
       if (suspicion === undefined || suspicion.finding !== undefined) continue;
-      suspicion.finding = toFinding(anomaly, confirmation, this.#routes);
+      suspicion.finding = toFinding(anomaly, confirmation);
       this.#onFinding(this.#addPairsAndCause(suspicion.finding, suspicion));
     }
   }

@@ -3,23 +3,18 @@
  * that has shown the anomaly again after a fresh start (confirm.ts). The finding lists the statements of that run, with
  * their lines of code, and marks the statements at which something happened, such as a pause or a fault.
  */
-import type { Anomaly, RaceFinding, RaceStatement } from '../../history/external/races.ts';
+import type { RaceFinding, RaceStatement } from '../../history/external/races.ts';
 import type { Trial } from '../execution/app-session.ts';
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import type { Schedule } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';
-import type { RouteNames } from '../planning/route-names.ts';
 import type { Confirmation } from './confirm.ts';
 
 /** How a report marks the statement at which each type of fault was injected. */
 const FAULT_EVENTS = { break: 'broken', lose: 'reply lost', kill: 'killed' } as const;
 
 /** @param judged an anomaly that the judge has found in the confirmation's trial */
-export function toFinding(
-  judged: JudgedAnomaly,
-  confirmation: Confirmation,
-  routes: RouteNames,
-): Omit<RaceFinding, 'pairs'> {
+export function toFinding(judged: JudgedAnomaly, confirmation: Confirmation): Omit<RaceFinding, 'pairs'> {
   // The fields that only the search needs are not stored.
   const { decidedBy, isUnread: _isUnread, errorCode: _errorCode, ...anomaly } = judged;
   const { trial, exceptions } = confirmation;
@@ -29,32 +24,12 @@ export function toFinding(
     return exception === undefined ? outcome : { ...outcome, exception };
   });
   return {
-    ...addFormerRouteNames(anomaly, requests, routes),
+    ...anomaly,
     requests,
     outcomes,
     statements: toRaceStatements(confirmation, decidedBy),
     ...(source && { test: source.test }),
   };
-}
-
-/**
- * An anomaly may be named after a recorded request, which earlier releases name differently: `POST /api/sendOTP` is
- * `POST /api/:id` there. This adds the resulting names of the anomaly, so that users' known failures still match.
- */
-function addFormerRouteNames(anomaly: Anomaly, requests: readonly string[], routes: RouteNames): Anomaly {
-  const { formerNames = [] } = anomaly;
-  const listFormerOrigins = (origin: string, request: string): string[] => {
-    // The code of a database error may follow the request, as in `POST /api/sendOTP, error 1062`.
-    if (origin !== request && !origin.startsWith(`${request},`)) return [];
-    const suffix = origin.slice(request.length);
-    return routes.listFormerNames(request).map((formerRequest) => formerRequest + suffix);
-  };
-  const distinctRequests = [...new Set(requests)];
-  const routeNames = [anomaly, ...formerNames].flatMap(({ kind, origin }) => {
-    const formerOrigins = distinctRequests.flatMap((request) => listFormerOrigins(origin, request));
-    return formerOrigins.map((formerOrigin) => ({ kind, origin: formerOrigin }));
-  });
-  return routeNames.length === 0 ? anomaly : { ...anomaly, formerNames: [...formerNames, ...routeNames] };
 }
 
 /** @param staleRead the statement that has read outdated data, if the judge has found such a statement */

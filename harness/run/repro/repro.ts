@@ -11,7 +11,7 @@ import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
-import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
+import { decodeFinding, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../target/reference.ts';
 import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
@@ -19,7 +19,6 @@ import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
-import { relatedNamesShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { hideInJson } from '../../base/secrets/hide.ts';
 import { noteOperation } from '../../base/secrets/operations.ts';
@@ -125,7 +124,7 @@ const fileShape = z.looseObject({
     .refine((findings) => Object.keys(findings).length > 0, 'expected at least one finding')
     .optional(),
   details: z
-    .record(z.string(), relatedNamesShape.extend({ tables: z.array(z.string()).optional() }))
+    .record(z.string(), z.object({ cause: z.string().optional(), tables: z.array(z.string()).optional() }))
     .optional(),
   kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
   scenario: z.unknown(),
@@ -189,7 +188,7 @@ function readFileContent(file: string): FileContent {
 function decodeFindings({ findings, details }: FileContent): KeptFinding[] | undefined {
   if (findings === undefined) return undefined;
   return Object.entries(findings).map(([name, requests]) => ({
-    ...decodeFinding(name, details?.[name]),
+    ...decodeFinding(name, details?.[name]?.cause),
     requests,
     tables: details?.[name]?.tables,
   }));
@@ -236,7 +235,7 @@ export function formatRepro(
     repro.findings &&
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));
   const findings = mapFindingsByName(({ requests }) => requests);
-  const details = mapFindingsByName((finding) => ({ tables: finding.tables, ...encodeRelated(finding) }));
+  const details = mapFindingsByName(({ tables, cause }) => ({ tables, cause: cause && formatName(cause) }));
   const metadata = defined({
     repeat: command,
     runtime,

@@ -31,11 +31,10 @@ describe('the judge of races, on captured searches', () => {
   for (const [name, verdicts] of Object.entries(VERDICTS))
     it(`should give ${name} its verdicts`, () => assert.deepEqual(listVerdicts(locate(name)), verdicts));
 
-  it('should name an atomic increment after the read that let it happen, and keep its released name', () => {
-    const [{ sentence, decidedBy, formerNames }] = listAnomalies('judge-dedupe-called-lost-update');
+  it('should name an atomic increment after the read that let it happen', () => {
+    const [{ sentence, decidedBy }] = listAnomalies('judge-dedupe-called-lost-update');
     assert.match(sentence, /^paid and paid at once both acted on the same read of `event`/);
     assert.match(decidedBy.text, /^SELECT 1 FROM event/);
-    assert.deepEqual(formerNames, [{ kind: 'lost update', origin: 'account.credits' }]);
   });
 
   it('should name the rule that has let a difference pass, and no rule if nothing has differed', () => {

@@ -179,35 +179,19 @@ describe('the verdict of a suite with races', () => {
     assert.equal(judgeWith(LOST, TWICE).exitCode, 0);
   });
 
-  it('should take a former name for its finding: in known failures, on the base, and in a regression', () => {
+  it('should print the current name of a finding that a known failure has under a former name', () => {
     const FORMER = 'races: limit exceeded [order.id]';
-    const onBase = [LOST, TWICE].map((failure) => ({
-      line: 'base',
-      entry: 0,
-      failure,
-      tried: 1,
-      same: 1,
-      seen: [LOST, FORMER],
-    }));
-    const entries = [{ ...entry, kind: 'regression', requires: [], kept: { seed: '0', failure: FORMER } }];
-    const judgeAll = (run) => {
-      const excused = judge(shard([run], knowing(LOST, FORMER)));
-      const regression = judge(shard([run], { entries, ...knowing(LOST, TWICE) }));
-      const base = judge(shard([run, ...onBase]));
-      return {
-        excused: excused.exitCode,
-        unused: excused.notes.length,
-        base: base.exitCode,
-        regression: regression.exitCode,
-      };
-    };
-    assert.deepEqual(judgeAll(related({ formerNames: [FORMER] })), {
-      excused: 0,
-      unused: 0,
-      base: 0,
-      regression: 1,
-    });
-    assert.deepEqual(judgeAll(related({})), { excused: 1, unused: 1, base: 1, regression: 0 });
+    const gate = judge(shard([related({ formerNames: [FORMER] })], knowing(LOST, FORMER)));
+    const terminal = gateSummary(gate, { colour: false, width: 200 });
+    assert.equal(gate.exitCode, 1);
+    assert.ok(terminal.includes(TWICE) && terminal.includes(FORMER), terminal);
+  });
+
+  it('should match a warning whose known failure leaves out the code of the error', () => {
+    const run = failed(['races: concurrent error [entry, SQLSTATE 40001]']);
+    const judgeWith = (origin: string) => judge(shard([run], knowing(`races: concurrent error [${origin}]`)));
+    assert.equal(judgeWith('entry').exitCode, 0);
+    assert.equal(judgeWith('entry, SQLSTATE 23505').exitCode, 1);
   });
 
   it('should keep every warning as a note', () => {

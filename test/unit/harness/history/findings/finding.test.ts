@@ -5,7 +5,7 @@ describe('grouping findings by their causes', () => {
   /** `a>b`: a follows from b. */
   const group = (text, rank?) =>
     groupByCause(
-      text.split(' ').map((word) => decodeFinding(word[0], { cause: word[2] })),
+      text.split(' ').map((word) => decodeFinding(word[0], word[2])),
       rank,
     ).map((own) => own.map(({ key }) => key.check).join(''));
 

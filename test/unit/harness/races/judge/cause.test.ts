@@ -128,10 +128,9 @@ describe('the cause of a race', () => {
       return judgeRuns(trial, [order], () => run('a:ok', [makeChange(1)], pay(0)))[0];
     }
 
-    it('should be the stale check before an atomic increment, with the name that releases gave it', () => {
+    it('should be the stale check before an atomic increment', () => {
       const anomaly = judgeBonus('UPDATE account SET balance = balance + 500');
       assert.equal(name(anomaly), 'failure: stale check [bonus]');
-      assert.deepEqual(anomaly.formerNames, [{ kind: 'lost update', origin: 'account.balance' }]);
       assert.match(
         anomaly.sentence,
         /both acted on the same read of `bonus`, and so left `account.balance` at 1100/,
@@ -143,7 +142,6 @@ describe('the cause of a race', () => {
     it('should be a lost update if the requests write the value that they have computed', () => {
       const anomaly = judgeBonus('UPDATE account SET balance = 600');
       assert.equal(name(anomaly), 'failure: lost update [account.balance]');
-      assert.equal(anomaly.formerNames, undefined);
     });
 
     it("should tell Redis's INCRBY from its SET", () => {

@@ -92,16 +92,15 @@ describe('a column with noise', () => {
       'voucher',
       ...[null, TIME].map((value) => Object.fromEntries(columns.map((column) => [column, value]))),
     );
-  const FORMER = [{ kind: 'used twice', origin: 'voucher.updated_at' }];
 
-  it('should give way to a column of its row that is compared, and keep its released name', () => {
+  it('should give way to a column of its row that is compared', () => {
     const change = update(
       'voucher',
       { state: 'open', updated_at: null },
       { state: 'used', updated_at: TIME },
     );
     const anomaly = judgeChecked('SELECT * FROM voucher', change);
-    assert.deepEqual([name(anomaly), anomaly.formerNames], ['failure: stale check [voucher.state]', FORMER]);
+    assert.equal(name(anomaly), 'failure: stale check [voucher.state]');
   });
 
   it('should give way to the table that the stale read has read', () => {
@@ -114,7 +113,7 @@ describe('a column with noise', () => {
       insert('gift'),
       ...(isRace ? [insert('gift')] : []),
     ]);
-    assert.deepEqual([name(anomaly), anomaly.formerNames], ['failure: duplicate row [gift]', FORMER]);
+    assert.equal(name(anomaly), 'failure: duplicate row [gift]');
   });
 
   it('should name the finding if the requests check it, or nothing else', () => {
@@ -126,7 +125,7 @@ describe('a column with noise', () => {
 
   it('should not be guessed among several', () => {
     const anomaly = judgeChecked('SELECT * FROM voucher', stamp('updated_at', 'used_at'));
-    assert.deepEqual([name(anomaly), anomaly.formerNames], ['failure: used twice [voucher]', FORMER]);
+    assert.equal(name(anomaly), 'failure: used twice [voucher]');
   });
 });
 
@@ -148,7 +147,6 @@ describe('a remedy and the schema', () => {
   it('should not take an equal number for an orphan if the foreign keys rule that out', () => {
     const anomaly = judgeComment({ user_id: 1, votes: 1, post_id: 2 }, { user_id: 'users', post_id: 'post' });
     assert.equal(name(anomaly), 'failure: inconsistent data [comment]');
-    assert.deepEqual(anomaly.formerNames[0], { kind: 'orphaned row', origin: 'comment' });
   });
 
   it('should say so if a foreign key exists and was not enforced', () => {

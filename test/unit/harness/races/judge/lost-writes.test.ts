@@ -133,11 +133,6 @@ describe('a request that succeeds without one of its rows', () => {
     assert.deepEqual(listNames(both, [NOTE, VIEW, 'SELECT * FROM page_view'], [note()]), FAILURE);
   });
 
-  it('should still match the known failure of earlier releases', () => {
-    const [{ formerNames }] = judgeKept(both, [NOTE, VIEW], [note()]);
-    assert.deepEqual(formerNames, [{ kind: 'lost write', origin: 'page_view' }]);
-  });
-
   it('should fail if the request insists on none of its writes', () => {
     assert.deepEqual(
       listNames(() => [view()], [VIEW], []),

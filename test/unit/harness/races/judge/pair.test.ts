@@ -104,7 +104,7 @@ describe('two requests at once', () => {
     assert.equal(guess(run('a:refused:busy a:refused:wrong', attempts(1))), undefined);
   });
 
-  it('should name a warning by the code of the last error, and keep its released name', () => {
+  it('should name a warning by the code of the last error', () => {
     const write = () => [insert('member')];
     const insertion = [0, 'INSERT INTO "member" VALUES (1)', 'error: refused'];
     const failed = run('a:failed:500 a:ok', write(), [insertion, insertion, insertion]);
@@ -112,7 +112,6 @@ describe('two requests at once', () => {
     failed.sent[1].reply = { status: 'error', errorCode: 'SQLSTATE 23505' };
     const warning = judgeOnce(failed, write);
     assert.equal(name(warning), 'warning: concurrent error [member, SQLSTATE 23505]');
-    assert.deepEqual(warning.formerNames, [{ kind: 'concurrent error', origin: 'member' }]);
   });
 
   it('should warn about an error that no serial order has', () => {
@@ -165,7 +164,6 @@ describe('two requests at once', () => {
       anomaly.sentence,
       /both succeeded, but left `seat.owner` at "ann", as if b had been turned away$/,
     );
-    assert.deepEqual(anomaly.formerNames, [{ kind: 'used twice', origin: 'seat.owner' }]);
     assert.equal(judgeFirst(run('a:ok b:refused', book('ann')), orders, ...alone), undefined);
   });
 
@@ -219,12 +217,11 @@ describe('two requests at once', () => {
     assert.deepEqual(list('b', 'b', 1), ['failure: lost update [stats.clicks]']);
   });
 
-  it('should keep the names that releases gave to a duplicate with a rank, and to a stale check', () => {
+  it('should name a duplicate with a rank, and a stale check', () => {
     const shelf = (place) => update('shelf', { place: 1 }, { place });
     const milk = () => insert('shelf', { place: 1 });
     const duplicate = judgeOnce(run(BOTH, [shelf(3), milk(), milk()]), () => [shelf(2), milk()]);
     assert.equal(name(duplicate), 'failure: duplicate row [shelf]');
-    assert.deepEqual(duplicate.formerNames, [{ kind: 'limit exceeded', origin: 'shelf.place' }]);
 
     const list = (after) => [update('list', { closed: null, state: 'open', size: 0 }, after)];
     const [added, closed] = [{ size: 1 }, { closed: new Date(NOW).toISOString(), state: 'closed' }];
@@ -232,7 +229,6 @@ describe('two requests at once', () => {
     const alone = [() => run('a:ok', list(added)), () => run('b:ok', list(closed))];
     const stale = judgeFirst(run('a:ok b:ok', list({ ...added, ...closed })), orders, ...alone);
     assert.equal(name(stale), 'failure: stale check [list]');
-    assert.deepEqual(stale.formerNames, [{ kind: 'lost update', origin: 'list' }]);
     assert.match(stale.sentence, /`list.state` at "closed"/);
   });
 

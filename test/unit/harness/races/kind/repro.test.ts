@@ -39,10 +39,9 @@ describe('the repro of a search for races', () => {
     assert.throws(() => select(undefined, LOST), /--finding: this run has no finding/);
   });
 
-  it("should keep a finding's former names in its file, and the table that the serial orders change", () => {
-    const formerNames = [{ kind: 'limit exceeded', origin: 'order.id' }];
+  it('should keep in its file the table that the serial orders change', () => {
     const findings = [
-      sampleFinding({ table: 'payment', formerNames }),
+      sampleFinding({ table: 'payment' }),
       sampleFinding({ kind: 'violated invariant', origin: 'paid once', cause: sampleFinding() }),
       sampleFinding({ origin: 'refund', table: 'refund' }),
     ];
@@ -51,7 +50,6 @@ describe('the repro of a search for races', () => {
     const { path, remove } = temporaryDirectory();
     try {
       const read = readRepro(writeRepro(path, narrowToFindings(stored, found))).findings;
-      assert.deepEqual(select(read, 'limit exceeded [order.id]'), [PAID]);
       assert.deepEqual(
         read.map(({ tables }) => tables),
         [['payment'], ['payment'], []],

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { RouteNames } from '../../../../../harness/races/planning/route-names.ts';
 import { Findings } from '../../../../../harness/races/search/findings.ts';
 import { Tally } from '../../../../../harness/races/search/tally.ts';
 import { createProfile, insert, preparePair, run } from '../runs.ts';
@@ -8,7 +7,7 @@ describe('a failure that was seen and not confirmed', () => {
   /** Each request races with itself, and leaves a second row in its table. */
   function report(tablesByRequest) {
     const profile = createProfile();
-    const findings = new Findings(profile, new RouteNames(profile.ignored), () => undefined);
+    const findings = new Findings(profile, () => undefined);
     const tally = new Tally();
     for (const [request, table] of Object.entries(tablesByRequest)) {
       const leave = (outcomes, length) =>
@@ -54,7 +53,7 @@ describe('two failures that one experiment has shown', () => {
   /** Each rerun leaves a second row in the tables of its entry. */
   async function confirm(...reruns) {
     const profile = createProfile();
-    const findings = new Findings(profile, new RouteNames(profile.ignored), () => undefined);
+    const findings = new Findings(profile, () => undefined);
     findings.suspicions.add(preparePair(pair(TABLES), [() => pair([])], alone, alone, profile)[0]);
     const session = {
       profile,

@@ -89,14 +89,6 @@ describe('the name of a row in a path', () => {
       assert.deepEqual(listNames([book('oak'), book('elm')], { routes }), [OAK, BOOK]);
     assert.deepEqual(listNames([book('oak')], { routes: createRoutes([BOOK], [[BOOK]]) }), [BOOK]);
   });
-
-  it('should stay among the names for known failures', () => {
-    const routes = createRoutes();
-    read([book('oak'), ['/rooms', []]], { routes });
-    assert.deepEqual(routes.listFormerNames(BOOK), ['POST /rooms/oak/bookings']);
-    assert.deepEqual(routes.listFormerNames(`another ${BOOK}`), ['another POST /rooms/oak/bookings']);
-    assert.deepEqual(routes.listFormerNames('POST /rooms'), []);
-  });
 });
 
 describe('a rerun of the tests', () => {
