@@ -110,7 +110,7 @@ module.exports = {
     only(
       'targets-see-contracts',
       'A target knows checkers, nemesis and the contracts of the harness.',
-      '^targets/(?!external/|outside/|[^/]+/(command|report)/)',
+      '^targets/(?!external/|[^/]+/(command|report)/)',
       [
         '^targets/(?![^/]+/(command|report)/)',
         '^checkers/',

@@ -87,9 +87,6 @@ async function bundle(entry, options) {
 const TURNS = 'harness/external/simulated/servers/turns';
 cpSync(join(DIST, '..', TURNS), join(DIST, TURNS), { recursive: true });
 
-// Earlier manuals tell users to copy the examples from this folder of the package, and npm packs no links.
-cpSync(join(DIST, '../targets/external'), join(DIST, '../targets/outside'), { recursive: true });
-
 const { writeChunks } = await import(pathToFileURL(inDist('harness/cli/build/chunks')).href);
 await writeChunks();
 

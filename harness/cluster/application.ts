@@ -28,8 +28,6 @@ export interface StatementTrouble {
   readonly turns?: number | undefined;
   /** The longest delay of a statement. */
   readonly delayMs: number;
-  /** Whether `commit` also affects statements that may have written. They get turns of their own. */
-  readonly doubtful?: boolean;
 }
 
 /**
@@ -44,7 +42,7 @@ export interface Catalog {
 export interface StatementTally {
   /** Statements or connections that were affected. */
   readonly affected: number;
-  /** Further statements that lost their reply, and may have been reads. */
+  /** For `commit`: further statements that lost their reply, and may have been reads. */
   readonly doubtful?: number;
   /** Whether a certain write has been committed since the clients began. */
   readonly hasWrites?: boolean;

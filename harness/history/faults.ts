@@ -1,6 +1,6 @@
 /**
  * Faults in a history. Each operation of the nemesis has two entries: the request, which names the fault, and the
- * outcome in words. Stored runs replay byte for byte, so those words stay, and only this file reads them.
+ * outcome in words. Stored histories have those words, so they stay, and only this file reads them.
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 import type { History } from './operation.ts';

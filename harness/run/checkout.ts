@@ -9,7 +9,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { git } from '../base/files/git.ts';
-import { followRenamedFolder, isPath } from './target/reference.ts';
+import { isPath } from './target/reference.ts';
 import type { TestPlan } from '../store/results.ts';
 
 /** The commit is only a label in reports, so a slow repository may not delay a run for longer than this. */
@@ -55,9 +55,8 @@ export function formatTargetForCommand(target: string): string {
  * Returns the recorded path if no file is found.
  */
 export function locateReproTarget(target: string, reproDirectory: string): string {
-  const exists = (path: string): boolean => existsSync(followRenamedFolder(path));
   const recordedPath = resolve(reproDirectory, target);
-  if (exists(recordedPath)) return recordedPath;
+  if (existsSync(recordedPath)) return recordedPath;
   const segments = target.split(/[/\\]/).filter((segment) => !['', '.', '..'].includes(segment));
   const [longestSuffix, ...shorterSuffixes] = segments.map((_, start) => join(...segments.slice(start)));
   const candidates = [
@@ -65,7 +64,7 @@ export function locateReproTarget(target: string, reproDirectory: string): strin
     ...listDirectoryAndAncestors(resolve(reproDirectory)).map((directory) => join(directory, longestSuffix)),
     ...shorterSuffixes.map((suffix) => resolve(suffix)),
   ];
-  return candidates.find(exists) ?? recordedPath;
+  return candidates.find(existsSync) ?? recordedPath;
 }
 
 /** For `/a/b`, returns `/a/b`, `/a` and `/`. */
@@ -90,7 +89,7 @@ export function locateTarget({ target, cwd: originalCwd }: TestPlan, runDirector
     // `maelstrom test` writes its targets beside its run directories, so those targets move with the results.
     join(parentDirectory, basename(target)),
   ];
-  const found = candidates.map(followRenamedFolder).find(existsSync);
+  const found = candidates.find(existsSync);
   if (found !== undefined) return found;
   throw new UsageError(
     `the run's target file ${resolve(originalCwd ?? '', target)} does not exist; ` +

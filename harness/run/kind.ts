@@ -133,13 +133,11 @@ const EXTERNAL: TargetTraits = {
   },
 };
 
-const EXTERNAL_IN_SIMULATOR: SimulatorTraits = {
+const EXTERNAL_IN_SIMULATOR: Omit<SimulatorTraits, 'settings'> = {
   changeable: {
     names: ['latencyMs', 'bootMs', 'syncMs', 'loss', 'duplicates', 'splits', 'joins'],
     hint: 'only latency, boot, sync, loss, duplicates, splits and joins apply to an external system',
   },
-  // Simulated files and sockets behave as strictly as on Linux. The default is lenient, for runs of older releases.
-  settings: { rules: 'linux' },
   // Requests take almost no virtual time, so clients at full speed would cost minutes of CPU time.
   rate: 100,
 };
@@ -155,7 +153,7 @@ const SERVER: Kind = {
   // With `http: 'direct'`, the target's HTTP helpers skip Node's HTTP client (external/simulated/direct-http.ts).
   simulator: {
     ...EXTERNAL_IN_SIMULATOR,
-    settings: { ...EXTERNAL_IN_SIMULATOR.settings, http: 'direct' },
+    settings: { http: 'direct' },
     stopsWhenNodeExits: true,
   },
 };
@@ -181,7 +179,7 @@ const APPLICATION: Kind = {
   generateFaults: generateStretches,
   search: { hasLongRuns: true, usesOnlyDefaultFaults: true, continuesAfterFailure: true },
   // An application uses TCP, which drops duplicate packets. A report would list them as faults that had no effect.
-  simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { ...EXTERNAL_IN_SIMULATOR.settings, duplicates: 0 } },
+  simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { duplicates: 0 } },
 };
 
 /**

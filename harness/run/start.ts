@@ -190,7 +190,6 @@ async function attemptStart(
   // `startTrouble` has the faults that the run injects into the start. The attempt leaves them out, because it asks
   // whether the system can start at all.
   const { startTrouble: _startTrouble, ...plan } = request.plan;
-  // The suffix is part of the seed, so another spelling would change how stored runs replay.
   const suffix = `-trial${attemptNumber}`;
   const cluster = request.runtime.create({
     ...plan,

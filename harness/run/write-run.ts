@@ -17,6 +17,7 @@ import { type RunObserver, SILENT_OBSERVER } from './drive/request.ts';
 import { findWorkload } from './target/load-target.ts';
 import { listUsableFamilies, listFamilyNames } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
+import { ENGINE } from '../store/migrations.ts';
 import type { TestPlan } from '../store/results.ts';
 import { createRun, type NewRun } from './new-run.ts';
 import { runTest } from './run.ts';
@@ -140,7 +141,7 @@ function buildStoredPlan(
     started,
     command: command ?? withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(directory))}`),
     invocation: command === undefined ? REPLAY_INVOCATION : invocation,
-    versions: { splitbrain: version, node: process.versions.node },
+    versions: { splitbrain: version, node: process.versions.node, engine: ENGINE },
   });
   const simulatorSettings = runtimeName === simRuntime.name ? defined({ settings }) : {};
   return {

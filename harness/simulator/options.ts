@@ -66,8 +66,6 @@ const settings = z.strictObject({
   splits: share.exactOptional(),
   /** The share of TCP writes that a simulated application receives in one read with later writes. Default: 0. */
   joins: share.exactOptional(),
-  /** Makes an application's simulated files and sockets behave as on Linux. Only older stored runs lack it. */
-  rules: z.literal('linux').exactOptional(),
   /** Makes the harness send HTTP requests without Node's client. This is faster, and changes the run's events. */
   http: z.literal('direct').exactOptional(),
 });
@@ -85,14 +83,6 @@ export function parseSettings(changes: Json | undefined, name = 'simulator setti
 }
 
 export const DEFAULT_SETTINGS: SimSettings = parseSettings({});
-
-/**
- * Whether files and sockets follow the rules of runs that were stored without `rules`. A repro depends on the time of
- * each event, so it would lose its failure under the rules of Linux.
- */
-export function isLenient({ rules }: SimSettings): boolean {
-  return rules === undefined;
-}
 
 export function drawMs(from: Distribution, random: Random): number {
   if ('constant' in from) return from.constant;

@@ -90,8 +90,6 @@ export interface RunFields extends RunKindSettings {
   readonly claims?: 'all';
   /** Whether the run is for claims about the nodes, such as their logs, while other runs check the responses. */
   readonly testsOnlyNodes?: boolean;
-  /** Only in old runs: the default fault types that a claim did not cover. It has no effect. */
-  readonly leftOut?: readonly string[];
   /** Whether partitions also affect clients. Each client then reaches only the nodes that its own node reaches. */
   readonly localClients?: boolean;
   /** Values that replace some of the target's `options`. The names are as in `Target.searchOptions`. */
@@ -122,6 +120,9 @@ export type AuditPlan = {
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */
 export type Invocation = { readonly name: string; readonly failFast?: boolean; readonly schedule?: boolean };
+
+/** The versions of splitbrain, of Node.js and of splitbrain's engine (migrations.ts) that have made a run. */
+export type Versions = { readonly splitbrain: string; readonly node: string; readonly engine: number };
 
 export interface TestPlan extends RunFields {
   /** Unique; names the run's directory, containers and labels. */
@@ -155,7 +156,7 @@ export interface TestPlan extends RunFields {
   readonly invocation?: Invocation;
   /** The directory in which the command ran. Plans of older versions lack it. */
   readonly cwd?: string;
-  readonly versions: { readonly splitbrain: string; readonly node: string };
+  readonly versions: Versions;
   /** The commit of the project in which the command ran, and whether files differed from it. Absent without git. */
   readonly checkout?: { readonly commit: string; readonly dirty: boolean };
 }
@@ -235,7 +236,7 @@ export interface Failure {
 /**
  * The first deciding check with this verdict.
  *
- * @param preferred comes first if it has that verdict. An older release may have recorded another of several failures.
+ * @param preferred comes first if it has that verdict. A replay prefers the check that its stored run has failed.
  */
 export function findDecidingCheck(
   { checks, claims }: Pick<RunResults, 'checks' | 'claims'>,

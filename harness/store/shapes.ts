@@ -15,6 +15,7 @@ import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, sanitizeProblem } from './problem-shape.ts';
 import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } from './results.ts';
+import { migratePlan } from './migrations.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
@@ -22,12 +23,7 @@ import { stepSettingsShape } from './step-settings.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
-  const plan = readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape);
-  if (plan.invocation !== undefined) return plan;
-  // Older plans have only the command line: `npx splitbrain <name> …`.
-  const [, , name = '', ...words] = plan.command.split(' ');
-  const flags = { failFast: words.includes('--fail-fast'), schedule: words.includes('--schedule') };
-  return { ...plan, invocation: { name, ...flags } };
+  return readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape, migratePlan);
 }
 
 /** Throws like `readPlan`, but never because of a malformed problem. */
@@ -61,8 +57,12 @@ export function parseLine<T>(line: string, isEntry: (value: unknown) => value is
 }
 
 /** Reads a JSON file and checks its shape. Keeps fields that the shape does not mention. */
-function readShaped<T>(path: string, shape: z.ZodType & { readonly shape: FieldShapes<T> }): T {
-  const value = readJson(path);
+function readShaped<T>(
+  path: string,
+  shape: z.ZodType & { readonly shape: FieldShapes<T> },
+  migrate = (value: unknown): unknown => value,
+): T {
+  const value = migrate(readJson(path));
   const issue = shape.safeParse(value).error?.issues[0];
   if (issue === undefined) return value as T;
   const field = issue.path.length === 0 ? 'top level' : issue.path.join('.');
@@ -151,7 +151,6 @@ export const runFieldShapes = {
   eventLimit: z.int().min(0).exactOptional(),
   claims: z.literal('all').exactOptional(),
   testsOnlyNodes: z.boolean().exactOptional(),
-  leftOut: z.array(z.string()).exactOptional(),
   localClients: z.boolean().exactOptional(),
   options: z.record(z.string(), z.json()).exactOptional(),
   rarePaths: z.number().min(0).max(1).exactOptional(),
@@ -161,6 +160,8 @@ export const runFieldShapes = {
   races: racesShape.exactOptional(),
   recordedIn: z.string().exactOptional(),
 };
+
+export const versionsShape = z.object({ splitbrain: z.string(), node: z.string(), engine: z.int() });
 
 const planShape = z.object({
   runId: z.string(),
@@ -183,7 +184,7 @@ const planShape = z.object({
     .optional(),
   cwd: z.string().optional(),
   checkout: z.object({ commit: z.string(), dirty: z.boolean() }).optional(),
-  versions: z.object({ splitbrain: z.string(), node: z.string() }),
+  versions: versionsShape,
 } satisfies FieldShapes<TestPlan>);
 
 const faultShape = z.object({

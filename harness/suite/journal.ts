@@ -15,13 +15,12 @@ import { noRoom, writeRunFile } from '../base/files/run-file.ts';
 import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
+import { JOURNAL_VERSION, migrateJournal } from '../store/migrations.ts';
 import { version } from '../base/version.ts';
 import { shownShape, environmentShape, runKindMarkShapes } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
 import { hideInJson } from '../base/secrets/hide.ts';
 
-/** Raise this when an older version could not read the file. Files of all versions must stay readable. */
-const VERSION = 1;
 const DIRECTORY = 'gate';
 const FILE = /^shard-.*\.jsonl$/;
 /** How deep to look for journals. A download has a directory for each shard and attempt, with a store inside. */
@@ -48,9 +47,8 @@ const entryShape = z.object({
   /** The checker that must catch the deliberate bug, or the name of the failure. */
   caughtBy: z.string().optional(),
   claims: texts,
-  /** What the runs must show together (run/checks/requirements.ts). Older journals have only `needsFault`. */
-  requires: texts.optional(),
-  needsFault: z.boolean(),
+  /** What the runs must show together (run/checks/requirements.ts). */
+  requires: texts,
   /** For a regression: the seed of its replay, and the name of its failure, or its check if the file has no name. */
   kept: z.object({ seed: z.string(), failure: z.string() }).optional(),
   /** How many runs this shard makes. Absent: as many as there is time for. */
@@ -77,7 +75,7 @@ const entryShape = z.object({
 });
 
 const headerShape = z.object({
-  splitbrainGate: z.literal(VERSION),
+  splitbrainGate: z.literal(JOURNAL_VERSION),
   id: z.string().regex(/^[\w-]+$/),
   started: z.iso.datetime(),
   version: z.string(),
@@ -148,8 +146,6 @@ const runShape = z.object({
     .optional(),
   /** Why a search for races that has failed could not have passed either. */
   doubt: z.string().optional(),
-  /** Older journals have this in place of `shown`: why the run of a regression does not count. */
-  unproven: z.string().optional(),
   /** `usage`: the target cannot be run as it is written. */
   trouble: z.enum(['harness', 'usage']).optional(),
   directory: directory.optional(),
@@ -246,7 +242,7 @@ export class JournalWriter implements Journal {
     const started = new Date().toISOString();
     const id = `${started.replaceAll(/[-:]|\.\d+/g, '')}-${randomBytes(4).toString('hex')}`;
     this.store = store;
-    this.header = { splitbrainGate: VERSION, id, started, version: version(), ...plan };
+    this.header = { splitbrainGate: JOURNAL_VERSION, id, started, version: version(), ...plan };
     this.#file = writeJournal(this);
   }
 
@@ -296,10 +292,12 @@ export function findJournals(path: string, depth = DEPTH_MAX): string[] {
 
 /** Keeps every line that can be read. Throws a UsageError if not even the first one can. */
 export function readJournal(file: string): Journal {
-  const [first, ...others] = readText(file)
-    .split('\n')
-    .filter((text) => text.trim() !== '')
-    .map(tryParseJson);
+  const [first, ...others] = migrateJournal(
+    readText(file)
+      .split('\n')
+      .filter((text) => text.trim() !== '')
+      .map((text) => tryParseJson(text) ?? null),
+  );
   const header = headerShape.safeParse(first).data;
   if (header === undefined) throw new UsageError(`${file}: ${whyUnreadable(first)}`);
   const all = others.flatMap((value) => lineShape.safeParse(value).data ?? []);
@@ -313,7 +311,7 @@ export function readJournal(file: string): Journal {
 
 function whyUnreadable(first: unknown): string {
   const newer = z
-    .object({ splitbrainGate: z.number().gt(VERSION), version: z.string() })
+    .object({ splitbrainGate: z.number().gt(JOURNAL_VERSION), version: z.string() })
     .safeParse(first).data;
   return newer === undefined
     ? 'line 1 is not the header of a journal (the results file of a shard); run that shard again'

@@ -14,10 +14,8 @@ import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, namedWords } from './reach.ts';
 import { REGRESSION_REMEDY, listRegressionPreconditions } from '../explore/regression/regression.ts';
 import { NoteTally } from '../run/checks/note-tally.ts';
-import { ANY_FAULT, COMPLETE_RUN } from '../run/checks/requirements.ts';
 import { Checklist } from '../run/checks/checklist.ts';
 import { describeMissing } from '../run/checks/missing-requirements.ts';
-import type { Shown } from '../store/results.ts';
 
 export interface EntryEvidence {
   readonly entry: JournalEntry;
@@ -236,22 +234,15 @@ function findTooFewRuns({
 
 function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | undefined {
   if (!isAll) return undefined;
-  const { requires, needsFault, kind } = entry;
+  const { requires, kind } = entry;
   const checklist = new Checklist(
-    requires ?? (needsFault ? [ANY_FAULT] : []),
-    kind === 'regression' && requires !== undefined ? listRegressionPreconditions(requires) : undefined,
+    requires,
+    kind === 'regression' ? listRegressionPreconditions(requires) : undefined,
   );
-  for (const run of runs) checklist.add(run.shown ?? migrateShown(entry, run), run.seed);
+  for (const run of runs) checklist.add(run.shown, run.seed);
   const { missing } = checklist;
   if (missing.length === 0) return undefined;
   const more = `${noTime > 0 ? 'raise the budget' : 'give it more runs'}, or change its faults`;
   const words = `${capitalized(describeMissing(missing, kind === 'regression' ? REGRESSION_REMEDY : more))}.`;
   return { state: 'unknown', words, command: commandFor(entry, missing[0].seed ?? runs[0].seed) };
-}
-
-/** What a run in an older journal has shown. */
-function migrateShown({ kind }: JournalEntry, { valid, families, unproven }: RunLine): Shown {
-  const met = families.length > 0 ? [ANY_FAULT] : [];
-  if (unproven !== undefined) return { met, obstacles: { [COMPLETE_RUN]: unproven } };
-  return { met: kind === 'regression' || valid !== 'unknown' ? [...met, COMPLETE_RUN] : met };
 }

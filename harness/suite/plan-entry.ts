@@ -118,7 +118,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: runtime.name,
-      ...toJournalRequirements(dropUnplannedAttack(requirements, drawRun, runCount)),
+      requires: [...dropUnplannedAttack(requirements, drawRun, runCount)],
       minRuns: entry.minRuns,
       command,
       environment: runs.fixed.environment,
@@ -142,12 +142,6 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
 
 export function estimateRunMs(runtime: string, timeLimitMs: number): number {
   return runtime === 'sim' ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS;
-}
-
-export function toJournalRequirements(
-  requirements: readonly Requirement[],
-): Pick<JournalEntry, 'requires' | 'needsFault'> {
-  return { requires: [...requirements], needsFault: requirements.some(isFaultRequirement) };
 }
 
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */

@@ -84,18 +84,17 @@ export const statements = defineFamily({
     ...AIMED,
     share: z.number().min(0).max(1),
     delayMs: z.number().min(0),
-    // The faults of older repros lack these two, and must break the same connections as they did.
-    doubtful: z.literal(true).exactOptional(),
+    /** For `commit`: how many replies each type of commit loses without being left to chance. */
     turns: z.int().min(1).exactOptional(),
   }),
   draw: (kind, nodes, random, aim = 'all') => ({
     ...drawAim(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
     delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
-    ...(kind === 'commit' && { doubtful: true as const, turns: TURNS }),
+    ...(kind === 'commit' && { turns: TURNS }),
   }),
 
-  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, doubtful = false, turns } }, ledger) {
+  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, turns } }, ledger) {
     const found = findCandidates('instances', candidates, ledger);
     if (typeof found === 'string') return Promise.resolve(found);
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
@@ -107,7 +106,7 @@ export const statements = defineFamily({
       nodes,
       async inject() {
         began = time.now();
-        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful, turns });
+        end = await found.application.disturb({ kind, from: nodes, share, delayMs, turns });
         armed = time.now();
       },
       confirm: () =>
@@ -115,8 +114,8 @@ export const statements = defineFamily({
       async conclude() {
         // The proxies first read their catalogs, which can take most of the planned time. The fault makes up for it.
         const due = time.now();
-        const [least, most] =
-          turns === undefined ? [0, 0] : [due + armed - began, due + PATIENCE * (due - began)];
+        const least = due + armed - began;
+        const most = due + PATIENCE * (due - began);
         const isDone = async (): Promise<boolean> =>
           time.now() >= least && !(await found.application.awaitsCommit(time.now() < most));
         // A node that another fault has stopped would keep its transactions open.

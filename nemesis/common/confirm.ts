@@ -4,12 +4,10 @@
  * A node that another fault has killed, paused or cut off cannot be observed, so it is left out. If no observable node
  * is left, the fault is *masked*: not confirmed, and no evidence against it either.
  */
-import { z } from 'zod';
 import { linkName, type Cluster, type Link, type NodeState } from '../../harness/cluster/cluster.ts';
 import { effectOf, isSlowed, type Condition } from '../../harness/cluster/condition.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth, silentLinks } from '../../harness/cluster/probe.ts';
-import type { JsonObject } from '../../harness/base/json.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS, type Time } from '../../harness/base/time.ts';
@@ -229,17 +227,6 @@ export function mayBeUnconnected(link: Link, conditions: readonly Condition[]): 
   if (effectOf('links', link, conditions).unresolved === true) return true;
   const short = conditions.filter((condition) => condition.of === 'descriptors');
   return short.some(({ nodes }) => nodes.includes(link.from) || nodes.includes(link.to));
-}
-
-/**
- * The parameter of a delay whose probes follow its size, which a schedule may set to anything. The delays of older
- * repros lack it. They keep the probes with fixed times, because other probes would change the run.
- */
-export const SIZED = { sized: z.literal(true).exactOptional() };
-
-/** Adds `sized` if the probes with fixed times cannot confirm the delay. A recorded schedule may have it already. */
-export function markSized(parameters: JsonObject, isUnusual: boolean): JsonObject {
-  return isUnusual || 'sized' in parameters ? { sized: true } : {};
 }
 
 /** A shorter delay is too close to the time that a ping may take on a busy machine. */

@@ -13,14 +13,7 @@ import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { addPings, countPingsOnEach, type PingCounts } from '../../harness/cluster/probe.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
-import {
-  LONG_DELAY_MS,
-  SIZED,
-  longestDelayMs,
-  markSized,
-  maskedBecause,
-  openLinks,
-} from '../common/confirm.ts';
+import { LONG_DELAY_MS, longestDelayMs, maskedBecause, openLinks } from '../common/confirm.ts';
 import { confirmDamaged, confirmUndamaged } from './damage.ts';
 import { defineNodeFamily, drawWhole, type Range } from '../common/family.ts';
 import { confirmRateLimited, confirmUnlimited } from './throughput.ts';
@@ -56,7 +49,6 @@ interface Shares {
 
 const PARAMETERS = z.strictObject({
   ...AIMED,
-  ...SIZED,
   lost: z.number(),
   doubled: z.number(),
   late: z.number(),
@@ -171,8 +163,8 @@ function significantParts(
 }
 
 /** Whether messages are held back so briefly that they might still count as on time. */
-function isBrief({ late, byMs, sized }: PacketParameters): boolean {
-  return sized === true && late > 0 && byMs < LONG_DELAY_MS;
+function isBrief({ late, byMs }: PacketParameters): boolean {
+  return late > 0 && byMs < LONG_DELAY_MS;
 }
 
 /**
@@ -261,8 +253,6 @@ export const packets = defineNodeFamily({
     rate: ['rate'],
   },
   parameters: PARAMETERS,
-  addedToGiven: (given) =>
-    markSized(given, Number(given['late']) > 0 && Number(given['byMs']) < LONG_DELAY_MS),
   draw(kind, nodes, random, aim) {
     const byMs = drawWhole(random, HELD_BACK_MS);
     return {

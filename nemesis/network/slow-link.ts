@@ -14,11 +14,9 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { AIMED_KINDS, drawNodes, linksAround, NODES } from '../common/aim.ts';
 import {
   LONG_DELAY_MS,
-  SIZED,
   confirmByRecord,
   confirmCarrying,
   longestDelayMs,
-  markSized,
   maskedBecause,
   openLinks,
   promptLinks,
@@ -128,21 +126,15 @@ export const slowLink = defineNodeFamily({
   summary: 'adds network latency between some nodes and their peers',
   ...AIMED_KINDS,
   needs: ['delay'],
-  parameters: z.strictObject({ ...SIZED, delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
-  addedToGiven(given) {
-    const delayMs = Number(given['delayMs']);
-    return {
-      ...markSized(given, delayMs < LONG_DELAY_MS || 2 * delayMs > IN_TIME_MS),
-      ...('to' in given && { to: [] }),
-    };
-  },
+  parameters: z.object({ delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
+  addedToGiven: (given) => ('to' in given ? { to: [] } : {}),
   draw: (kind, nodes, random) => ({
     delayMs: 200 + random.int(400),
     nodes: drawNodes(kind, nodes, random),
   }),
   states: ['running', 'paused'],
 
-  strike(nodes, { parameters: { delayMs, sized = false, to } }, ledger) {
+  strike(nodes, { parameters: { delayMs, to } }, ledger) {
     const links = linksAround(nodes, ledger.cluster.nodes).filter(
       (link) => to === undefined || (nodes.includes(link.from) && to.includes(link.to)),
     );
@@ -154,9 +146,9 @@ export const slowLink = defineNodeFamily({
       `slow by ${delayMs} ms${to === undefined ? '' : ` towards ${to.join(' ')}`}`,
     );
     const { record } = ledger.cluster;
-    if (record === undefined && sized && delayMs < LONG_DELAY_MS)
+    if (record === undefined && delayMs < LONG_DELAY_MS)
       return { ...state, ...delayBriefly(condition, delayMs, ledger) };
-    const waitMs = IN_TIME_MS + (sized ? 2 * delayMs : 0);
+    const waitMs = IN_TIME_MS + 2 * delayMs;
     return {
       ...state,
       inject: () => ledger.impose(condition),

@@ -70,7 +70,7 @@ async function relay(
 interface Kind {
   /** The help text. Continues "crashes a node right after an event, and …". */
   readonly summary: string;
-  /** Continues "a node dies at a moment, …" in the history, which must stay the same for replays. */
+  /** Continues "a node dies at a moment, …" in the history. */
   readonly words: string;
   /** True if the chain kills other nodes than those at which it is aimed. */
   readonly spreads?: boolean;

@@ -45,7 +45,7 @@ const lastArmers = perRun(() => new Map<NodeId, Outage>());
 
 function crashes(
   points: ReadonlyMap<NodeId, string>,
-  { passes, inBackground = false }: { readonly passes: number; readonly inBackground?: boolean },
+  { passes }: { readonly passes: number },
   ledger: FaultLedger,
 ): Fault {
   const { cluster } = ledger;
@@ -64,7 +64,7 @@ function crashes(
     before.set(node, await passed(node));
   };
   const hasDied = async (node: NodeId, withinMs: number): Promise<Observation> => {
-    if (inBackground && blowsAt(node, ledger) !== blows.get(node)) return undefined;
+    if (blowsAt(node, ledger) !== blows.get(node)) return undefined;
     if (await eventually(cluster.time, withinMs, () => isDown(node, cluster))) return true;
     return (await passed(node)) - (before.get(node) ?? Infinity) >= passes ? false : undefined;
   };
@@ -79,10 +79,9 @@ function crashes(
     nodes,
     inject: () => outage.begin(nodes, ['running'], arm),
     confirm: () => confirm(REACHED_MS, `within ${REACHED_MS} ms`),
-    ...(inBackground && { conclude: () => confirm(0, 'in time') }),
+    conclude: () => confirm(0, 'in time'),
     async heal() {
-      for (const node of nodes)
-        if (!inBackground || armers.get(node) === outage) await cluster.crashes.arm(node, undefined);
+      for (const node of nodes) if (armers.get(node) === outage) await cluster.crashes.arm(node, undefined);
       await outage.end(nodes);
       return confirmAnswering(nodes, ledger, 'answering');
     },
@@ -112,14 +111,11 @@ const atMarkedPoints = defineFamily({
     passes: z.number(),
     /** A number in [0, 1) that picks one of the points that the node reports. */
     place: z.number(),
-    /** Whether the nemesis goes on with other faults meanwhile. Older repros lack it, and wait. */
-    inBackground: z.boolean().exactOptional(),
   }),
   draw: (_, nodes, random, aim) => ({
     ...drawAim(nodes, random, aim),
     passes: 1 + random.int(PASSES_MAX),
     place: random.next(),
-    inBackground: true,
   }),
 
   async aim(plan, ledger) {

@@ -37,8 +37,6 @@ export interface RestartPlan {
 
 export class RestartRounds extends RepeatingFault<RestartPlan> {
   readonly #outage = createOutage(this.ledger);
-  /** Not in the simulator, where a wait costs little, and stored runs replay only if it keeps its length. */
-  readonly #skipsWaits = this.ledger.cluster.inspect === undefined;
   #begun = 0;
   /** Rounds whose nodes were seen to go down and to come back. */
   #seen = 0;
@@ -71,7 +69,7 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
   /** Whether the node answers. Undefined if another fault has killed it, slowed it, or broken its disk. */
   #isBack(node: NodeId): Promise<Observation> {
     const { cluster } = this.ledger;
-    if (this.#skipsWaits && isInOutage(node, this.ledger)) return Promise.resolve(undefined);
+    if (isInOutage(node, this.ledger)) return Promise.resolve(undefined);
     const answers = (): Promise<boolean> => probeHealth(cluster, node, ANSWER_MS);
     return observationOf(
       node,
@@ -87,7 +85,7 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
     const round = this.#begun++;
     const { onMs, offMs } = beats[round % beats.length];
     const free = (groups.at(round % groups.length) ?? []).filter((node) => !isInOutage(node, this.ledger));
-    this.#empty = free.length === 0 && this.#skipsWaits ? this.#empty + 1 : 0;
+    this.#empty = free.length === 0 ? this.#empty + 1 : 0;
     if (this.#empty > 0) {
       await this.loop.pause(EMPTY_ROUND_MS);
       return;

@@ -68,10 +68,9 @@ export const slowNode = defineNodeFamily({
       confirm: () => confirmEach(nodes, `slower by ${busyMs} ms`, isSlower),
       async heal() {
         await ledger.lift(condition);
-        // A real node has a queue to work off, on a machine that may be busy. A wait would change stored simulations.
-        const waitMs = cluster.inspect === undefined ? RECOVERY_MS : 0;
+        // A real node has a queue to work off, on a machine that may be busy.
         return confirmHealed(nodes, 'as fast as before', ledger, (node) =>
-          eventually(cluster.time, waitMs, () => isAsFast(node)),
+          eventually(cluster.time, RECOVERY_MS, () => isAsFast(node)),
         );
       },
     };

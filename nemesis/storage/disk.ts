@@ -12,14 +12,7 @@ import { probeDisk } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { AIMED, AIMING, drawAim } from '../common/aim.ts';
-import {
-  SIZED,
-  confirmHealed,
-  holdDistrusted,
-  markSized,
-  maskedBecause,
-  mayMissItsFiles,
-} from '../common/confirm.ts';
+import { confirmHealed, holdDistrusted, maskedBecause, mayMissItsFiles } from '../common/confirm.ts';
 import { defineNodeFamily, drawWhole, withKinds } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
 import { syncFaults } from './syncs.ts';
@@ -68,7 +61,6 @@ type DiskState = 'died' | 'faulty' | 'well' | 'masked';
 interface Expected {
   readonly ledger: FaultLedger;
   readonly trouble: DiskTrouble;
-  readonly sized: boolean;
   readonly conditions: readonly Condition[];
   /** Conditions of other faults. */
   readonly others: readonly Condition[];
@@ -100,10 +92,10 @@ async function silentWitness(node: NodeId, ledger: FaultLedger): Promise<DiskSta
 }
 
 /** Whether the node's disk is as slow as all active conditions predict. */
-async function isSlow(node: NodeId, { ledger, conditions, sized }: Expected): Promise<boolean> {
+async function isSlow(node: NodeId, { ledger, conditions }: Expected): Promise<boolean> {
   // A slow node also delays each answer of its disk.
   const stepMs = (effectOf('disks', node, conditions).slowMs ?? 0) + effectOf('pace', node, conditions);
-  const timeoutMs = ANSWER_MS + (sized ? 2 * PROBE_STEPS * stepMs : 0);
+  const timeoutMs = ANSWER_MS + 2 * PROBE_STEPS * stepMs;
   for (let look = 0; look < SLOW_PROBES; look++) {
     const probe = await probeDisk(ledger.cluster, node, timeoutMs);
     if (probe === undefined) return false;
@@ -170,11 +162,7 @@ const diskTroubles = defineNodeFamily({
     'failing-writes': ['disk-failing'],
     'failing-syncs': ['disk-failing'],
   },
-  parameters: z.strictObject({ ...AIMED, ...SIZED, trouble: TROUBLE }),
-  addedToGiven(given) {
-    const slowMs = TROUBLE.safeParse(given['trouble']).data?.slowMs ?? 0;
-    return markSized(given, 2 * PROBE_STEPS * slowMs > ANSWER_MS);
-  },
+  parameters: z.strictObject({ ...AIMED, trouble: TROUBLE }),
   draw: (kind, nodes, random, aim) => ({
     ...drawAim(nodes, random, aim),
     trouble: DRAWS[kind](random),
@@ -183,11 +171,10 @@ const diskTroubles = defineNodeFamily({
 
   strike(nodes, { parameters }, ledger) {
     const { trouble } = parameters;
-    const sized = 'sized' in parameters;
     const condition: Condition = { of: 'disks', nodes, trouble };
     const expect = (): Expected => {
       const others = ledger.conditions().filter((other) => other !== condition);
-      return { ledger, trouble, sized, conditions: [...others, condition], others };
+      return { ledger, trouble, conditions: [...others, condition], others };
     };
     // A slow disk kills no node.
     const hold = trouble.slowMs === undefined ? holdDistrusted(nodes, ledger, true) : undefined;

@@ -99,7 +99,7 @@ function toRecord({ path, adjective, verdict, history, isTimed }: CheckedFile): 
       },
       ...{ nodes: [], concurrency: 0, timeLimitMs: 0, operationTimeoutMs: 0, intervalMs: 0 },
       started: new Date(0).toISOString(),
-      versions: { splitbrain: version(), node: process.versions.node },
+      versions: { splitbrain: version(), node: process.versions.node, engine: 0 },
     },
     results: {
       ...{ valid, summary, claims: [], faults: [], harnessProblems: [] },

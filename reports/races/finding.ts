@@ -20,8 +20,6 @@ const ROWS_MAX = 10;
 const VALUE_MAX = { differing: 2000, other: 60 };
 /** Shorter lists of statements are shown whole, and shorter runs within a list. */
 const UNFOLDED_MAX = { list: 16, run: 2 };
-/** For the results of releases, whose statements have no kind. */
-const WRITE = /^\s*(?:insert|update|delete|begin|start transaction|commit|rollback|multi|exec)\b/i;
 const EVENTS = {
   held: 'Held before this statement, while the others ran',
   'held inside': 'Wrote before the other request ran, and committed afterwards',
@@ -173,7 +171,7 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
     const { text, kind, event, isStale, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
-    const isWrite = kind === undefined ? WRITE.test(text) : kind !== 'read' && kind !== 'other';
+    const isWrite = kind !== 'read' && kind !== 'other';
     const isRelated =
       namesTable || (event ?? isStale) !== undefined || outcome.startsWith('error') || isWrite;
     const last = runs.at(-1);

@@ -3,6 +3,7 @@
  * Like real histories, they have slow operations during faults, processes that end after `info`, and a stale read that
  * breaks a claim. They look real because people also judge the pages by eye.
  */
+import { ENGINE } from '../../harness/store/migrations.ts';
 import type { LogEntry, Problem, Validity } from '../../harness/history/checker.ts';
 import { countOutcomes, pairCalls, type Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -138,7 +139,7 @@ function samplePlan(valid: Validity, seed: number, lengthNs: number): TestPlan {
       `npx splitbrain test raft${variant} --runtime docker --workload kv --nemesis partition,kill,pause ` +
       `--nodes 5 --concurrency 10 --time-limit 30s --seed ${seed}`,
     invocation: { name: 'test' },
-    versions: { splitbrain: '0.1.0', node: '24.21.0' },
+    versions: { splitbrain: '0.1.0', node: '24.21.0', engine: ENGINE },
   };
 }
 

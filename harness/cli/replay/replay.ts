@@ -48,7 +48,7 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 /** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
   const given = parseRuns(options);
-  let stored = pickFindings(await readStoredRun(path), options.finding);
+  const stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored);
   const runKind = findRunKind(stored.scenario);
   const flags = { ...options, simulatorFlag: findSimulatorFlag(options) };
@@ -56,11 +56,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  else if (!findKind(testbed.target).prefersSimulator) {
-    assertRuntimeSupports(stored, testbed, runtime);
-    // A real run has no simulated timing to keep.
-    if ((stored.runtime ?? runtime.name) !== runtime.name) stored = withRulesOfLinux(stored);
-  }
+  else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
   if (options.debug === true) return debug(stored, testbed, options);
@@ -72,11 +68,6 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
-}
-
-function withRulesOfLinux(stored: StoredRun): StoredRun {
-  const { scenario } = stored;
-  return { ...stored, scenario: { ...scenario, settings: { ...scenario.settings, rules: 'linux' } } };
 }
 
 /** Of a search that has failed, only the findings are repeated. */

@@ -197,8 +197,8 @@ export class PostgresFraming implements Framing {
     this.#answered = 0;
     // A portal ends with its transaction.
     if (!isInside && this.#requests.length === 0) this.#portals.clear();
-    const suspects = statements.flatMap(({ sql }) => sql?.suspects ?? []);
-    const verdict = this.#writes.judge(suspects, this.#outcomes.splice(0), isInside);
+    const texts = statements.flatMap(({ sql }) => sql ?? []);
+    const verdict = this.#writes.judge(texts, this.#outcomes.splice(0), isInside);
     const otherwise = current.outcome === undefined ? readCommandTag('ok') : withoutReply('skipped');
     return statements.map(({ outcome = otherwise, checksum }, at) => ({
       ...outcome,
@@ -222,7 +222,6 @@ function byName(name: string): Sql {
     ...label(name),
     reading: { kind: 'write', isPartial: true },
     source: 'execute',
-    suspects: { clauses: ['execute'], functions: [] },
     names: new Map(),
   };
 }

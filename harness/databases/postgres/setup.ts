@@ -1,6 +1,6 @@
 /**
  * Runs the `setup` of PostgreSQL. A file or a dump runs statement by statement, as in psql, up to its first error. Any
- * other text is one query: that makes it one transaction, and stored simulations depend on its exact messages.
+ * other text is one query: that makes it one transaction.
  */
 import type pg from 'pg';
 import { UsageError, messageOf } from '../../base/errors.ts';

@@ -5,7 +5,6 @@ import { TEXT_MAX } from '../framing.ts';
 import { type SqlDialect, readSql, withShownLiterals } from '../sql/reader.ts';
 import { type SqlStatement, cacheByText } from '../sql/statement.ts';
 import { SQL_BYTES } from './messages.ts';
-import { type Suspects, findSuspects } from './writes.ts';
 
 export const POSTGRES_DIALECT: SqlDialect = {
   numbersParameters: true,
@@ -14,14 +13,11 @@ export const POSTGRES_DIALECT: SqlDialect = {
   selectsIntoTables: true,
 };
 
-/** A fault takes a longer message for one that may write, as it did for stored repros. */
-const HEAD_BYTES = 4096;
 const LONG_SELECT = /^(SELECT \S+) (?:(?! FROM |SELECT ).){100,} (FROM )/i;
 
 export interface Sql extends SqlStatement {
   /** As it was sent, so it may hold secrets. */
   readonly source?: string;
-  readonly suspects?: Suspects | undefined;
   /** The names of each parameter, if any may be a secret. */
   readonly names?: ReadonlyMap<string, string>;
 }
@@ -31,14 +27,8 @@ const readCut = cacheByText((sql) => parse(sql, true));
 
 /** @param field the position of the SQL among the strings of the message */
 export function readMessage(body: Buffer, field: number): Sql {
-  const read = (limit: number): Sql =>
-    (body.length < limit ? readWhole : readCut)(
-      body.toString('utf8', 0, limit).split('\0', 2).at(field) ?? '',
-    );
-  const sql = read(SQL_BYTES);
-  if (body.length < HEAD_BYTES) return sql;
-  const { text, suspects } = read(HEAD_BYTES);
-  return { ...sql, text, suspects };
+  const read = body.length < SQL_BYTES ? readWhole : readCut;
+  return read(body.toString('utf8', 0, SQL_BYTES).split('\0', 2).at(field) ?? '');
 }
 
 function parse(sql: string, isCut: boolean): Sql {
@@ -56,7 +46,6 @@ function parse(sql: string, isCut: boolean): Sql {
     source: sql,
     reading,
     slots,
-    suspects: findSuspects(tokens, isCut),
     ...(values.length > 0 && { names }),
     secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
   };

@@ -3,8 +3,8 @@
  * `WITH … INSERT` and a function's call get the tag of a read, and the tags of CALL and DO say nothing. Those are in
  * doubt.
  */
-import type { SqlToken } from '../../base/sql.ts';
-import type { Effect, Effects, GetEffects } from '../framing.ts';
+import type { Effect, GetEffects } from '../framing.ts';
+import type { SqlStatement } from '../sql/statement.ts';
 
 const WRITES = /^(?:INSERT \d+|UPDATE|DELETE|MERGE) [1-9]/;
 /** Outcomes after which only the statement's text can tell of a write. Those in lower case are the framing's own. */
@@ -12,43 +12,9 @@ const PLAIN = [
   /^(?:SELECT|INSERT|UPDATE|DELETE|MERGE|FETCH|MOVE|DECLARE|CLOSE|EXPLAIN|SHOW|(?:RE)?SET|(?:UN)?LISTEN|[a-z])/,
   /^(?:LOCK|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|PREPARE$|DEALLOCATE|DISCARD)/,
 ];
-/** These can commit on their own, and then fail. */
-const PROCEDURAL = /^(?:call|do)(?: |$)/;
-/** At the beginning of a statement, these get a tag that counts their rows. */
-const COUNTED = /^(?:insert|update|delete|merge)$/;
-const CHANGING = /^(?:insert|update|delete|merge|into|create|execute|copy)$/;
-/** After these, UPDATE is a lock or a part of an INSERT. */
-const BEFORE_OTHER_UPDATE = /^(?:for|key|do)$/;
-/** Stands in for the server's list of keywords. */
-const BEFORE_BRACKET = /^(?:select|from|join|on|where|and|or|not|in|any|exists|as|values|conflict)$/;
-
-/** What the text of a statement says about writes that its tags may not show. */
-export interface Suspects {
-  /** Such as `insert charge`. */
-  readonly clauses: readonly string[];
-  readonly functions: readonly string[];
-}
-
-/**
- * Suspects decide which replies a fault loses, so stored repros depend on each of them. That is why they are not taken
- * from the statement's reading, which is more exact.
- */
-export function findSuspects(tokens: readonly SqlToken[], isCut: boolean): Suspects {
-  const words = tokens.map(({ text, word }) => word ?? (text.length === 1 ? text : ''));
-  const clauses = isCut ? ['a long statement'] : [];
-  const functions: string[] = [];
-  for (const [at, word] of words.entries()) {
-    const before = at === 0 ? ';' : words[at - 1];
-    const after = words.slice(at + 1, at + 5).filter((next) => /^\w/.test(next));
-    const hasOwnTag = before === ';' && COUNTED.test(word);
-    const isPart = word === 'into' ? /^(?:insert|merge)$/.test(before) : BEFORE_OTHER_UPDATE.test(before);
-    if (PROCEDURAL.test(word) ? before === ';' : CHANGING.test(word) && !hasOwnTag && !isPart)
-      clauses.push([word, ...after.slice(0, 2)].join(' '));
-    else if (words[at + 1] === '(' && /^[\p{L}_]/u.test(word) && !/^(?:into|as)$/.test(before))
-      functions.push(word);
-  }
-  return { clauses, functions };
-}
+const COUNTS_ROWS = /^(?:INSERT|UPDATE|DELETE|MERGE) \d/;
+/** Enough to tell `CALL charge` from `CALL refund`. */
+const FIRST_WORDS = /^\W*\w+(?:\W+\w+)?/;
 
 /** Follows the transactions of one connection. */
 export class PostgresWrites {
@@ -62,11 +28,21 @@ export class PostgresWrites {
   }
 
   /** Call whenever the server is ready again, with all that it has run since it last was. */
-  judge(suspects: readonly Suspects[], outcomes: readonly string[], isInside: boolean): Effect {
+  judge(statements: readonly SqlStatement[], outcomes: readonly string[], isInside: boolean): Effect {
     const effects = this.#getEffects();
+    // Code on the server can write anything. It can also commit on its own, and then fail.
+    const opaque = statements.filter(({ reading }) => reading.isPartial === true);
+    const changes = statements
+      .flatMap(({ reading }) => reading.tables ?? [])
+      .filter(([action]) => action !== 'read' && action !== 'lock');
+    // More tables change than the tags count, as with `WITH … INSERT` or `SELECT … INTO`.
+    const uncounted = changes.length > outcomes.filter((tag) => COUNTS_ROWS.test(tag)).length ? changes : [];
     const doubts = [
-      ...suspects.flatMap(({ clauses }) => clauses),
-      ...suspects.flatMap(({ functions }) => functions.filter((name) => mayWrite(name, effects))),
+      ...opaque.map(({ text }) => FIRST_WORDS.exec(text)?.[0] ?? 'execute'),
+      ...uncounted.map(([action, table]) => `${action} ${table}`),
+      ...statements
+        .flatMap(({ reading }) => reading.calls ?? [])
+        .filter((name) => effects?.get(name) !== 'read'),
       ...outcomes
         .filter((tag) => !PLAIN.some((pattern) => pattern.test(tag)))
         .map((tag) => tag.split(' ', 1)[0]),
@@ -77,9 +53,8 @@ export class PostgresWrites {
     if (isInside && !hasCommit) return { isCommit: false };
 
     const isUndone = /^(?:error|ROLLBACK)/.test(outcomes.at(-1) ?? '');
-    // Without a catalog, every COMMIT counts, as it did for the faults of older repros.
-    const isCommit = !isInside && !isUndone && (this.#hasWritten || (hasCommit && effects === undefined));
-    const mayHaveCommitted = !isUndone || hasCommit || doubts.some((doubt) => PROCEDURAL.test(doubt));
+    const isCommit = !isInside && !isUndone && this.#hasWritten;
+    const mayHaveCommitted = !isUndone || hasCommit || opaque.length > 0;
     const doubt = [...(this.#hasWritten ? ['a write'] : []), ...this.#doubts].sort().join(', ');
     this.#doubts.clear();
     // What follows a COMMIT in the same text belongs to the next transaction.
@@ -89,8 +64,4 @@ export class PostgresWrites {
     // A view or a trigger can hide a write, so even a transaction of reads gets a turn.
     return { isCommit, doubt: doubt || (hasCommit ? 'COMMIT' : undefined) };
   }
-}
-
-function mayWrite(name: string, effects: Effects | undefined): boolean {
-  return effects === undefined ? !BEFORE_BRACKET.test(name) : effects.get(name) !== 'read';
 }

@@ -142,7 +142,7 @@ export class StatementProxy {
     this.#active.delete(id);
     clearInterval(active?.timer);
     const tally = { affected: active?.certain.affected ?? 0, wasUsed: this.wasUsed() };
-    if (active?.trouble.doubtful !== true) return tally;
+    if (active?.trouble.kind !== 'commit') return tally;
     return { ...tally, doubtful: active.doubtful.affected, hasWrites: this.#hasWrites };
   }
 
@@ -274,7 +274,6 @@ export class StatementProxy {
     this.#hasWrites ||= kind === 'commit' && isCertain;
     for (const { trouble, turns, certain, doubtful } of this.#active.values()) {
       if (trouble.kind !== kind || !trouble.from.includes(from)) continue;
-      if (!isCertain && trouble.doubtful !== true) continue;
       const count = isCertain ? certain : doubtful;
       const isTooSoon = kind !== 'delay' && performance.now() - count.lastMs < BREAK_GAP_MS;
       const turn = turns.meet(shape);

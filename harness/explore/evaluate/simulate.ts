@@ -15,6 +15,7 @@ import { type Recorder, memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
 import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
 import { followInThisThread } from '../../run/checks/follow.ts';
+import { ENGINE } from '../../store/migrations.ts';
 import { selectStoppingCheckers } from '../../run/checks/stop-rules.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
@@ -174,7 +175,7 @@ function planRun(scenario: Scenario, { target, families }: Testbed): PlannedRun 
     runtime: 'sim',
     started: '',
     command: '',
-    versions: { splitbrain: '', node: process.versions.node },
+    versions: { splitbrain: '', node: process.versions.node, engine: ENGINE },
   });
   return {
     plan,

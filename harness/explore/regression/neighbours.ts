@@ -12,7 +12,6 @@
  * Every neighbour also has a new seed, and may have other delays in the simulator. Some have further variations of
  * their faults (`EVERY_NTH`). A run in steps chooses its own times, so its neighbours are neither retimed nor repeated.
  */
-import { isJsonObject } from '../../base/json.ts';
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
@@ -88,7 +87,7 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   const faults = scenario.faults.map((fault) =>
     mayVanishWithFix(fault.plan) && hasVariation('plainPowerLoss')
       ? { ...fault, plan: { family: 'power', kind: 'all', parameters: scenario.nodes } }
-      : widenCommitFault(fault),
+      : fault,
   );
   // Shrinking may have removed the final operations, without which a fixed system gives some checks nothing to judge.
   const base = { ...scenario, seed, settings, faults, final: true };
@@ -100,18 +99,6 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   return needsOperations && hasVariation('underLoad')
     ? repeatUnderLoad(arranged, random)
     : retime(arranged, random);
-}
-
-/**
- * The fault `statements:commit` loses the replies to statements that commit a write. With the parameter `doubtful`, it
- * also hits statements that only may write, such as the call of a function. Older repros lack that parameter. If the
- * user has since moved the write into a function, their fault would miss it, so the neighbours get the parameter.
- */
-function widenCommitFault(fault: ScheduledFault): ScheduledFault {
-  const { family, kind, parameters } = fault.plan;
-  const isCommitFault = family === 'statements' && kind === 'commit';
-  if (!isCommitFault || !isJsonObject(parameters)) return fault;
-  return { ...fault, plan: { ...fault.plan, parameters: { ...parameters, doubtful: true } } };
 }
 
 /** Shortens and postpones the faults so that they come one after another. */

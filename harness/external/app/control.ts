@@ -65,7 +65,7 @@ export class ApplicationControl implements Application {
 
   async disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>> {
     const id = ++this.#troubles;
-    if (trouble.doubtful === true) await Promise.all(this.databases.map((database) => this.#teach(database)));
+    if (trouble.kind === 'commit') await Promise.all(this.databases.map((database) => this.#teach(database)));
     await this.#atEachProxy((proxy) => proxy('begin', id, trouble));
     return async () => {
       const tallies = await this.#atEachProxy((proxy) => proxy('end', id));

@@ -60,9 +60,7 @@ export class DisturbedStart {
     const from = this.#application.instances;
     const troubles: StatementTrouble[] = [];
     if (delayMs !== undefined) troubles.push({ kind: 'delay', from, share: SHARE.delayed, delayMs });
-    // A change of the schema is a write in doubt.
-    if (breaks !== undefined)
-      troubles.push({ kind: breaks, from, share: SHARE.broken, delayMs: 0, doubtful: breaks === 'commit' });
+    if (breaks !== undefined) troubles.push({ kind: breaks, from, share: SHARE.broken, delayMs: 0 });
     const ends = await Promise.all(troubles.map((trouble) => this.#application.disturb(trouble)));
     this.#ended = this.#wait().finally(() => Promise.all(ends.map((end) => end())));
     // If the start fails, nobody calls `end`.

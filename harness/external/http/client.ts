@@ -48,7 +48,7 @@ interface BegunRequest {
   readonly record: RecordedRequest | undefined;
 }
 
-/** Leaves all requests to `node:http`. For code that may run in a simulation, whose stored runs must repeat. */
+/** Leaves all requests to `node:http`. For code that may run in a simulation. */
 export const NODE_HTTP: Transport = { exchange: () => undefined, close: () => undefined };
 
 /** Keeps the connections to one cluster alive. */

@@ -147,7 +147,7 @@ export class InvariantReader {
     const moments = readers.reduce((sum, reader) => sum + reader.moments, 0);
     const isHeld = answer.status === 'fulfilled' && listViolations(answer.value).length === 0;
     reads.remember();
-    // The clients wait for the first look, so a further query there would move every step of a stored simulation.
+    // The clients wait for the first look, so it makes no further query if the invariant holds.
     const needsProof = phase !== 'first' || !isHeld;
     if (needsProof && (await reads.hasReplacedTable())) return REPLACED;
     if (!isHeld && moments > 1 && reads.replies !== previousReplies) return MIXED;

@@ -107,7 +107,6 @@ export class Reads {
     return hash('sha1', [...digests, isUnseen && this.#hasUnreadable ? successes : ''].join());
   }
 
-  /** Asks no database, because a further query would change a stored simulation. */
   listTables(hasDriver: boolean): InvariantReads {
     const used = this.#services.filter(({ reader }) => hasDriver || (reader?.moments ?? 0) > 0);
     return Object.fromEntries(

@@ -38,16 +38,14 @@ export class SimulatedAddresses {
     };
     for (const role of roles)
       for (const id of role.nodes) {
-        const first = portNames(role.spec).slice(0, 1);
-        this.#own.set(id, Object.fromEntries(first.map((name) => [name, allocate(role, id, name, true)])));
+        const ports = portNames(role.spec).map((name, index) => [
+          name,
+          allocate(role, id, name, index === 0),
+        ]);
+        this.#own.set(id, Object.fromEntries(ports) as Record<string, string>);
         for (const from of role.spec.protocol === undefined ? [] : this.#callers)
           this.#entrances.set(linkName({ from, to: id }), tcp.declare(id));
       }
-    // These come last, because the histories of stored runs have the numbers of the others.
-    for (const role of roles)
-      for (const id of role.nodes)
-        for (const name of portNames(role.spec).slice(1))
-          requireNode(this.#own, id)[name] = allocate(role, id, name, false);
   }
 
   /** The address of the node's first port. Undefined if it has none. */

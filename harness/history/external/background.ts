@@ -104,7 +104,7 @@ export type InvariantReads = Readonly<
   Record<string, { readonly wire: string; readonly tables?: readonly string[] | undefined }>
 >;
 
-/** It is kept beside the history, because stored runs replay byte for byte. */
+/** It is kept beside the history. */
 export interface ViolatedInvariant {
   readonly name: string;
   readonly reads: InvariantReads;

@@ -224,7 +224,7 @@ export function listFailingRaces(history: History): KeptFinding[] | undefined {
           ? requests
           : (pairs.at(0) ?? requests),
         // A table that only the race writes, such as one of refunds, stays untouched once the bug is fixed.
-        tables: entry.reached?.filter((reached) => reached === table),
+        tables: entry.reached?.filter((reached) => reached === table) ?? (table === undefined ? [] : [table]),
       })),
   );
   return failing.length === 0 ? undefined : failing;

@@ -14,8 +14,8 @@ export interface Finding {
 export interface KeptFinding extends Finding {
   /** A pair that shows it, or a request whose connection is broken. */
   readonly requests: readonly string[];
-  /** What those requests must change to test it. Older files lack it. */
-  readonly tables?: readonly string[] | undefined;
+  /** What those requests must change to test it. */
+  readonly tables: readonly string[];
 }
 
 /** How often a search has seen a finding, and under which faults. */

@@ -23,7 +23,6 @@ import {
   type PlannedEntry,
   describeTarget,
   resolveTarget,
-  toJournalRequirements,
 } from '../../suite/plan-entry.ts';
 import { limitBudget } from './suite.ts';
 
@@ -68,7 +67,7 @@ export async function planRaceEntry({
   return {
     about: {
       ...describeTarget(target, testbed, entry.variant),
-      ...toJournalRequirements(requirements),
+      requires: [...requirements],
       name: entry.name,
       kind: expectsFinding ? 'caught' : 'test',
       runtime: runtime.name,

@@ -33,8 +33,6 @@ import type { SuiteTest } from '../../suite/config.ts';
 
 /** A replay gets at least the default budget, 10 minutes. A suite may have given the original search only seconds. */
 const REPLAY_BUDGET_MIN_MS = 600_000;
-/** The kind of finding whose origin is the name of an invariant. */
-const INVARIANT_KIND = 'violated invariant';
 
 /** Writes `repro.json` into the run's directory if the search has failed. */
 export function writeRaceRepro(directory: string, plan: RunRecord['plan'], history: History): void {
@@ -69,20 +67,9 @@ export function narrowToFindings(
 
 /** Returns the scenario for a replay that can pass only if its requests change the data of these findings. */
 export function requireChanges(scenario: Scenario, findings: readonly KeptFinding[] = []): Scenario {
-  const mustChange = [
-    ...new Set(findings.flatMap((finding) => finding.tables ?? inferDataFromName(finding))),
-  ];
+  const mustChange = [...new Set(findings.flatMap(({ tables }) => tables))];
   if (mustChange.length === 0) return scenario;
   return { ...scenario, races: { ...readRaceSettings(scenario), mustChange } };
-}
-
-/**
- * Repros of earlier releases lack `tables`. There, the data is the *origin* in the finding's name, such as `item.stock`
- * in `races: lost update [item.stock]`, unless the origin names an invariant or a request.
- */
-function inferDataFromName({ key: { kind, origin = '' }, requests }: KeptFinding): string[] {
-  if (origin === '' || kind === INVARIANT_KIND) return [];
-  return requests.includes(origin) ? [] : [origin];
 }
 
 /** Returns why a replay cannot pass. The list is empty if the requests have changed all data in `mustChange`. */

@@ -6,12 +6,7 @@
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
 import type { StoredRun } from './stored-run.ts';
-import { CREDENTIALS } from '../../history/external/background.ts';
 import { matchesHidden } from '../../base/passwords.ts';
-
-/** Earlier releases recorded each login in such an entry, which moved the indexes of all later entries. */
-const OLD_ENTRY = `"process":"nemesis","type":"info","f":"${CREDENTIALS}"`;
-const INDEX = /^\{"index":\d+,/;
 
 /** The result of comparing the history of a repetition with the recorded history. */
 export type HistoryComparison =
@@ -36,10 +31,7 @@ export function compareHistories(
   repeated: History,
 ): HistoryComparison {
   // After the last line break there is nothing, or a partial line from a run that was killed.
-  const recordedLines = history
-    .split('\n')
-    .slice(0, -1)
-    .filter((line) => !line.includes(OLD_ENTRY));
+  const recordedLines = history.split('\n').slice(0, -1);
   const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());
   const length = complete ? Math.max(recordedLines.length, repeatedLines.length) : recordedLines.length;
   for (let entry = 0; entry < length; entry++) {
@@ -52,5 +44,5 @@ export function compareHistories(
 function isSameEntry(recorded: string | undefined, repeated: string | undefined): boolean {
   if (recorded === repeated) return true;
   if (recorded === undefined || repeated === undefined) return false;
-  return matchesHidden(recorded.replace(INDEX, ''), repeated.replace(INDEX, ''));
+  return matchesHidden(recorded, repeated);
 }

@@ -1,8 +1,7 @@
 /**
  * Reads and writes `repro.json`, the file from which `splitbrain replay` repeats a failure. It holds a scenario (the
  * run's seed, faults and operations, see scenario.ts) and what is known about the failure. Users commit these files as
- * regressions, so the text is laid out for reading and diffing, with one operation or fault per line, and the files of
- * all earlier releases must stay readable.
+ * regressions, so the text is laid out for reading and diffing, with one operation or fault per line.
  */
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
@@ -18,7 +17,9 @@ import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
-import type { Failure } from '../../store/results.ts';
+import { ENGINE, migrateRepro } from '../../store/migrations.ts';
+import type { Failure, Versions } from '../../store/results.ts';
+import { versionsShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { hideInJson } from '../../base/secrets/hide.ts';
 import { noteOperation } from '../../base/secrets/operations.ts';
@@ -54,8 +55,6 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     readonly time: number;
     /** How many events of the node precede this event in the same nanosecond. */
     readonly tied?: number;
-    /** Only in older files. If true, the events are the node's responses as they reach their clients. */
-    readonly isAnswer?: boolean;
     /** In an application: the line of code that sends the deciding statement. */
     readonly line?: number;
   };
@@ -69,12 +68,12 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
    * (checks/requirements.ts) that the failing run met.
    */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
-  /** The versions that have written the file. */
-  readonly versions: { readonly splitbrain: string; readonly node: string };
+  /** The versions under which the scenario has failed. */
+  readonly versions: Versions;
 }
 
-/** A repro as a caller provides it. `prepareRepro` completes it. */
-export type ReproDraft = Omit<Repro, 'versions'>;
+/** A repro as a caller provides it. It has `versions` if its failure was not seen anew, as in a copy of a repro. */
+export type ReproDraft = Omit<Repro, 'versions'> & Partial<Pick<Repro, 'versions'>>;
 
 /** A finding is about one request, or about a pair of requests. */
 const REQUESTS_PER_FINDING_MAX = 2;
@@ -83,7 +82,7 @@ const REQUESTS_PER_FINDING_MAX = 2;
 const fileShape = z.looseObject({
   splitbrainRepro: z.number(),
   failure: z.object({ checker: z.string(), summary: z.string() }),
-  versions: z.object({ splitbrain: z.string(), node: z.string() }),
+  versions: versionsShape,
   shrunk: z
     .object({
       operations: z.int(),
@@ -116,7 +115,6 @@ const fileShape = z.looseObject({
       time: z.number(),
       tied: z.int().min(0).exactOptional(),
       line: z.int().exactOptional(),
-      isAnswer: z.boolean().exactOptional(),
     })
     .optional(),
   findings: z
@@ -124,7 +122,7 @@ const fileShape = z.looseObject({
     .refine((findings) => Object.keys(findings).length > 0, 'expected at least one finding')
     .optional(),
   details: z
-    .record(z.string(), z.object({ cause: z.string().optional(), tables: z.array(z.string()).optional() }))
+    .record(z.string(), z.object({ cause: z.string().optional(), tables: z.array(z.string()) }))
     .optional(),
   kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
   scenario: z.unknown(),
@@ -141,8 +139,8 @@ export function prepareRepro(directory: string, { scenario, ...otherFields }: Re
   const target = isPath(scenario.target)
     ? relativeTargetPath(directory, resolve(scenario.target))
     : scenario.target;
-  const versions = { splitbrain: version(), node: process.versions.node };
-  return { ...otherFields, versions, scenario: { ...scenario, target } };
+  const versions = { splitbrain: version(), node: process.versions.node, engine: ENGINE };
+  return { versions, ...otherFields, scenario: { ...scenario, target } };
 }
 
 /** Writes `repro.json` into the directory, and returns its path. A simulated repro also gets a mocha test. */
@@ -168,7 +166,7 @@ type FileContent = z.infer<typeof fileShape>;
 
 /** Validates the file apart from its scenario. Throws a UsageError if it is malformed or has another format version. */
 function readFileContent(file: string): FileContent {
-  const { data, error } = fileShape.safeParse(readJson(file));
+  const { data, error } = fileShape.safeParse(migrateRepro(readJson(file)));
   if (data === undefined) {
     const [issue] = error.issues;
     throw new UsageError(
@@ -190,7 +188,7 @@ function decodeFindings({ findings, details }: FileContent): KeptFinding[] | und
   return Object.entries(findings).map(([name, requests]) => ({
     ...decodeFinding(name, details?.[name]?.cause),
     requests,
-    tables: details?.[name]?.tables,
+    tables: details?.[name]?.tables ?? [],
   }));
 }
 

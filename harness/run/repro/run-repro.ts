@@ -59,10 +59,7 @@ function summarizeShrinking(repro: Repro, run: JudgedRun): RunRepro['shrunk'] {
   const { shrunk } = repro;
   if (shrunk === undefined) return undefined;
   const added = unlessMalformed(() => findAddedFaults(repro, run)) ?? [];
-  // Older releases list a progress check that was planned, even if it took no node away.
-  const tookNoNodeAway = run.results.diagnosis?.faults.every(({ family }) => family !== PROGRESS) === true;
-  const faults = shrunk.faults.filter((label) => !tookNoNodeAway || familyInLabel(label) !== PROGRESS);
-  return { ...shrunk, faults, ...(added.length > 0 && { added }) };
+  return { ...shrunk, ...(added.length > 0 && { added }) };
 }
 
 /** Returns the faults of the shrunk repro that the original run did not have (added-faults.ts). */

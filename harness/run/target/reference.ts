@@ -17,15 +17,6 @@ export function isPath(reference: string): boolean {
 }
 
 /**
- * Commands and stored runs of earlier releases name the example targets in `targets/external` by the folder
- * `targets/outside`. Returns the present path of such a target, and any other path unchanged.
- */
-export function followRenamedFolder(path: string): string {
-  const renamed = path.replace(/\btargets([/\\])outside(?=[/\\])/, 'targets$1external');
-  return existsSync(path) || !existsSync(renamed) ? path : renamed;
-}
-
-/**
  * Returns the URL of the target's module. Throws a UsageError if there is no such target.
  *
  * @param reference a registered name or a path
@@ -41,7 +32,7 @@ export function resolveTargetModule(reference: string, registered: Readonly<Reco
         'or give the path of your own target, such as ./my-target.ts',
     );
   }
-  const path = followRenamedFolder(resolve(reference));
+  const path = resolve(reference);
   if (!existsSync(path))
     throw new UsageError(`there is no file ${path}; a target is a registered name or the path of a module`);
   return pathToFileURL(path).href;

@@ -115,10 +115,7 @@ export const externalFieldsShape = only({
   hasNoElections: z.boolean().optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),
-  // Targets that were written for earlier releases may have `nodeModule: ''`.
-  nodeModule: z
-    .literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })')
-    .optional(),
+  nodeModule: z.undefined('expected either a nodeModule or a system, inside defineTarget({ … })').optional(),
   system: SYSTEM,
   variants: z.record(z.string(), EXTERNAL_VARIANT).optional(),
   searchOptions: ONLY_FOR_NODE_PROGRAMS,

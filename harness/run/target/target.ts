@@ -166,8 +166,7 @@ export type Target = ProgramTarget | ExternalTarget;
 
 /** Returns the URL of the module that the nodes run in this variant. Undefined for an external system. */
 export function findProgram(target: Target, variant = ''): string | undefined {
-  // The external targets of earlier releases may have an empty string as their `nodeModule`.
-  return (target.variants?.[variant]?.nodeModule ?? target.nodeModule) || undefined;
+  return target.variants?.[variant]?.nodeModule ?? target.nodeModule;
 }
 
 /** Returns the external system that runs in this variant. Undefined for a node program. */

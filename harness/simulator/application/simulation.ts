@@ -143,7 +143,7 @@ export function testSimulator(): Promise<string | undefined> {
 
 async function findNetworkObstacle(): Promise<string | undefined> {
   try {
-    const simulation = new Simulation({ seed: 'self-test', nodes: [], settings: { rules: 'linux' } });
+    const simulation = new Simulation({ seed: 'self-test', nodes: [], settings: {} });
     await simulation.enter(() => within(SELF_TEST_MS, checkNetwork())).finally(() => simulation.end());
     if (simulation.world.refusal !== undefined) throw simulation.world.refusal;
     return undefined;

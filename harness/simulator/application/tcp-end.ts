@@ -30,7 +30,6 @@ export interface Direction extends Route {
   readonly senders: Set<TcpEnd>;
   /** Undefined unless the settings split or join writes. */
   readonly pieces: Pieces | undefined;
-  readonly isLenient: boolean;
 }
 
 /** A segment or datagram on its way. It is the content of an event, so two runs can be compared by their bytes. */
@@ -98,7 +97,7 @@ export class TcpEnd implements SocketEnd {
   }
 
   get roomBytes(): number {
-    return this.#direction.isLenient ? Infinity : Math.max(0, WINDOW_BYTES - this.#bytes);
+    return Math.max(0, WINDOW_BYTES - this.#bytes);
   }
 
   get #isDialling(): boolean {
@@ -182,9 +181,6 @@ export class TcpEnd implements SocketEnd {
     if (this.#isClosed) return;
     this.#hasVanished = true;
     this.close();
-    const idleMs = this.peer.#keepAlive?.options.idleMs;
-    if (this.#direction.isLenient && idleMs !== undefined)
-      this.#after(idleMs, () => this.peer.#isClosed || this.#transmit('reset'));
   }
 
   setKeepAlive(options: KeepAliveOptions | undefined): void {
@@ -202,7 +198,6 @@ export class TcpEnd implements SocketEnd {
 
   /** Call when a fault has changed either direction. */
   watch(): void {
-    if (this.#direction.isLenient) return;
     if (this.peer.#hasVanished || this.#isBlocked || this.peer.#isBlocked) this.#keepAlive?.watch();
     this.repeat();
   }
@@ -244,7 +239,7 @@ export class TcpEnd implements SocketEnd {
   }
 
   #await(response: 'handshake' | 'ack' | 'reset'): void {
-    if (!this.#direction.isLenient && !this.#isClosed) this.#awaited = response;
+    if (!this.#isClosed) this.#awaited = response;
   }
 
   #stopAwaiting(): void {
@@ -263,7 +258,7 @@ export class TcpEnd implements SocketEnd {
 
   #startTimeout(): void {
     // An RST that waits stands for the responses to all that the peer sends again.
-    if (this.#direction.isLenient || this.#packets.at(0)?.segment === 'reset') return;
+    if (this.#packets.at(0)?.segment === 'reset') return;
     const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#awaited === 'handshake' ? 'dialling' : 'open'];
     this.#timeout ??= this.#after(ms, () => {
       this.#timeout = undefined;
@@ -285,7 +280,7 @@ export class TcpEnd implements SocketEnd {
 
   /** The kernel drops the connection. Packets that have left the machine still arrive, unless they meet an obstacle. */
   #abandon(): void {
-    if (this.#direction.isLenient || this.#hasVanished) return;
+    if (this.#hasVanished) return;
     this.#hasVanished = true;
     this.#sending = 'ended';
     for (const packet of this.#packets) packet.isAbandoned = true;
@@ -343,8 +338,7 @@ export class TcpEnd implements SocketEnd {
     const { peer } = this;
     const { fate, segment: oldest, isAbandoned } = this.#packets[0];
     const isCut = this.#isCut;
-    const hasRoom =
-      peer.#isReading || oldest === 'reset' || (this.#direction.isLenient && this.#sending === 'reset');
+    const hasRoom = peer.#isReading || oldest === 'reset';
     const isHeld = this.#isWaiting || isCut || !hasRoom;
     if (isAbandoned && (isHeld || fate === 'lost')) {
       this.#dropAbandoned();

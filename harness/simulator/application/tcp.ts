@@ -3,7 +3,6 @@ import { getOrInsert } from '../../base/collections.ts';
 import { type Link, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { SocketEnd } from '../builtins/network/stream-end.ts';
-import { isLenient } from '../options.ts';
 import { Addresses, HARNESS, Ports } from './addresses.ts';
 import { Pieces } from './pieces.ts';
 import type { Routes } from './routes.ts';
@@ -32,10 +31,6 @@ export class SimTcp {
     this.#addresses = new Addresses(nodes);
     this.#ports = new Ports(this.#addresses);
     this.udp = new SimUdp(routes, this.#addresses, () => this.tap);
-  }
-
-  get isLenient(): boolean {
-    return isLenient(this.#routes.settings);
   }
 
   address(node: NodeId): string {
@@ -110,7 +105,7 @@ export class SimTcp {
 
   /** Call just before a power cut ends the node's host. The machine sends nothing, not even an RST, until it boots. */
   vanish(node: NodeId): void {
-    if (!this.isLenient) this.#routes.silent.add(node);
+    this.#routes.silent.add(node);
     for (const end of this.#listEnds()) if (end.local.node === node) end.vanish();
   }
 
@@ -165,7 +160,7 @@ export class SimTcp {
         settings.splits || settings.joins ? new Pieces(settings, world.place(`reads/${name}`)) : undefined;
       const route = this.#routes.find(link);
       const isCut = (): boolean => route.isCut() || silent.has(link.to);
-      return { ...route, isCut, senders: new Set(), pieces, isLenient: this.isLenient };
+      return { ...route, isCut, senders: new Set(), pieces };
     });
   }
 }

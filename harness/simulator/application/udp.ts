@@ -10,7 +10,6 @@ import {
 } from '../builtins/network/datagram-socket.ts';
 import { type Endpoint, isBroadcast, isMulticast } from '../builtins/network/endpoint.ts';
 import type { LossReason } from '../observer.ts';
-import { isLenient } from '../options.ts';
 import { EVENT } from '../world.ts';
 import { type Addresses, Ports } from './addresses.ts';
 import type { Route, Routes } from './routes.ts';
@@ -90,8 +89,7 @@ export class SimUdp implements DatagramNetwork {
    * before a burst is over, and then loses what exceeds its buffer.
    */
   #joinBurst({ node, port }: Endpoint, { length }: Buffer): number {
-    const { world, settings } = this.#routes;
-    if (isLenient(settings)) return 0;
+    const { world } = this.#routes;
     if (this.#burst.event !== world.events) this.#burst = { event: world.events, bytes: new Map() };
     const name = `${node}:${port}`;
     const aheadBytes = this.#burst.bytes.get(name) ?? 0;
@@ -101,8 +99,8 @@ export class SimUdp implements DatagramNetwork {
 
   /** Responds with ICMP's "port unreachable". */
   #refuse(from: Endpoint, to: Endpoint): void {
-    const { world, settings, silent } = this.#routes;
-    if (isLenient(settings) || silent.has(to.node)) return;
+    const { world, silent } = this.#routes;
+    if (silent.has(to.node)) return;
     const back = this.#routes.find({ from: to.node, to: from.node });
     const arrive = (): void => this.#findSockets(from).at(0)?.refused(to);
     if (this.#findObstacle(back) === undefined)

@@ -56,7 +56,7 @@ export class SimProcess {
     this.#plan = plan;
     const calls = new SystemCalls(host, plan.files, plan.cwd, (text) => this.#write(text), plan.disk);
     const { disk } = plan;
-    if (disk?.isLenient === false)
+    if (disk !== undefined)
       calls.threads = new FileThreads(
         host,
         () => disk.random,

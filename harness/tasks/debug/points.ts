@@ -89,11 +89,9 @@ export function chooseDefaultTurns(
   certain: Repro['certain'],
   problem: Problem | undefined,
 ): Choice[] {
-  const { turns, answers } = rehearsal;
+  const { turns } = rehearsal;
   const start = { turns, why: 'at the start, because no failure of this run names an operation or a time' };
-  const from = (certain?.isAnswer === true ? answers : turns).filter(
-    ({ node, time }) => node === certain?.node && time >= certain.time,
-  );
+  const from = turns.filter(({ node, time }) => node === certain?.node && time >= certain.time);
   const tied = from
     .filter(({ time, what }) => time === certain?.time && what !== 'disk' && what !== 'io')
     .at(certain?.tied ?? 0);

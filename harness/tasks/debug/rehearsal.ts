@@ -82,8 +82,6 @@ export interface Rehearsal {
   readonly run: SimulatedRun;
   readonly style: DebugStyle;
   readonly turns: readonly Turn[];
-  /** The turns of clients, each under the node whose answer it handles. */
-  readonly answers: readonly Turn[];
   readonly statements: readonly SavedStatement[];
   /** For each call of a function, its outcome if it timed out. */
   readonly timeouts: readonly (FunctionOutcome | undefined)[];
@@ -91,7 +89,7 @@ export interface Rehearsal {
 
 export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Rehearsal> {
   const turns: Turn[] = [];
-  const answers: Turn[] = [];
+  let turnCount = 0;
   const timeouts: (FunctionOutcome | undefined)[] = [];
   const style = await pickForSimulation(testbed, scenario.variant, STYLES);
   const tracer = style.trace(scenario, testbed);
@@ -99,14 +97,17 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
     isInteractive: false,
     turn({ id, world }, cause, run) {
       const request = tracer.follow(cause);
-      (cause.what === 'answer' ? answers : turns).push({
-        number: turns.length + answers.length,
-        node: id,
-        time: world.now,
-        does: describeCause(cause),
-        what: cause.what,
-        request,
-      });
+      const number = turnCount++;
+      // A client handles the answer of a node, and the debugger does not stop in clients.
+      if (cause.what !== 'answer')
+        turns.push({
+          number,
+          node: id,
+          time: world.now,
+          does: describeCause(cause),
+          what: cause.what,
+          request,
+        });
       return run();
     },
     call(deadlineMs, run) {
@@ -120,8 +121,8 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   const run = await supervised(recording, () =>
     simulate(scenario, tracer.testbed, defined({ journal: tracer.journal, observer })),
   );
-  for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
-  return { run, style, turns, answers, statements, timeouts };
+  for (const turn of turns) turn.time -= run.startedNs;
+  return { run, style, turns, statements, timeouts };
 }
 
 /** The request from which each event of an application follows. Its handler may run only in a later one. */
@@ -146,7 +147,7 @@ export function replayTimeouts(timeouts: Rehearsal['timeouts']): Supervisor['cal
   return (_deadlineMs, run) => timeouts[calls++] ?? run(Infinity);
 }
 
-function describeCause(cause: TurnCause): string {
+function describeCause(cause: Exclude<TurnCause, { readonly what: 'answer' }>): string {
   switch (cause.what) {
     case 'start':
       return 'starts';
@@ -158,8 +159,6 @@ function describeCause(cause: TurnCause): string {
       return 'resumes';
     case 'message':
       return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
-    case 'answer':
-      return `has responded to "${cause.path}", and its client resumes`;
     case 'request':
       return `handles the request "${cause.path}"`;
   }

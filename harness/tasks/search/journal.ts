@@ -7,7 +7,7 @@ import { revisionAt } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
 import { version } from '../../base/version.ts';
 import type { PreparedExploration } from './plan.ts';
-import { describeTarget, toJournalRequirements } from '../../suite/plan-entry.ts';
+import { describeTarget } from '../../suite/plan-entry.ts';
 import { findingLine, keptLine } from '../suite/failures.ts';
 import { simulatedFacts } from '../suite/lines.ts';
 import { readSource, digest, coverageIdentity } from '../suite/plan.ts';
@@ -25,7 +25,7 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
     name: command.replace(/^.*?npx splitbrain /s, ''),
     kind: 'test' as const,
     runtime: 'sim',
-    ...toJournalRequirements(prepared.requirements),
+    requires: [...prepared.requirements],
     share: runs,
     command: `${command} --seeds`,
     environment: fixed.environment,

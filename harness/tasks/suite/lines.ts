@@ -61,7 +61,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
 }
 
 function toFacts(
-  { claims, requires = [] }: JournalEntry,
+  { claims, requires }: JournalEntry,
   workload: string,
   outcome: Partial<Outcome> & Pick<Outcome, 'valid'>,
 ): RunFacts {

@@ -21,12 +21,7 @@ import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shar
 import { version } from '../../base/version.ts';
 import { rewriteForFields } from '../../plan/options.ts';
 import { duration } from '../../plan/values.ts';
-import {
-  type PlannedEntry,
-  plannedFaults,
-  toJournalRequirements,
-  resolveTarget,
-} from '../../suite/plan-entry.ts';
+import { type PlannedEntry, plannedFaults, resolveTarget } from '../../suite/plan-entry.ts';
 import { planByKind } from '../common/run-kinds.ts';
 import {
   checkKnownFaults,
@@ -224,7 +219,7 @@ async function choose(
     const seeds = repeatsSeeds ? (only?.get(name) ?? []) : [];
     // A repetition of some seeds can show only the faults of those seeds.
     const planned = seeds.map((one) => entry.createScenario && plannedFaults(entry.createScenario(one)));
-    const requires = entry.about.requires?.filter((one) =>
+    const requires = entry.about.requires.filter((one) =>
       planned.some((faults) => faults?.has(one) !== false),
     );
     const again: Partial<PlannedEntry> = {
@@ -233,7 +228,7 @@ async function choose(
       seedAt: (run: number) => seeds[run],
       about: {
         ...entry.about,
-        ...toJournalRequirements(requires ?? []),
+        requires,
         required: undefined,
         minRuns: undefined,
       },

@@ -11,12 +11,7 @@ import { listRegressionRequirements } from '../../explore/regression/regression.
 import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
-import {
-  type PlannedEntry,
-  describeTarget,
-  estimateRunMs,
-  toJournalRequirements,
-} from '../../suite/plan-entry.ts';
+import { type PlannedEntry, describeTarget, estimateRunMs } from '../../suite/plan-entry.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { parseName } from '../../history/findings/key.ts';
@@ -79,7 +74,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
-      ...toJournalRequirements(isExhaustive ? [] : listRegressionRequirements({ ...stored.repro, scenario })),
+      requires: isExhaustive ? [] : listRegressionRequirements({ ...stored.repro, scenario }),
       ...mark,
       name,
       kind: 'regression',

@@ -1,6 +1,5 @@
 /** `splitbrain replay --debug`, with a debugger that attaches through the inspector's protocol. */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { sleep } from '../../../harness/base/time.ts';
@@ -65,19 +64,6 @@ describe('replay --debug', () => {
     assert.match(stderr, /debugging the shrunk run[^]*at least 7 of 8 reruns fail/);
     assert.match(stdout, SAME);
     assert.equal(code, 1);
-  });
-
-  it('should stop in the client, if the repro of an earlier release has its event there', async () => {
-    const file = join(store.path, 'client', 'repro.json');
-    cpSync(join(ROOT, 'test/fixtures/stored/client-event.json'), file);
-    const { url, ended } = await startDebugging([file, '--debug']);
-    const attached = await Attached.to(url);
-    const paused = await attached.paused();
-    attached.detach();
-    const { stdout, stderr } = await ended;
-    assert.match(paused.file, /targets\/coordination\/session\.ts$/);
-    assert.match(stderr, /reruns fail\n.* has responded to "children", and its client resumes/);
-    assert.match(stdout, SAME);
   });
 
   it('should stop at an operation of the whole run, and give no verdict if the console changes it', async () => {

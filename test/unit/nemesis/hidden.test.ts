@@ -130,14 +130,12 @@ describe('faults that others hide', () => {
     }
   });
 
-  it('should give a real node time to be as fast as before, and a simulated one none', async () => {
-    for (const { isReal, catchesUp, expected } of [
-      { isReal: true, catchesUp: true, expected: SEEN },
-      { isReal: true, catchesUp: false, expected: DOUBTED },
-      { isReal: false, catchesUp: true, expected: DOUBTED },
+  it('should give a node time to be as fast as before', async () => {
+    for (const { catchesUp, expected } of [
+      { catchesUp: true, expected: SEEN },
+      { catchesUp: false, expected: DOUBTED },
     ]) {
       const cluster = await startedNumb();
-      if (isReal) cluster.inspect = undefined;
       cluster.numb = false;
       const fault = await begin(createLedger(cluster), 'slow-node', 'one', 1, { nodes: ['n1'], busyMs: 8 });
       cluster.numb = true;

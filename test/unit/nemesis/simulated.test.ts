@@ -166,7 +166,7 @@ describe('fault families on simulated nodes', () => {
   it('should not take a link with a short delay for a healed one', async () => {
     const cluster = await startedNumb();
     cluster.numb = false;
-    const fault = await begin(createLedger(cluster), 'slow-link', 'all', 1, { delayMs: 40, sized: true });
+    const fault = await begin(createLedger(cluster), 'slow-link', 'all', 1, { delayMs: 40 });
     cluster.numb = true;
     assert.equal((await fault.heal()).confirmed, false);
   });
@@ -174,16 +174,10 @@ describe('fault families on simulated nodes', () => {
   it('should say when a delay is too short to tell from noise', async () => {
     const fault = await begin(createLedger(await started()), 'slow-link', 'all', 1, {
       delayMs: 1,
-      sized: true,
     });
     const { masked, evidence } = await fault.confirm();
     assert.equal(masked, true);
     assert.match(evidence, /a delay of 1 ms is too short to tell from noise/);
-  });
-
-  it('should probe the short delay of an older repro as its release did', async () => {
-    const fault = await begin(createLedger(await started()), 'slow-link', 'one', 1, { delayMs: 40 });
-    assert.equal((await fault.confirm()).evidence, '0 of 4 links silent for 120 ms, 4 heard later');
   });
 
   it('should be masked if a node does not reach the point where it should die', async () => {

@@ -54,7 +54,6 @@ describe('statements:commit', () => {
   });
 
   describe('after its planned end', () => {
-    const { turns: _, ...parameters } = plan.parameters;
     const whilePatient = async (isPatient) => isPatient;
 
     for (const [what, planned, options, lengths] of [
@@ -62,20 +61,8 @@ describe('statements:commit', () => {
       ['make up for the time that the proxies took to get ready', plan, { arming: 0.75 }, 0.75],
       ['wait for turns and retries four times its length', plan, { awaitsCommit: whilePatient }, 4],
       ['wait as long if the proxies were slow', plan, { awaitsCommit: whilePatient, arming: 0.75 }, 4],
-      [
-        'do neither in an older repro',
-        { ...plan, parameters },
-        { awaitsCommit: whilePatient, arming: 0.75 },
-        0,
-      ],
     ])
       it(`should ${what}`, async () =>
         assert.equal((await inject(planned, { affected: 1 }, options)).overtime, lengths));
-  });
-
-  it('should affect possible writes, unless it comes from an older repro', async () => {
-    const { doubtful: _, ...parameters } = plan.parameters;
-    assert.equal((await inject(plan, { affected: 1 })).trouble.doubtful, true);
-    assert.equal((await inject({ ...plan, parameters }, { affected: 1 })).trouble.doubtful, false);
   });
 });

@@ -93,7 +93,7 @@ function transfer(
     }
   } catch (error) {
     // A call that has moved some bytes reports their number, and not the error.
-    if (count === 0 || !(error instanceof Failure) || calls.disk?.isLenient !== false) throw error;
+    if (count === 0 || !(error instanceof Failure) || calls.disk === undefined) throw error;
   }
   return count;
 }
@@ -147,14 +147,13 @@ function copyFile(calls: SystemCalls, from: string, to: string, how: number): vo
   const source = calls.find(from);
   const isExclusive = (how & COPYFILE_EXCL) !== 0;
   if (!isExclusive && source.type === S_IFREG && calls.tryFind(to) === source) return;
-  const early = calls.disk?.isLenient === true ? readWhole(calls, from, O_RDONLY) : undefined;
   const fd = calls.open(to, O_WRONLY | O_CREAT | (isExclusive ? O_EXCL : O_TRUNC));
   const { inode } = calls.file(fd);
   try {
     inode.mode = inode.type | (source.mode & 0o7777);
-    writeWhole(calls, fd, early ?? readWhole(calls, from, O_RDONLY));
+    writeWhole(calls, fd, readWhole(calls, from, O_RDONLY));
   } catch (error) {
-    if (early === undefined) calls.remove(to, 'file');
+    calls.remove(to, 'file');
     throw error;
   } finally {
     calls.close(fd);

@@ -18,8 +18,6 @@ export interface NameChange {
 
 /** A method that fails does so like a system call, and has then not called `apply`. */
 export interface Disk {
-  /** See `isLenient` in simulator/options.ts. */
-  readonly isLenient: boolean;
   readonly random: Random;
   holds(path: string): boolean;
   read(): DiskWait;

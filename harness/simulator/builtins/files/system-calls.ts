@@ -119,7 +119,7 @@ export class SystemCalls {
   close(fd: number): void {
     if (!this.#open.delete(fd)) fail('EBADF');
     // The lowest free number comes next, so a stale descriptor soon names another file.
-    if (this.disk?.isLenient === false && fd >= FIRST_DESCRIPTOR)
+    if (this.disk !== undefined && fd >= FIRST_DESCRIPTOR)
       this.#nextDescriptor = Math.min(this.#nextDescriptor, fd);
   }
 
@@ -194,7 +194,7 @@ export class SystemCalls {
     const inode = place.inode ?? fail('ENOENT');
     if (inode.type === S_IFLNK && path.endsWith('/')) fail('ENOTDIR');
     if (what !== 'tree') assertRemovable(inode, what === 'directory');
-    else if (inode.type === S_IFDIR && this.disk?.isLenient === false)
+    else if (inode.type === S_IFDIR && this.disk !== undefined)
       for (const [name] of inode.list()) this.remove(`${place.path}/${name}`, 'tree');
     this.#put({ place, inode: undefined });
   }

@@ -12,8 +12,6 @@ export interface NetworkHost extends Host {
   /** See application/tcp.ts. */
   readonly tcp: {
     readonly udp: DatagramNetwork;
-    /** See `isLenient` in simulator/options.ts. */
-    readonly isLenient: boolean;
     boot(node: string): void;
     isHidden(from: string, name: string): boolean;
     lookUp(name: string): string | undefined;

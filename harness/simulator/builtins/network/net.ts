@@ -114,7 +114,7 @@ function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
     idleTimers.get(socket)?.refresh();
     socket.emit('connectionAttempt', end.peer.local.address, port, 4);
   };
-  if (!lookup || net.isIP(name) !== 0 || host.tcp.isLenient) dial(name);
+  if (!lookup || net.isIP(name) !== 0) dial(name);
   else
     lookup(name, { family, all: !family && options.autoSelectFamily !== false }, (error, found) => {
       if (error) socket.destroy(error);

@@ -12,8 +12,6 @@ import { releaseParser } from './http.ts';
 import type { KeepAliveOptions, Segment, SocketEnd } from './stream-end.ts';
 import { UserBuffer } from './user-buffer.ts';
 
-/** What `shutdown` returns if it has finished at once. */
-const FINISHED = 1;
 /** The defaults of Linux, which libuv leaves alone if the program gives no delay. */
 const KEEP_ALIVE: KeepAliveOptions = { idleMs: 7_200_000, intervalMs: 75_000, count: 9 };
 const RECEIVE_BUFFER_BYTES = 131_072;
@@ -52,7 +50,7 @@ export class SocketHandle extends Handle {
     this.#end = end;
     end.receive = (segment) => {
       this.#inbox.push(segment);
-      if (!host.tcp.isLenient) this.#noteArrival(segment);
+      this.#noteArrival(segment);
       host.perform('io', this.#context, this.#read);
     };
   }
@@ -93,14 +91,12 @@ export class SocketHandle extends Handle {
   }
 
   readStart(): number {
-    if (this.host.tcp.isLenient) this.#end.setReading(true);
     for (; this.#heldReads > 0; this.#heldReads--) this.#readSoon();
     return 0;
   }
 
   readStop(): number {
     this.reading = false;
-    if (this.host.tcp.isLenient) this.#end.setReading(false);
     return 0;
   }
 
@@ -113,10 +109,6 @@ export class SocketHandle extends Handle {
   }
 
   shutdown(request: { callback(): void }): number {
-    if (this.host.tcp.isLenient) {
-      this.#end.send('end');
-      return FINISHED;
-    }
     const finish = (): void => {
       this.#end.send('end');
       request.callback();
@@ -178,7 +170,7 @@ export class SocketHandle extends Handle {
     const inbox = this.#inbox;
     let count = 0;
     let length = 0;
-    for (const segment of this.host.tcp.isLenient ? [] : inbox) {
+    for (const segment of inbox) {
       if (typeof segment === 'string' || length >= READ_BYTES) break;
       count++;
       length += segment.length;
@@ -211,8 +203,7 @@ export class SocketHandle extends Handle {
 
   readonly #read = (): void => {
     const socket = this.#socket;
-    const isStopped = !this.reading && (this.#userBuffer !== undefined || !this.host.tcp.isLenient);
-    if ((isStopped || this.#fin === 'read') && socket?.connecting === false) {
+    if ((!this.reading || this.#fin === 'read') && socket?.connecting === false) {
       this.#heldReads++;
       if (this.#failure !== undefined) this.#flush();
       return;
@@ -228,7 +219,7 @@ export class SocketHandle extends Handle {
         this.#readSoon();
       }
       this.bytesRead += bytes.length;
-      if (!this.host.tcp.isLenient) this.#countUnread(-bytes.length);
+      this.#countUnread(-bytes.length);
       if (!(this.#userBuffer ?? socket).push(bytes)) this.readStop();
     } else if (segment === 'open') {
       Object.assign(socket, { connecting: false });
@@ -236,7 +227,7 @@ export class SocketHandle extends Handle {
       socket.emit('ready');
       if (!socket.isPaused()) socket.read(0);
     } else if (segment === 'end') {
-      this.#fin &&= 'read';
+      this.#fin = 'read';
       socket.push(null);
       socket.read(0);
     } else if (socket.connecting) socket.destroy(this.#createConnectError());

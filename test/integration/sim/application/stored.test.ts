@@ -86,18 +86,6 @@ describe('the stored files of an application', () => {
       assert.deepEqual(now.problems[0].statements.rows, before.problems[0].statements.rows);
     });
 
-    it('should repeat the operations and statements of the run', async () => {
-      const { directory } = await run(broken.path, 1, 'replay', RUN);
-      assert.deepEqual(readClientEntries(directory), readClientEntries(join(STORED, RUN)));
-      // That release did not save who sent a statement.
-      const withoutOrigin = (text) =>
-        JSON.stringify({ ...JSON.parse(text), operation: undefined, line: undefined });
-      assert.deepEqual(
-        readLines(directory, 'statements.jsonl').map(withoutOrigin),
-        readLines(STORED, RUN, 'statements.jsonl'),
-      );
-    });
-
     for (const file of [REPRO, REGRESSION])
       it(`should fail as before, with the same operations: ${file}`, async () => {
         const { failure, scenario } = JSON.parse(readText(STORED, file));

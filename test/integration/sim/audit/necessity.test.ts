@@ -32,7 +32,7 @@ async function run(failure: string, removalShare: number) {
     progressLimitMs: 0,
     followsLeader: true,
     final: true,
-    settings: parseSettings({ rules: 'linux', http: 'direct' }),
+    settings: parseSettings({ http: 'direct' }),
     faults: FAULTS,
     audit: { limitMs: 5000, sample: 8, removalShare },
   };

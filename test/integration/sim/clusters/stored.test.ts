@@ -9,17 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
-import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';
 import { HARNESS } from '../../../../harness/simulator/application/tcp.ts';
 import { currentHost } from '../../../../harness/simulator/guard/host.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
-import { loadRun } from '../../../../harness/store/load.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { planShortTest } from '../../../tools/determinism/transcript.ts';
 
 const RUN = join(ROOT, 'test/fixtures/stored/server/store/server/1');
-
-const listTimes = (history) => history.map(({ time, type, f }) => `${time} ${type} ${f}`);
 
 describe('the stored files of a simulated server', () => {
   it('should fail as before, and not without the fault', async () => {
@@ -27,21 +23,6 @@ describe('the stored files of a simulated server', () => {
     const evaluator = createLocalEvaluator(await loadStoredTestbed(stored));
     assert.equal((await evaluator.evaluate(stored.scenario)).failure?.kind, 'linearizable');
     assert.equal((await evaluator.evaluate({ ...stored.scenario, faults: [] })).failure, undefined);
-  });
-
-  it('should repeat the run to the nanosecond, which the settings of new runs would not', async () => {
-    const stored = await readStoredRun(join(RUN, 'repro.json'));
-    const testbed = await loadStoredTestbed(stored);
-    const { plan, history } = await loadRun(RUN);
-    const scenario = toScenario(plan, 'test.json');
-    const repeat = async (changes) =>
-      listTimes(
-        (await simulate({ ...scenario, settings: { ...scenario.settings, ...changes } }, testbed)).history,
-      );
-    const written = listTimes(history);
-    assert.deepEqual(await repeat({}), written);
-    assert.notDeepEqual(await repeat({ rules: 'linux' }), written);
-    assert.notDeepEqual(await repeat({ http: 'direct' }), written);
   });
 
   it("should keep Node's HTTP client, which a new run does without", async () => {

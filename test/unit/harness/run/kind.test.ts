@@ -63,11 +63,10 @@ describe('the kind of a system', () => {
 });
 
 describe('the target of an external system', () => {
-  it('should have no node module, but may spell out the empty one of earlier releases', () => {
+  it('should have no node module', () => {
     assert.equal('nodeModule' in SERVER, false);
     assertTarget(SERVER, import.meta.url);
-    assertTarget({ ...SERVER, nodeModule: '' }, import.meta.url);
-    assert.equal(findProgram({ ...SERVER, nodeModule: '' }), undefined);
+    assert.equal(findProgram(SERVER), undefined);
     assert.throws(
       () => assertTarget({ ...SERVER, nodeModule: import.meta.url }, import.meta.url),
       /either a nodeModule or a system/,

@@ -37,15 +37,15 @@ describe('the verdict of a suite', () => {
   });
 
   it('should pass a regression only if the check that had failed gave a verdict in some run', () => {
-    const entries = [entryNamed('regression a.json', { kind: 'regression' })];
-    const unproven = runLine(0, { unproven: 'Add operations.' });
+    const entries = [entryNamed('regression a.json', { kind: 'regression', requires: ['run'] })];
+    const unproven = runLine(0, { shown: { met: [], obstacles: { run: 'Add operations.' } } });
     const {
       exitCode,
       entries: [{ words }],
     } = judge(journalWith([unproven], 1, 1, { entries }));
     assert.equal(exitCode, 2);
     assert.match(words, /^No run was checked completely \(Add operations\)/);
-    assert.equal(judge(journalWith([unproven, runLine(1, THIN)], 1, 1, { entries })).exitCode, 0);
+    assert.equal(judge(journalWith([unproven, runLine(1)], 1, 1, { entries })).exitCode, 0);
   });
 
   it('should pass a regression on real nodes only if its fault was confirmed in some run', () => {

@@ -72,7 +72,7 @@ describe('the plan of a suite with races', () => {
 describe('the verdict of a suite with races', () => {
   const LOST = 'races: lost update [account.balance]';
   const TWICE = 'races: duplicate row [payment]';
-  const entry = entryNamed('shop', { isRaces: true, needsFault: false, runtime: 'process', claims: [] });
+  const entry = entryNamed('shop', { isRaces: true, requires: [], runtime: 'process', claims: [] });
   const known = [{ entries: [0], failures: [LOST], reason: 'issue 7', expires: '2999-01-01' }];
   const judge = (...journals: Journal[]) => judgeSuite(joinAttempts(journals), 'store');
   const shard = (lines: Line[], more = {}, index = 1, count = 1) =>

@@ -222,7 +222,8 @@ describe('the reports of a search for races', () => {
   });
 
   it('should fold unrelated statements only in a long list', () => {
-    const unrelated = (length) => Array.from({ length }, () => statement(0, 'SELECT 1 FROM payment_method'));
+    const unrelated = (length) =>
+      Array.from({ length }, () => ({ ...statement(0, 'SELECT 1 FROM payment_method'), kind: 'read' }));
     const withMore = (count) => {
       const statements = [...unrelated(count), ...sampleFinding().statements];
       return page(racesRecord(false, { findings: [sampleFinding({ statements })] }));

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { restoreSecrets } from '../../../../../harness/base/secrets/operations.ts';
 import { learnVariables } from '../../../../../harness/base/secrets/variables.ts';
 import { compareHistories } from '../../../../../harness/run/repro/compare-histories.ts';
-import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import { recordTo } from '../../../../../harness/history/recorder.ts';
 
 /** Records each call, given as its argument and its result. Returns the entries in memory and those in the file. */
@@ -67,15 +66,5 @@ describe('a replay of a history with secrets', () => {
     assert.equal(compareHistories({ history: text, complete: true }, history).same, true);
     const other = text.replace('"seat":1', '"seat":2');
     assert.equal(compareHistories({ history: other, complete: true }, history).same, false);
-  });
-
-  it('should be the same as one that has recorded its credentials', () => {
-    const { history } = record([[1, 2]]);
-    const login = { index: 0, time: 0, process: 'nemesis', type: 'info', f: 'credentials', value: {} };
-    const earlier = [login, ...history.map((entry) => ({ ...entry, index: entry.index + 1 }))];
-    const compare = (entries) =>
-      compareHistories({ history: entries.map(formatLine).join(''), complete: true }, history);
-    assert.equal(compare(earlier).same, true);
-    assert.equal(compare(earlier.with(0, { ...login, f: 'ran' })).same, false);
   });
 });

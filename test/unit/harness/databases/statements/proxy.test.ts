@@ -132,7 +132,7 @@ describe('the proxy between instances and a database', () => {
     });
 
     it('should give each its own turn and count, and leave the turn of a write', async () => {
-      proxy.begin(1, { ...trouble, doubtful: true });
+      proxy.begin(1, trouble);
       for (const script of ['return 1', 'return 2']) {
         await assert.rejects(client.eval(script, 0), /closed/);
         await client.connect();
@@ -140,11 +140,6 @@ describe('the proxy between instances and a database', () => {
       }
       await assert.rejects(client.setrange('s', 0, 'a'), /closed/);
       assert.deepEqual(proxy.end(1), { affected: 1, doubtful: 2, hasWrites: true, wasUsed: true });
-    });
-
-    it('should leave them alone for the fault of an older repro', async () => {
-      proxy.begin(1, trouble);
-      assert.equal(await client.eval('return 1', 0), 1);
     });
   });
 

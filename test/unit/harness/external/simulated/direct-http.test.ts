@@ -16,7 +16,7 @@ async function converse(
   isDirect,
   { request = {}, path = '/a?b=c', response = OK, ending, pieceBytes = Infinity },
 ) {
-  const simulation = new Simulation({ seed: '1', nodes: [], settings: { rules: 'linux' } });
+  const simulation = new Simulation({ seed: '1', nodes: [], settings: {} });
   const seen = { connections: [], outcomes: [] };
   let directRequests = 0;
   const direct = createSimulatedTransport(simulation);

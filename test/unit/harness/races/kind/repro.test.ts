@@ -9,6 +9,7 @@ import {
   requireChanges,
 } from '../../../../../harness/races/kind/repro.ts';
 import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
+import { migrateRepro } from '../../../../../harness/store/migrations.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { racesRecord, sampleFinding } from '../../../reports/races/sample.ts';
 
@@ -17,7 +18,11 @@ const [PAID, LOST, PARTS] = [
   'races: lost update [stock.n]',
   'races: partial commit',
 ];
-const kept = (name, requests = ['pay', 'pay']) => ({ ...decodeFinding(name), requests });
+/** A finding as the oldest files have it: a name and its requests. */
+function kept(name, requests = ['pay', 'pay']) {
+  const { details } = migrateRepro({ findings: { [name]: requests } });
+  return { ...decodeFinding(name), requests, ...details[name] };
+}
 const FINDINGS = [kept(PAID), kept(LOST), kept(PARTS, ['cancel'])];
 const select = (findings, name) => selectFindings({ findings }, name).map(({ key }) => formatName(key));
 const listDoubts = (findings, reached) =>

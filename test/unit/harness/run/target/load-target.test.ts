@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UsageError } from '../../../../../harness/base/errors.ts';
-import { locateTarget } from '../../../../../harness/run/checkout.ts';
 import { findWorkload, loadTarget, loadTargetSync } from '../../../../../harness/run/target/load-target.ts';
 import {
   assertCheckersExist,
@@ -188,18 +187,4 @@ describe('resolveTargetModule', () => {
       assert.throws(() => resolveTargetModule(reference, REGISTERED), { name: 'UsageError', message });
     });
   }
-});
-
-describe('the old path of an example', () => {
-  const MOVED = resolve('targets/external/etcd.ts');
-
-  it('should lead to the example, in a command and in a stored run', () => {
-    const read = (path) => readFileSync(path, 'utf8');
-    assert.equal(read(new URL(resolveTargetModule('./targets/outside/etcd.ts', {}))), read(MOVED));
-    assert.equal(read(locateTarget({ target: 'targets/outside/etcd.ts' }, '.')), read(MOVED));
-  });
-
-  it('should be named as the user gave it if there is no such example', () => {
-    assert.throws(() => resolveTargetModule('./targets/outside/none.ts', {}), /no file .*outside.none\.ts/);
-  });
 });

@@ -13,7 +13,7 @@ describe('simulated TCP', () => {
 
   async function connect(settings = {}, host = 'b') {
     await simulation?.end();
-    simulation = new Simulation({ seed: '1', nodes: ['a', 'b'], settings: { rules: 'linux', ...settings } });
+    simulation = new Simulation({ seed: '1', nodes: ['a', 'b'], settings });
     ({ links } = simulation);
     got = { a: [], b: [] };
     const port = simulation.tcp.declare('b');

@@ -38,7 +38,7 @@ export async function runSimulated(source) {
 export async function runNodes(sources, { settings = {}, drive } = {}) {
   const cwd = mkdtempSync(join(tmpdir(), 'splitbrain-script-'));
   const nodes = Object.keys(sources);
-  const simulation = new Simulation({ seed: '1', nodes, settings: { rules: 'linux', ...settings } });
+  const simulation = new Simulation({ seed: '1', nodes, settings });
   const down = new Bell();
   const results = Object.fromEntries(nodes.map((id) => [id, { output: '', ending: 'it still runs' }]));
   const instances = {};

@@ -29,7 +29,7 @@ export class Shard {
           targetName: 'a',
           runtime: 'sim',
           claims: [],
-          needsFault: false,
+          requires: [],
         },
       ],
     });

@@ -1,0 +1,137 @@
+/**
+ * Turns the files of every earlier release into today's formats. Each reader of runs, repros, regressions and journals
+ * calls a function here before it validates the data, so no other code knows of older forms. No file is rewritten.
+ *
+ * The input is not validated yet, so a migration leaves alone what it does not recognise. It also leaves today's
+ * format unchanged. It never invents what the run did not have: a missing `audit` can mean that shrinking removed it.
+ */
+import { existsSync } from 'node:fs';
+import { type Json, type JsonObject, isJsonObject } from '../base/json.ts';
+import { locateInPackage } from '../base/version.ts';
+import { parseName } from '../history/findings/key.ts';
+
+/**
+ * The version of the *engine*, the code that performs a run. Raise it in a release whose simulated runs have other
+ * timing or other random choices than those of the previous release. Files without a stamp have version 0.
+ */
+export const ENGINE = 1;
+
+/** Raise this when an older release could not read a journal. */
+export const JOURNAL_VERSION = 2;
+
+/** The content of `test.json`. */
+export const migratePlan = forObjects((plan) => {
+  // The oldest plans have only the command line: `npx splitbrain <name> …`.
+  const [, , name = '', ...words] = typeof plan['command'] === 'string' ? plan['command'].split(' ') : [];
+  const flags = { failFast: words.includes('--fail-fast'), schedule: words.includes('--schedule') };
+  return { invocation: { name, ...flags }, ...migrateRunFields(stamp(plan), 'schedule') };
+});
+
+/** The content of a `repro.json`, or of a regression. */
+export const migrateRepro = forObjects((repro) => {
+  const { scenario, certain, findings } = repro;
+  // The debugger does not stop in clients, where this event lies.
+  const isInClient = isJsonObject(certain) && certain['isAnswer'] === true;
+  return {
+    ...omit(stamp(repro), isInClient ? ['certain'] : []),
+    ...(isJsonObject(scenario) && { scenario: migrateRunFields(scenario, 'faults') }),
+    ...(isJsonObject(findings) && { details: addTables(findings, repro['details']) }),
+  };
+});
+
+/**
+ * The one place for changes to the description of a run. It gets the scenario of each repro, and the plan of each run.
+ *
+ * @param faultsField where the description has its scheduled faults
+ */
+function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): JsonObject {
+  const { target, settings, [faultsField]: faults } = run;
+  const migrateScheduled = forObjects((fault) => ({ ...fault, plan: migrateFault(fault['plan']) }));
+  return {
+    ...omit(run, ['leftOut']),
+    ...(typeof target === 'string' && { target: followMovedExample(target) }),
+    ...(isJsonObject(settings) && { settings: omit(settings, ['rules']) }),
+    ...(Array.isArray(faults) && { [faultsField]: faults.map(migrateScheduled) }),
+  };
+}
+
+/** By fault family: the parameters that chose between an older behaviour and today's. */
+const DROPPED_PARAMETERS = new Map([
+  ['statements', ['doubtful']],
+  ['crash-point', ['inBackground']],
+  ['slow-link', ['sized']],
+  ['packets', ['sized']],
+  ['disk', ['sized']],
+]);
+
+/** A fault with its family and parameters: the plan of a scheduled fault, or an entry of a run's `faults.json`. */
+export const migrateFault = forObjects((fault) => {
+  const { family, parameters } = fault;
+  const dropped = DROPPED_PARAMETERS.get(family as string);
+  return dropped && isJsonObject(parameters) ? { ...fault, parameters: omit(parameters, dropped) } : fault;
+});
+
+/** The examples in `targets/external` were in `targets/outside`. A project may have its own folder of that name. */
+function followMovedExample(target: string): string {
+  return target.replace(/\btargets\/outside\/(.+)$/, (path, name: string) =>
+    existsSync(locateInPackage(`targets/external/${name}`)) ? `targets/external/${name}` : path,
+  );
+}
+
+/**
+ * Gives each finding of `races` the tables that its requests must change. Without them, the data is the origin in the
+ * finding's name, such as `item.stock` in `races: lost update [item.stock]`, unless that is an invariant or a request.
+ */
+function addTables(findings: JsonObject, details: Json | undefined): JsonObject {
+  const entries = Object.entries(findings).map(([name, requests]): [string, Json] => {
+    const { kind, origin = '' } = parseName(name);
+    const isRequest = Array.isArray(requests) && requests.includes(origin);
+    const tables = origin === '' || kind === 'violated invariant' || isRequest ? [] : [origin];
+    return [name, { tables, ...asObject(asObject(details)[name]) }];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The lines of a journal, with its header first. */
+export function migrateJournal([header, ...lines]: readonly Json[]): Json[] {
+  if (!isJsonObject(header) || header['splitbrainGate'] !== 1 || !Array.isArray(header['entries']))
+    return [header, ...lines];
+  const entries = header['entries'].map(asObject);
+  const migrateLine = forObjects((line) => {
+    const entry = entries.at(Number(line['entry']));
+    return entry && line['line'] === 'run' ? { shown: inferShown(line, entry), ...line } : line;
+  });
+  const withRequirements = entries.map((entry) => ({
+    requires: entry['needsFault'] === true ? ['run', 'fault'] : ['run'],
+    ...entry,
+  }));
+  return [
+    { ...header, splitbrainGate: JOURNAL_VERSION, entries: withRequirements },
+    ...lines.map(migrateLine),
+  ];
+}
+
+/** The requirements that a run has met, in the words of run/checks/requirements.ts. */
+function inferShown({ valid, families, unproven }: JsonObject, { kind }: JsonObject): Json {
+  const met = Array.isArray(families) && families.length > 0 ? ['fault'] : [];
+  // `unproven` says why the run of a regression does not count.
+  if (typeof unproven === 'string') return { met, obstacles: { run: unproven } };
+  return { met: kind === 'regression' || valid !== 'unknown' ? [...met, 'run'] : met };
+}
+
+function stamp(file: JsonObject): JsonObject {
+  const { versions } = file;
+  return isJsonObject(versions) ? { ...file, versions: { engine: 0, ...versions } } : file;
+}
+
+function forObjects(migrate: (object: JsonObject) => JsonObject): (value: unknown) => Json {
+  return (value) => (isJsonObject(value) ? migrate(value) : (value as Json));
+}
+
+function asObject(value: Json | undefined): JsonObject {
+  return isJsonObject(value) ? value : {};
+}
+
+function omit(object: JsonObject, names: readonly string[]): JsonObject {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));
+}
