@@ -66,7 +66,7 @@ export const TIERS = {
         'e2e/check/*',
         'e2e/commands/{claims,environment,target-mistakes}',
         'e2e/search/{failovers,final-reads}',
-        'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
+        'e2e/gate/{false-passes,gate,gate-base,gate-shards,outdated,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         'integration/sim/claimed-faults',

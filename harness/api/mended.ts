@@ -11,13 +11,14 @@ import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { createLocalEvaluator } from '../explore/evaluate/local-evaluator.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
-import { runRegression } from '../explore/regression/regression.ts';
+import { OUTDATED_NOTE, runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../run/repro/stored-run.ts';
 import { runtimeFieldForSimulation, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /**
- * Asserts that a bug is fixed, by simulating its `repro.json` and several similar runs with different timing.
+ * Asserts that a bug is fixed, by simulating its `repro.json` and several similar runs with different timing. If the
+ * file predates splitbrain's engine, more runs are made, and a pass prints how to renew the file.
  *
  * @throws AssertionError with the failure and the scenario as a table, as long as a run fails; also if a run could not
  * be made as planned, or if the runs lack the faults, the operations or the check of the failure
@@ -31,8 +32,12 @@ export async function assertMended(file: string | URL): Promise<void> {
   const testbed = await loadStoredTestbed(earlier);
   if (earlier.runtime !== 'sim') assertNodeProgram(testbed.target, 'assertMended()');
   const regression = { ...earlier.repro, ...earlier };
-  const notFixed = await guardExit(() => runRegression(regression, createLocalEvaluator(testbed)));
-  if (notFixed === undefined) return;
+  const notFixed = await guardExit(() => runRegression(regression, createLocalEvaluator(testbed), testbed));
+  if (notFixed === undefined) {
+    const file = quoted(fromHere(path));
+    if (earlier.isOutdated) process.stderr.write(`note: ${file} ${OUTDATED_NOTE} ${file}\n`);
+    return;
+  }
   const { scenario = earlier.scenario, outcome } = notFixed.run ?? {};
   // A failing neighbour has no file yet, and the given one would not show its failure.
   const replayed =

@@ -41,6 +41,8 @@ interface TargetTraits {
   readonly variesDataWithinRun?: boolean;
   /** Whether a real run writes the history entries of many clients at once, to keep up with a fast system. */
   readonly batchesHistory?: boolean;
+  /** Whether each simulated run starts real database servers, and so takes a second or more. */
+  readonly hasCostlyRuns?: boolean;
   /** Whether the progress lines of the cluster's start show without `--verbose`. They say why a node is not ready. */
   readonly showsStartProgress?: boolean;
   /** Without `--final-timeout`, a final read gets the operation timeout, but at least this long. */
@@ -177,6 +179,7 @@ const APPLICATION: Kind = {
   routing: { triesEveryNode: true, returnsHome: true, staysWithNode: true },
   needsEachOperation: true,
   generateFaults: generateStretches,
+  hasCostlyRuns: true,
   search: { hasLongRuns: true, usesOnlyDefaultFaults: true, continuesAfterFailure: true },
   // An application uses TCP, which drops duplicate packets. A report would list them as faults that had no effect.
   simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { duplicates: 0 } },

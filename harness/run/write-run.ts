@@ -51,6 +51,7 @@ export interface WriteRunOptions {
    * pass does not require that any fault took effect.
    */
   readonly requested?: RequestedFaults | undefined;
+  readonly replaysOutdated?: TestPlan['replaysOutdated'] | undefined;
   /** The time limit for all checkers together. Default: `CHECK_LIMIT_MS`. */
   readonly checkLimitMs?: number | undefined;
   /** True if the same run has been checked before. That shows that no checker hangs, so none needs a process. */
@@ -125,6 +126,7 @@ function buildStoredPlan(
     requested,
     version = ownVersion(),
     checkLimitMs,
+    replaysOutdated,
   }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtimeName: string,
@@ -148,7 +150,7 @@ function buildStoredPlan(
     ...plan,
     ...simulatorSettings,
     ...requested,
-    ...defined({ checkLimitMs, environment, originalEnvironment }),
+    ...defined({ checkLimitMs, environment, originalEnvironment, replaysOutdated }),
     ...readOrigin(scenario.target),
   };
 }

@@ -131,6 +131,8 @@ export interface TestPlan extends RunFields {
   readonly mistake?: string;
   /** In a replay: the variables that had other values in the original run, with those values. */
   readonly originalEnvironment?: Environment;
+  /** In a replay: whether the original failure predates the engine, so that the replay cannot pass. */
+  readonly replaysOutdated?: boolean;
   readonly runtime: string;
   /**
    * As written on the command line: `partition,kill:majority`, or `none`. With a schedule file: the families of its

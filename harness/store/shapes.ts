@@ -169,6 +169,7 @@ const planShape = z.object({
   targetName: z.string(),
   mistake: z.string().optional(),
   originalEnvironment: environmentShape.optional(),
+  replaysOutdated: z.boolean().optional(),
   runtime: z.string(),
   nemesis: z.string(),
   intervalMs: z.number(),

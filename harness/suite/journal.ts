@@ -51,6 +51,8 @@ const entryShape = z.object({
   requires: texts,
   /** For a regression: the seed of its replay, and the name of its failure, or its check if the file has no name. */
   kept: z.object({ seed: z.string(), failure: z.string() }).optional(),
+  /** Whether the regression predates the engine. */
+  isOutdated: z.boolean().optional(),
   /** How many runs this shard makes. Absent: as many as there is time for. */
   share: count.optional(),
   /** How many runs of all shards must have a verdict. */

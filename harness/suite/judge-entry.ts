@@ -12,7 +12,11 @@ import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, namedWords } from './reach.ts';
-import { REGRESSION_REMEDY, listRegressionPreconditions } from '../explore/regression/regression.ts';
+import {
+  OUTDATED_NOTE,
+  REGRESSION_REMEDY,
+  listRegressionPreconditions,
+} from '../explore/regression/regression.ts';
 import { NoteTally } from '../run/checks/note-tally.ts';
 import { Checklist } from '../run/checks/checklist.ts';
 import { describeMissing } from '../run/checks/missing-requirements.ts';
@@ -110,8 +114,9 @@ function ofTest(evidence: EntryEvidence): Ruling {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
     return { state, words: `${failedWords(failures, runs)} ${failures[0].note}` };
   }
+  const mark = entry.isOutdated === true ? ` The regression ${OUTDATED_NOTE}` : '';
   if (entry.kind === 'regression')
-    return { state: 'passed', words: `The bug did not occur in ${plural(runs.length, 'run')}.` };
+    return { state: 'passed', words: `The bug did not occur in ${plural(runs.length, 'run')}.${mark}` };
   const passed = runs.filter(({ valid }) => valid === true).length;
   const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had an unknown verdict`;
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };

@@ -7,6 +7,7 @@ import { EXIT } from '../base/errors.ts';
 import { worst } from '../history/checker.ts';
 import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
+import { OUTDATED_NOTE } from '../explore/regression/regression.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
 import { type FailedRuns, applyShares, findingsOf, groupFailures } from './findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
@@ -78,11 +79,20 @@ function judgeOwn(
   );
   const leftOut = `Filters skipped ${plural(header.leftOut, 'entry', 'entries')}.`;
   const gone = isAll ? goneFailures(header, groups, runsOf) : [];
+  const outdated = header.entries.flatMap(({ name, isOutdated }) =>
+    isOutdated ? `The ${name} ${OUTDATED_NOTE}` : [],
+  );
   const unreached = unreachedNotes(header, assertions);
   return {
     entries,
     findings: findingsOf(header, groups, lines, store),
-    notes: [...(header.warnings ?? []), ...(header.leftOut === 0 ? [] : [leftOut]), ...gone, ...unreached],
+    notes: [
+      ...(header.warnings ?? []),
+      ...(header.leftOut === 0 ? [] : [leftOut]),
+      ...gone,
+      ...outdated,
+      ...unreached,
+    ],
     untested: listNeverTested(header, runs),
     unreached,
   };

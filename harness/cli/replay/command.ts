@@ -18,7 +18,8 @@ Examples:
   splitbrain replay repro.json --runs 100           count how often it fails: in the simulator always, or never
   splitbrain replay repro.json --runtime docker     the same operations and faults in containers, five times
 
-A simulated run repeats byte for byte.
+A simulated run repeats byte for byte. If a failure predates the engine of this version of splitbrain, and does not come
+back, the command tries similar runs. If none of them fails, the verdict is unknown.
 
 A run in containers or processes cannot repeat exactly, because its messages and delays were not recorded. The command
 repeats only the operations and the faults of such a run. For a node program, it repeats them in the simulator, unless

@@ -25,6 +25,7 @@ import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/replay/messages.ts';
+import { describeSearch, searchOutdated } from '../../tasks/failure/outdated.ts';
 import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
@@ -59,13 +60,21 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
-  if (options.debug === true) return debug(stored, testbed, options);
+  const watchOptions = { json: options.json, brief: !options.verbose, runtime };
+  if (options.debug === true) {
+    if (!stored.isOutdated) return debug(stored, testbed, options);
+    const context = { testbed, runtime, store: options.out };
+    const found = await withWatch(watchOptions, (watch) => searchOutdated(stored, { ...context, watch }));
+    if (found.failing) return debug(found.failing, testbed, options);
+    printLabelled('Repro', describeSearch(stored, found));
+    return EXIT.unknown;
+  }
   const { isExhaustive, search } = findRunTraits(stored.scenario);
   const times =
     given ??
     (runtime.simulates || isExhaustive ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
   const run = runtime.simulates ? runSimulated : search ? runSearch : runOnClusters;
-  return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
+  return withWatch(watchOptions, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
 }
@@ -105,13 +114,15 @@ function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
 }
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
-  const { stored, testbed, watch } = request;
+  const { testbed, watch } = request;
+  const found = request.stored.isOutdated ? await searchOutdated(request.stored, request) : undefined;
+  const stored = found?.failing ?? request.stored;
   if (options.verifyDeterminism === true) {
     await verifyDeterminism(stored.scenario, testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;
   }
   const { directory, record, runs, comparison, repeated } = await replaySimulated(
-    request,
+    { ...request, stored },
     options.trace === true,
   );
   const { plan, results } = withoutSecrets(record);
@@ -124,6 +135,7 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
       printLabelled('Failure', messages.formatFailure(stored.failure, runs[0].failure));
     if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
+    if (found) printLabelled('Repro', describeSearch(request.stored, found, directory));
   }
   const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, results.harnessProblems.length > 0, watch.signal);
@@ -168,6 +180,23 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   if (error) printError(error);
   if (!json) print(messages.formatFailureRate(stored.failure, runs, runtime));
   const verdicts = runs.map(({ valid }) => valid);
+  if (stored.isOutdated && error === undefined && !watch.signal.aborted) {
+    const failed = runs.find(({ valid }) => valid === false);
+    const found = failed
+      ? {
+          runs: times,
+          notFixed: undefined,
+          failing: stored,
+          isOwn: failed.failure?.kind === stored.failure?.kind,
+        }
+      : await searchOutdated(stored, request);
+    const { directory, failure } = { ...found.notFixed?.run?.outcome, ...failed };
+    if (failure) verdicts.push(false);
+    const lines = describeSearch(stored, found, directory);
+    if (failure && !failed) lines.splice(1, 0, `${failure.kind} fails in ${fromHere(directory ?? '')}`);
+    if (json) for (const line of lines) printNote(line);
+    else printLabelled('Repro', lines);
+  }
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }
 

@@ -1,13 +1,14 @@
 /** The commands of the merge gate: `suite`, `merge` and `keep`. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { listCauses } from '../../../reports/findings/finding.ts';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
 import { findingTitle } from '../../../reports/suite/gate-words.ts';
+import { UsageError } from '../../base/errors.ts';
 import { printable } from '../../base/words.ts';
 import { annotate } from '../../tasks/common/annotations.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { terminalStyle } from '../../tasks/common/terminal.ts';
-import { type KeepOptions, keepRegression } from '../../tasks/suite/keep.ts';
+import { type KeepOptions, keepRegression, renewRegressions } from '../../tasks/suite/keep.ts';
 import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
 import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
 import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
@@ -49,7 +50,12 @@ ${EXIT_CODES}`;
 const KEEP_EXAMPLES = `
 Examples:
   splitbrain keep store/latest                   writes regressions/<name>.json next to the configuration
-  splitbrain keep repro.json --name lost-like`;
+  splitbrain keep repro.json --name lost-like
+  splitbrain keep --renew                        after an upgrade, rewrites the regressions that predate the engine
+
+With --renew, the command searches runs that are similar to each such file. If one of them has the file's failure, that
+run replaces the file. If none fails, and they meet the regression's requirements, the file only gets a new stamp.
+Otherwise the file stays as it is, and the exit code is 2.`;
 
 const FOR_KUBERNETES = ['kubernetes', 'image', 'shards', 'podTemplate', 'startTimeout', 'deadline'] as const;
 
@@ -165,7 +171,13 @@ export function mergeCommand(): Command {
 
 export function keepCommand(): Command {
   return new Command('keep')
-    .argument('<run>', "the failed run's directory, or its repro.json")
+    .argument('[run]', "the failed run's directory, or its repro.json")
+    .addOption(
+      new Option(
+        '--renew',
+        "rewrite the given file, or all regressions, if they predate splitbrain's engine",
+      ).conflicts(['name', 'finding']),
+    )
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
     .option(
       '--finding <name>',
@@ -177,7 +189,12 @@ export function keepCommand(): Command {
       'time limit for shrinking the failed run, unless it is already fully shrunk (default: 60s)',
     )
     .addHelpText('after', KEEP_EXAMPLES)
-    .action(async (run: string, options: KeepOptions) => {
+    .action(async (run: string | undefined, options: KeepOptions & { readonly renew?: boolean }) => {
+      if (options.renew === true) {
+        process.exitCode = await withWatch({}, (watch) => renewRegressions(run, options, watch, print));
+        return;
+      }
+      if (run === undefined) throw new UsageError('name a failed run, such as store/latest, or pass --renew');
       const interruption = 'keeping the smallest failing run so far';
       print(await withWatch({ interruption }, (watch) => keepRegression(run, options, watch)));
     });

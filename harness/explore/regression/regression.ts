@@ -6,6 +6,8 @@
  * That alone is not enough, because a run that tests nothing does not fail either. So the runs together must show that
  * the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed. Each of
  * these is a *requirement*, a string such as `fault kill:leader` or `check durability` (run/checks/requirements.ts).
+ *
+ * A regression is *outdated* if an older engine has stored it. Its replay is then only one more neighbour.
  */
 import { describeVariables, findChangedVariables } from '../../base/environment.ts';
 import { capitalized } from '../../base/words.ts';
@@ -21,19 +23,37 @@ import {
 } from '../../run/checks/requirements.ts';
 import { Checklist } from '../../run/checks/checklist.ts';
 import { describeMissing } from '../../run/checks/missing-requirements.ts';
+import { findKind } from '../../run/kind.ts';
+import type { Target } from '../../run/target/target.ts';
+import { countRepeats } from '../../run/repro/recipe.ts';
 import type { Repro } from '../../run/repro/repro.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 
-export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
-  readonly failure?: Repro['failure'] | undefined;
-};
+export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept' | 'fails'> &
+  Pick<StoredRun, 'failure' | 'isOutdated'>;
+
+/** A failure on real nodes does not show every time, and each run there takes seconds. */
+const REAL_RUNS = { replays: 3, neighbours: 2 };
+/**
+ * An outdated regression cannot rely on its replay, so it has this many times the usual neighbours. The hardest shrunk
+ * repros of servers fail in about one of 70 neighbours. Suites and tests run a regression again and again, whereas a
+ * `thorough` search runs once. A `costly` run takes a second or more.
+ */
+const OUTDATED_EFFORT = { usual: 8, thorough: 20, costly: 3 };
+/** Marks a regression that has passed although it is outdated. */
+export const OUTDATED_NOTE =
+  'predates the engine, so it may miss its bug. To renew it: npx splitbrain keep --renew';
 
 /** The advice for a regression whose runs do not meet its requirements. */
 export const REGRESSION_REMEDY =
   'if the system was changed on purpose, change the faults in the file or add operations';
+
+const NOT_AS_RECORDED =
+  'The regression test could not run as recorded, so it does not show whether the bug is fixed.';
 
 /** These checks may be missing from the results of a run that passes, so a regression cannot require them. */
 const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP];
@@ -96,6 +116,48 @@ export function listRegressionPreconditions(requirements: readonly Requirement[]
   return requirements.some(isFaultRequirement) ? [...checks, ANY_FAULT] : checks;
 }
 
+interface RunOptions {
+  /** Default: true. */
+  readonly isSimulated?: boolean;
+  readonly target?: Target;
+  readonly isThorough?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+interface RegressionRuns {
+  readonly runs: number;
+  readonly seedAt: (run: number) => string;
+  readonly createScenario: (seed: string) => Scenario;
+}
+
+/** The replays of a regression, and then its neighbours. */
+export function planRegressionRuns(
+  { scenario, fails, isOutdated = false }: Regression,
+  { isSimulated = true, isThorough = false, target }: RunOptions,
+): RegressionRuns {
+  const { replays, neighbours } = isSimulated
+    ? { replays: 1, neighbours: countNeighbours(scenario) }
+    : { ...REAL_RUNS, replays: countRepeats(fails, REAL_RUNS.replays) };
+  const isCostly = !isSimulated || (target !== undefined && findKind(target).hasCostlyRuns === true);
+  const effort = OUTDATED_EFFORT[isCostly ? 'costly' : isThorough ? 'thorough' : 'usual'];
+  // The usual neighbours would slow down the load that a recipe needs.
+  const isRecipe = !isSimulated && scenario.operations === undefined;
+  return {
+    runs: replays + neighbours * (isOutdated ? effort : 1),
+    seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
+    createScenario(seed) {
+      if (seed === scenario.seed) return scenario;
+      return isRecipe ? { ...scenario, seed } : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
+    },
+  };
+}
+
+/** Whether the run fails the check or the invariant that the regression has failed. */
+export function isOwnFailure({ failure: own }: Regression, { failure }: Outcome): boolean {
+  if (failure === undefined || failure.kind !== own?.kind) return false;
+  return listCheckRequirements(failure).join() === listCheckRequirements(own).join();
+}
+
 export interface NotFixed {
   /** The reason, for the user. */
   readonly why: string;
@@ -103,28 +165,34 @@ export interface NotFixed {
   readonly run?: { readonly scenario: Scenario; readonly outcome: Outcome };
 }
 
-/** Runs the replay and the neighbours, up to the first failure. Undefined if they show that the bug is fixed. */
+/**
+ * Runs the replay and the neighbours, up to the first failure. A thorough search looks further for the regression's own
+ * failure. Undefined if the runs show that the bug is fixed.
+ */
 export async function runRegression(
   regression: Regression,
-  evaluator: Evaluator,
+  evaluator: Pick<Evaluator, 'evaluate'>,
+  options: RunOptions = {},
 ): Promise<NotFixed | undefined> {
   const requirements = listRegressionRequirements(regression);
   const checklist = new Checklist(requirements, listRegressionPreconditions(requirements));
-  // Number 0 is the replay, and the neighbours count from 1.
-  for (let number = 0; number <= countNeighbours(regression.scenario); number++) {
-    const scenario = number === 0 ? regression.scenario : makeNeighbour(regression.scenario, number);
+  const { runs, seedAt, createScenario } = planRegressionRuns(regression, options);
+  let otherFailure: NotFixed | undefined;
+  for (let number = 0; number < runs; number++) {
+    if (options.signal?.aborted) return otherFailure ?? { why: 'The search was interrupted.' };
+    const scenario = createScenario(seedAt(number));
     const outcome = await evaluator.evaluate(scenario);
     const { failure, harnessFailed = false, unknown = '' } = outcome;
     const run = { scenario, outcome };
-    if (failure !== undefined) return { why: `${failure.kind}: ${failure.summary}`, run };
-    if (harnessFailed)
-      return {
-        why: `The regression test could not run as recorded, so it does not show whether the bug is fixed. ${unknown}`,
-        run,
-      };
+    if (failure !== undefined) {
+      const failed = { why: `${failure.kind}: ${failure.summary}`, run };
+      // A run that ends its process takes too long to try many more.
+      if (!options.isThorough || isOwnFailure(regression, outcome) || isFatal(failure.kind)) return failed;
+      if (outcome.isKnown !== true) otherFailure ??= failed;
+    } else if (harnessFailed) return otherFailure ?? { why: `${NOT_AS_RECORDED} ${unknown}`, run };
     checklist.add(outcome.shown);
   }
   const { missing } = checklist;
-  if (missing.length === 0) return undefined;
+  if (otherFailure !== undefined || missing.length === 0) return otherFailure;
   return { why: `${capitalized(describeMissing(missing, REGRESSION_REMEDY))}.` };
 }

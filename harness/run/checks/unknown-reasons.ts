@@ -153,3 +153,6 @@ export function describeUnconfirmedFaults(faults: readonly FaultRecord[]): strin
 export function explainOtherEnvironment(original: Environment): string {
   return `the original run had ${formatList(describeVariables(original))}, and a replay with other values cannot pass`;
 }
+
+export const OUTDATED_REPRO =
+  "the repro predates splitbrain's engine, so its bug may be there although it did not show";

@@ -55,6 +55,7 @@ import {
   explainNoWrite,
   toClause,
   explainOtherEnvironment,
+  OUTDATED_REPRO,
   describeUnconfirmedFaults,
 } from './unknown-reasons.ts';
 
@@ -65,7 +66,13 @@ export interface Evidence {
     RunKindSettings &
     Pick<
       TestPlan,
-      'scheduleFile' | 'testsOnlyNodes' | 'known' | 'runtime' | 'nodes' | 'originalEnvironment'
+      | 'scheduleFile'
+      | 'testsOnlyNodes'
+      | 'known'
+      | 'runtime'
+      | 'nodes'
+      | 'originalEnvironment'
+      | 'replaysOutdated'
     > & {
       /** False if shrinking has removed the final operations, which read the data back after the faults. */
       readonly final?: boolean;
@@ -126,6 +133,7 @@ export function judgeRun(recorded: Evidence): Judgement {
 
   const unknownReasons = [
     plan.originalEnvironment && explainOtherEnvironment(plan.originalEnvironment),
+    plan.replaysOutdated ? OUTDATED_REPRO : undefined,
     cut?.why,
     ...caveats.map(toClause),
     ...describeUnconfirmedFaults(faults),

@@ -3,8 +3,8 @@
  * a suite. The main result is its *scenario*, which is the complete description of a run.
  *
  * A run is stored as a run directory, or as a *repro*: the file `repro.json`, which describes one failing run.
- * A simulated run is repeated byte for byte. For a run on a real runtime, its operations and faults are repeated at
- * their recorded times, but its messages and delays were not recorded.
+ * A simulated run is repeated byte for byte, unless an older engine has made it. For a run on a real runtime, its
+ * operations and faults are repeated at their recorded times, but its messages and delays were not recorded.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -21,6 +21,7 @@ import type { RequestedFaults, Scenario } from './scenario.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
+import { ENGINE } from '../../store/migrations.ts';
 import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
 
 /** The parts of an earlier run that a repetition needs. */
@@ -34,6 +35,8 @@ export interface StoredRun {
   readonly versions: TestPlan['versions'];
   /** The recorded failure, if any. */
   readonly failure?: Failure | undefined;
+  /** Whether the failure predates the engine, so that a repetition may pass although the bug is still there. */
+  readonly isOutdated?: boolean;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro | undefined;
   /** For a run of `splitbrain races`: the findings that made it fail. */
@@ -60,7 +63,10 @@ export interface StoredRun {
  * to set if the run's settings had a secret.
  */
 export async function readStoredRun(path: string): Promise<StoredRun> {
-  const stored = await readAsStored(path);
+  const read = await readAsStored(path);
+  // An exhaustive search tries all interleavings again, so it depends on no timing.
+  const needsTiming = read.failure !== undefined && !findRunTraits(read.scenario).isExhaustive;
+  const stored = { ...read, isOutdated: needsTiming && read.versions.engine < ENGINE };
   // The operations get their secrets when the cluster has started, because only then are those of its `env` known.
   const { operations, known, ...settings } = stored.scenario;
   const restored = restoreSecrets({ settings, findings: stored.findings });
@@ -123,7 +129,8 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     findings: search?.listFindings(history),
     requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
     history: wasSimulated ? readHistoryText(directory) : undefined,
-    madeBy: wasSimulated ? findOriginalCommand(plan) : undefined,
+    // With another engine, the command would make another run.
+    madeBy: wasSimulated && plan.versions.engine === ENGINE ? findOriginalCommand(plan) : undefined,
     repro: readStoredRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
     notes: needsTimingNote ? [...notes, explainRealTiming(plan.runtime)] : notes,

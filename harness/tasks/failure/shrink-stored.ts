@@ -1,7 +1,7 @@
 /** `splitbrain shrink`: follows up a stored failure. The code may have changed since, so the run is repeated first. */
 import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
+import { OUTDATED_REPRO, explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -22,6 +22,7 @@ import { loadRun } from '../../store/load.ts';
 import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
+import { searchOutdated } from './outdated.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
 import { NotRepeated, type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
 import { type FailureContext, updateReports } from './store.ts';
@@ -71,9 +72,14 @@ export async function shrinkStored(
     );
   const isInRun = isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file);
   const context = { testbed, watch, options, runDirectory: isInRun ? directory : undefined };
-  const simulated = isSimulated ? await trySimulator(stored, jobs, context) : undefined;
+  const search = { testbed, runtime: simRuntime, store: directory, watch };
+  const found = isSimulated && stored.isOutdated ? await searchOutdated(stored, search) : undefined;
+  const simulated = isSimulated ? await trySimulator(found?.failing ?? stored, jobs, context) : undefined;
   const result = simulated ?? (await tryClusters(stored, context));
-  if ('message' in result) return result;
+  if ('message' in result)
+    return stored.isOutdated && result.valid === true
+      ? unknownBecause(`${result.message} But ${OUTDATED_REPRO}.`)
+      : result;
   const file = writeRepro(directory, result.repro);
   if (isInRun) await updateReports({ directory, record: await loadRun(directory) }, result.diagnosis);
   return { ...result, file };

@@ -62,7 +62,8 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const repeat = stored.madeBy ?? {
     command: withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`),
   };
-  const first = await runAndStore(scenario, testbed, { store, requested, trace, ...repeat }, watch);
+  const options = { store, requested, trace, replaysOutdated: stored.isOutdated || undefined, ...repeat };
+  const first = await runAndStore(scenario, testbed, options, watch);
   const { history, results } = first.record;
   const isWhole = !watch.signal.aborted;
   const comparison = isWhole && stored.history !== undefined ? compareHistories(stored, history) : undefined;
@@ -96,7 +97,10 @@ async function repeatInMemory(
 export async function replayOnClusters(
   { stored, testbed, runtime, times, store, watch }: Replay,
   onRun: (run: WrittenRun, number: number) => void,
-): Promise<{ readonly runs: readonly Judged[]; readonly error: HarnessError | undefined }> {
+): Promise<{
+  readonly runs: readonly (Judged & { readonly directory: string })[];
+  readonly error: HarnessError | undefined;
+}> {
   const { observer, signal } = watch;
   const { path, requested } = stored;
   let { scenario } = stored;
@@ -116,7 +120,15 @@ export async function replayOnClusters(
   let error: HarnessError | undefined;
   try {
     while (runs.length < times && !signal.aborted) {
-      const options = { store, requested, runtime, command, driver: findRunKind(scenario).createDriver() };
+      const driver = findRunKind(scenario).createDriver();
+      const options = {
+        store,
+        requested,
+        runtime,
+        command,
+        driver,
+        replaysOutdated: stored.isOutdated || undefined,
+      };
       const run = await runAndStore(scenario, testbed, options, watch);
       if (watch.signal.aborted) break;
       runs.push({ ...summarize(run.record.results, stored), directory: run.directory });

@@ -1,10 +1,13 @@
-/** `splitbrain keep`: saves a failure as a regression, which every later suite runs first. */
+/**
+ * `splitbrain keep`: saves a failure as a regression, which every later suite runs first. With `--renew`, it rewrites
+ * the regressions that predate the engine.
+ */
 import { existsSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { withVariables } from '../../base/environment.ts';
-import { UsageError } from '../../base/errors.ts';
-import { selectFindings } from '../../run/repro/replay.ts';
+import { EXIT, UsageError } from '../../base/errors.ts';
+import { defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
@@ -28,6 +31,9 @@ import { simRuntime } from '../../simulator/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { findRunKind } from '../common/run-kinds.ts';
+import { searchOutdated } from '../failure/outdated.ts';
+import { plural, printable } from '../../base/words.ts';
+import { findRegressions } from './regressions.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { formatKeptSize, runtimeFlag } from '../failure/messages.ts';
 import { loadRepeatedRun, shrinkFailure } from '../failure/shrink.ts';
@@ -45,19 +51,17 @@ export interface KeepOptions {
   readonly budget?: string;
 }
 
+type Budget = { readonly ms: number; readonly isDefault: boolean };
+
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
 /** Returns what to tell the user. A run with findings gives a regression for each. */
 export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
-  const budget = {
-    ms: duration('--budget', options.budget ?? SHRINK_BUDGET.simulated),
-    isDefault: options.budget === undefined,
-  };
+  const budget = parseBudget(options);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
-  const source = options.config !== undefined || hasConfig() ? await loadSource(options.config) : undefined;
-  const directory = regressionsDirectory(source ?? { config: { tests: [] }, home: '.' });
+  const { source, directory } = await locateRegressions(options);
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
   const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
@@ -71,6 +75,85 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
     return [told, ...formatKeptSize(kept, stored.path)].join('\n');
   });
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
+}
+
+function parseBudget({ budget }: KeepOptions): Budget {
+  return { ms: duration('--budget', budget ?? SHRINK_BUDGET.simulated), isDefault: budget === undefined };
+}
+
+async function locateRegressions({
+  config,
+}: KeepOptions): Promise<{ source?: object | undefined; directory: string }> {
+  const source = config !== undefined || hasConfig() ? await loadSource(config) : undefined;
+  return { source, directory: regressionsDirectory(source ?? { config: { tests: [] }, home: '.' }) };
+}
+
+/** Renews this file, or else all regressions of the suite. Tells the user about each, and returns the exit code. */
+export async function renewRegressions(
+  path: string | undefined,
+  options: KeepOptions,
+  watch: Watch,
+  tell: (line: string) => void,
+): Promise<number> {
+  const budget = parseBudget(options);
+  const { directory } = await locateRegressions(options);
+  const files = path === undefined ? findRegressions(directory).map((name) => join(directory, name)) : [path];
+  const results: boolean[] = [];
+  for (const file of files) {
+    const stored = await readStoredRun(file);
+    if (stored.repro === undefined || stored.path !== stored.file)
+      throw new UsageError(`--renew: ${file} is a run; pass a repro.json or a regression, or omit --renew`);
+    if (!stored.isOutdated) continue;
+    const { renewed, words } = await renew(stored, stored.repro, budget, watch);
+    if (watch.signal.aborted) return EXIT.unknown;
+    const shown = fromHere(stored.path);
+    const repro = renewed && prepareRepro(dirname(stored.path), renewed);
+    if (repro)
+      writeRunFile(
+        dirname(stored.path),
+        basename(stored.path),
+        formatRepro(repro, formatReplay(shown, repro)),
+      );
+    tell(`${repro ? 'Renewed' : 'Not renewed:'} ${shown}. ${printable(words)}`);
+    results.push(repro !== undefined);
+  }
+  if (results.length === 0) tell(`Nothing to renew among ${plural(files.length, 'file')}.`);
+  return results.includes(false) ? EXIT.unknown : EXIT.valid;
+}
+
+/**
+ * If the failure comes back, the failing run replaces the stored one. A fixed bug cannot prove a regression again. The
+ * file then keeps its scenario, provided that its runs still give the bug its chance.
+ */
+async function renew(
+  stored: StoredRun,
+  { versions: _versions, ...draft }: Repro,
+  budget: Budget,
+  watch: Watch,
+): Promise<{ readonly renewed?: ReproDraft; readonly words: string }> {
+  const testbed = await loadStoredTestbed(stored);
+  const choice = { ...stored.scenario, runtime: stored.runtime ?? defaultReplayRuntime(stored, testbed) };
+  const runtime = await findRunKind(stored.scenario).resolveRuntime(testbed, choice);
+  const { runs, notFixed, failing, isOwn } = await searchOutdated(stored, {
+    testbed,
+    runtime,
+    store: 'store',
+    watch,
+  });
+  if (notFixed === undefined)
+    return {
+      renewed: draft,
+      words: `Its bug seems fixed: ${plural(runs, 'run')} met its requirements, and none failed.`,
+    };
+  const failure = notFixed.run?.outcome.failure;
+  if (failing === undefined || failure === undefined) return { words: notFixed.why };
+  if (!isOwn) return { words: `Its runs fail in another way, which \`replay\` shows: ${notFixed.why}` };
+  // A run that still fails as it was stored needs no shrinking.
+  const shrunk = failing.repro
+    ? draft
+    : await shrinkIfSimulated({ ...failing, failure }, testbed, budget, watch);
+  const kept = draft.kept && { kept: { failure: draft.kept.failure } };
+  return { renewed: { ...kept, ...shrunk }, words: `Its bug is still there: ${failure.summary}` };
 }
 
 function formatReplay(file: string, { scenario, runtime }: ReproDraft): string {
@@ -124,10 +207,10 @@ function splitFindings(stored: StoredRun, options: KeepOptions): ReproDraft[] | 
 async function shrinkIfSimulated(
   stored: StoredRun,
   testbed: Testbed,
-  budget: { readonly ms: number; readonly isDefault: boolean },
+  budget: Budget,
   watch: Watch,
 ): Promise<ReproDraft> {
-  const { scenario, failure, repro, runtime } = stored;
+  const { scenario, failure, repro, runtime, versions } = stored;
   if (failure === undefined)
     throw new UsageError(
       `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
@@ -135,7 +218,12 @@ async function shrinkIfSimulated(
   const simulator = runtimeFieldForSimulation(testbed.target);
   const given: ReproDraft = repro?.shrunk
     ? repro
-    : { scenario, failure, runtime: runtime === 'sim' ? simulator : runtime };
+    : {
+        scenario,
+        failure,
+        runtime: runtime === 'sim' ? simulator : runtime,
+        ...(stored.isOutdated && { versions }),
+      };
   const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results tell what happened only in the run as it was before shrinking.
   const shown = given.shrunk === undefined ? stored.results?.shown : undefined;
@@ -149,7 +237,8 @@ async function shrinkIfSimulated(
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
-    if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
+    const { versions: _versions, ...proved } = given;
+    if (given.shrunk?.finished === true) return noteEvidence(proved, outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const isThorough = given.certain !== undefined;
     const now = budget.isDefault ? createLoadAdjustedClock(evaluator) : undefined;

@@ -6,8 +6,7 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { countNeighbours, makeNeighbour } from '../../explore/regression/neighbours.ts';
-import { listRegressionRequirements } from '../../explore/regression/regression.ts';
+import { listRegressionRequirements, planRegressionRuns } from '../../explore/regression/regression.ts';
 import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
@@ -15,13 +14,9 @@ import { type PlannedEntry, describeTarget, estimateRunMs } from '../../suite/pl
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { parseName } from '../../history/findings/key.ts';
-import { countRepeats } from '../../run/repro/recipe.ts';
 import { prepareRepro, formatRepro } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';
-
-/** A failure on real nodes does not show every time, and each run there takes seconds. */
-const REAL_RUNS = { replays: 3, neighbours: 2 };
 
 /** The JSON files in and below a directory, relative to it. Of a run's directory, only its repro counts. */
 export function findRegressions(directory: string, seen = new Set<string>()): string[] {
@@ -60,34 +55,25 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
   // An exhaustive search needs one run and no requirements, because it says by itself what it could not try.
   const { isExhaustive, mark } = findRunTraits(scenario);
-  const { replays, neighbours } = isExhaustive
-    ? { replays: 1, neighbours: 0 }
-    : isSimulated
-      ? { replays: 1, neighbours: countNeighbours(scenario) }
-      : { ...REAL_RUNS, replays: countRepeats(stored.repro?.fails, REAL_RUNS.replays) };
-  // The usual neighbours would slow down the load that a recipe needs.
-  const isRecipe = !isSimulated && scenario.operations === undefined;
-  const createScenario = (seed: string): Scenario =>
-    seed === scenario.seed || isRecipe
-      ? { ...scenario, seed }
-      : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
+  const { isOutdated = false } = stored;
+  const regression = { ...stored.repro, scenario, isOutdated };
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
-      requires: isExhaustive ? [] : listRegressionRequirements({ ...stored.repro, scenario }),
+      requires: isExhaustive ? [] : listRegressionRequirements(regression),
       ...mark,
       name,
       kind: 'regression',
       runtime,
       kept: { seed: scenario.seed, failure: stored.repro?.kept?.failure ?? stored.failure?.kind ?? '' },
+      ...(isOutdated && { isOutdated }),
       command: withVariables(scenario, `npx splitbrain ${words.map(quoted).join(' ')}`),
       environment: scenario.environment,
     },
     testbed,
-    runs: replays + neighbours,
+    ...planRegressionRuns(regression, { isSimulated, target: testbed.target }),
+    ...(isExhaustive && { runs: 1 }),
     runMs: estimateRunMs(runtime, isExhaustive ? 0 : scenario.timeLimitMs) + 1,
-    seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
-    createScenario,
     words: () => words,
     failFast: true,
   };

@@ -99,9 +99,7 @@ describe('the stored files of an application', () => {
         );
       });
 
-    it('should pass the repro once the shop is fixed', () => run(fixed.path, 0, 'replay', REPRO));
-
-    // A suite runs 24 neighbours, which take half a minute. The first two meet all that it requires.
+    // A suite runs 72 neighbours, which take over a minute. The first two meet all that it requires.
     it('should pass the regression once the shop is fixed', async () => {
       const stored = await readStoredRun(join(fixed.path, REGRESSION));
       const evaluator = createLocalEvaluator(await loadStoredTestbed(stored));

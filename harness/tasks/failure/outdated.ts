@@ -1,0 +1,102 @@
+/**
+ * Looks for the failure of an *outdated* run, which an older engine has stored (store/migrations.ts). Its times and its
+ * seed now give a slightly different run, so a pass says nothing about its bug. `replay`, `shrink` and `keep` therefore
+ * search among similar runs (explore/regression/), and go on with the first that fails.
+ */
+import { fromHere, quoted } from '../../base/shell.ts';
+import { plural, printable } from '../../base/words.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
+import { type NotFixed, isOwnFailure, runRegression } from '../../explore/regression/regression.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { ENGINE } from '../../store/migrations.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { reporters } from '../../stock/reports.ts';
+import { type Watch, withProgress } from '../common/cluster-steps.ts';
+import { withEvaluator } from '../common/runs.ts';
+
+export interface SearchContext {
+  readonly testbed: Testbed;
+  readonly runtime: Runtime;
+  /** Where runs on real clusters leave their directories. */
+  readonly store: string;
+  readonly watch: Watch;
+}
+
+export interface SearchResult {
+  readonly runs: number;
+  /** Undefined if no run has failed, and the runs have met the requirements of a regression. */
+  readonly notFixed: NotFixed | undefined;
+  /** Present if a run has failed, perhaps in another way. It stands in for the stored run, and is not outdated. */
+  readonly failing?: StoredRun;
+  /** Whether that run has the stored failure. */
+  readonly isOwn?: boolean;
+}
+
+export async function searchOutdated(stored: StoredRun, context: SearchContext): Promise<SearchResult> {
+  const { testbed, runtime, store, watch } = context;
+  const isSimulated = runtime.simulates === true;
+  const { repro, failure } = stored;
+  // The neighbours of a shrunk run are cheaper than those of the whole run in its directory, and fail more often.
+  const isShrunkAlike = repro?.failure.kind === failure?.kind && (repro?.runtime ?? 'sim') === runtime.name;
+  const isDirectory = stored.file !== stored.path;
+  const regression =
+    isDirectory && repro && isShrunkAlike
+      ? { ...repro, isOutdated: true }
+      : { ...(!isDirectory && repro), ...stored };
+  const phase = 'the repro predates the engine, so trying similar runs';
+  let runs = 0;
+  const search = async (evaluator: Evaluator): Promise<NotFixed | undefined> => {
+    const evaluate: Evaluator['evaluate'] = (scenario) => evaluator.evaluate(scenario).finally(() => runs++);
+    if (isSimulated && isDirectory) {
+      const outcome = await evaluate(stored.scenario);
+      if (isOwnFailure(stored, outcome)) return { why: '', run: { scenario: stored.scenario, outcome } };
+    }
+    return runRegression(
+      regression,
+      { evaluate },
+      { isSimulated, target: testbed.target, isThorough: true, signal: watch.signal },
+    );
+  };
+  const evaluator = isSimulated
+    ? poolEvaluator(testbed.modules, { jobs: 1 })
+    : createStoringEvaluator(testbed, { store, runtime, reporters, ...watch });
+  const notFixed = await withProgress(
+    phase,
+    watch,
+    () => withEvaluator(evaluator, undefined, search),
+    () => `${phase}: ${plural(runs, 'run')}`,
+  );
+  if (notFixed?.run?.outcome.failure === undefined) return { runs, notFixed };
+  const { scenario, outcome } = notFixed.run;
+  return { runs, notFixed, failing: toFailingRun(stored, scenario), isOwn: isOwnFailure(stored, outcome) };
+}
+
+/** Keeps of the stored run only what is true of the scenario that has now failed. */
+function toFailingRun({ repro, ...stored }: StoredRun, scenario: Scenario): StoredRun {
+  const { path, file, versions, notes, failure, runtime } = stored;
+  if (scenario !== stored.scenario)
+    return { path, file, versions, notes, failure, runtime, scenario, complete: true };
+  // The repro in a run's directory is another scenario, which may no longer fail.
+  const proved = path === file ? repro && { ...repro, versions: { ...versions, engine: ENGINE } } : undefined;
+  return { ...stored, repro: proved, isOutdated: false };
+}
+
+/** Says what the search has found, and how to store that. `directory` has a run with the failure. */
+export function describeSearch(stored: StoredRun, found: SearchResult, directory = ''): string[] {
+  const { runs, notFixed, failing, isOwn } = found;
+  const isFile = stored.path === stored.file;
+  const keep = `npx splitbrain keep ${isFile ? '--renew ' : ''}${quoted(fromHere(isFile ? stored.path : directory))}`;
+  const age = `stored by splitbrain ${stored.versions.splitbrain}, it predates the engine.`;
+  if (failing === undefined)
+    return [
+      `${age} None of ${plural(runs, 'run')} like it failed, so the verdict is unknown.`,
+      ...(notFixed ? [printable(notFixed.why)] : isFile ? [`If its bug is fixed, renew it: ${keep}`] : []),
+    ];
+  if (!isOwn) return [`${age} Its failure did not come back in ${plural(runs, 'run')}, but another did.`];
+  const what = failing.scenario === stored.scenario ? 'It still fails.' : 'A similar run fails in its place.';
+  return [`${age} ${what}`, `To store the renewed repro: ${keep}`];
+}
