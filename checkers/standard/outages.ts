@@ -10,7 +10,8 @@ import type { AuditResult, Outage, Marked } from '../../harness/history/recovery
 import { showKey } from '../../harness/history/words.ts';
 
 const KEYS_NAMED_MAX = 5;
-const ERROR_MAX = 160;
+/** The headline has only a few lines, and must still get to the fault after which the outage began. */
+const ERROR_MAX = 100;
 /** With fewer successes, a node may have been a leader without the run noticing that the system has one. */
 const SERVED_BEFORE_MIN = 10;
 
@@ -38,23 +39,27 @@ export function explainAudit(audit: Marked<AuditResult>, history: History): Find
 
 function explainOutages(
   outages: readonly Outage[],
-  { time, value: { limitMs, otherKeyCount } }: Marked<AuditResult>,
+  { time, value: { limitMs, stuckKeyCount, otherKeyCount } }: Marked<AuditResult>,
   faults: readonly FaultSpan[],
 ): Finding['problem'] {
-  const [first] = outages.toSorted((a, b) => a.failedNs - b.failedNs);
+  const [first] = outages;
   const nodes = [...new Set(outages.flatMap(({ node }) => node ?? []))].sort();
   const functions = [...new Set(outages.map(({ f }) => f))].sort().join(' and no ');
-  const keys = listKeys(outages);
+  const keys = listKeys(outages, stuckKeyCount);
   const who = nodes.length === 0 ? 'No node served' : `${formatList(nodes)} served no`;
   const what = nodes.length === 0 ? functions.replaceAll(' and no ', ' or ') : functions;
   const error = first.error.length > ERROR_MAX ? `${first.error.slice(0, ERROR_MAX)}…` : first.error;
   const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
-  const onset = first.away === undefined ? describeOnset(first, faults) : '';
+  const firstOfEach = [...Map.groupBy(outages, ({ node }) => node).values()].map(([earliest]) => earliest);
+  const onsets = firstOfEach.map((one) =>
+    describeOnset(one, faults, nodes.length > 1 ? one.node : undefined),
+  );
+  const onset = first.away === undefined ? onsets.join('') : '';
   const outage = `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * NANOS_PER_MS)}`;
   const others =
     otherKeyCount === undefined
       ? ''
-      : ` More keys may be stuck: the audit gave up with ${formatCount(otherKeyCount)} more left to try.`;
+      : ` At least these keys are stuck: the audit gave up with ${formatCount(otherKeyCount)} more left to try.`;
   const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
   const lanes: Lane[] =
     nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));
@@ -110,29 +115,37 @@ function classify(
   };
 }
 
-/** For example `the keys 0, 4 and 8`. Empty if the operations have no keys. */
-function listKeys(outages: readonly Pick<Outage, 'key'>[]): string {
+/**
+ * For example `the keys 0, 4 and 8`, or `150 keys (such as 1, 3, 5, 7 and 9)`. Empty if the operations have no keys.
+ *
+ * @param count the number of keys, if the outages name only some
+ */
+function listKeys(outages: readonly Pick<Outage, 'key'>[], count?: number): string {
   const keys = new Map(
     outages.flatMap(({ key }) => (key === undefined ? [] : [[canonical(key), key] as const])),
   );
   const names = [...keys.values()].map(showKey).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
-  const others = names.length - KEYS_NAMED_MAX;
-  const named = [...names.slice(0, KEYS_NAMED_MAX), ...(others > 0 ? [`${formatCount(others)} more`] : [])];
-  return names.length === 0 ? '' : `${names.length === 1 ? 'the key' : 'the keys'} ${formatList(named)}`;
+  const total = count ?? names.length;
+  const named = formatList(names.slice(0, KEYS_NAMED_MAX));
+  if (names.length === 0) return '';
+  return total > KEYS_NAMED_MAX
+    ? `${formatCount(total)} keys (such as ${named})`
+    : `the key${total === 1 ? '' : 's'} ${named}`;
 }
 
 /** The faults between the last success and the first failure. One of them has caused the outage, if any fault has. */
 export function describeOnset(
-  { servedNs = 0, failedNs }: Pick<Outage, 'servedNs' | 'failedNs'>,
+  { servedNs = 0, failedNs, hitNs }: Pick<Outage, 'servedNs' | 'failedNs' | 'hitNs'>,
   faults: readonly FaultSpan[],
+  node?: string,
 ): string {
-  const earlier = faults.filter(({ start }) => start <= failedNs);
-  const between = earlier.filter(({ end }) => end >= servedNs);
+  const earlier = faults.filter(({ start }) => start <= (hitNs ?? failedNs));
+  const between = hitNs === undefined ? earlier.filter(({ end }) => end >= servedNs) : [];
   const last = between.at(-1) ?? earlier.at(-1);
   if (last === undefined) return '';
   const name = typeof last.kind === 'string' ? `${last.family}:${last.kind}` : last.family;
   const others = between.length > 1 ? `, the last of ${between.length} faults since the last success` : '';
-  return ` That began after the fault ${name} at ${spanWords(last.start)}${others}.`;
+  return ` ${node === undefined ? 'That' : `On ${node}, that`} began after the fault ${name} at ${spanWords(last.start)}${others}.`;
 }
 
 /**

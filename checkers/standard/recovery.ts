@@ -20,7 +20,7 @@ import {
   isExitOf,
 } from '../../harness/history/recovery.ts';
 import {
-  describeErrorKind,
+  describeErrorMessage,
   isError,
   isRefusal,
   isRefused,
@@ -56,8 +56,8 @@ function findOnset({ isOwed }: Wait, ends: History, history: History): string {
   const nodes = new Set(ends.map(({ node }) => node));
   const own = history.filter(({ f, node, time }) => f === last.f && nodes.has(node) && time <= last.time);
   const servedNs = own.findLast(({ type }) => type === 'ok')?.time ?? 0;
-  const kind = describeErrorKind(last);
-  const first = own.find((entry) => entry.time > servedNs && describeErrorKind(entry) === kind) ?? last;
+  const message = describeErrorMessage(last);
+  const first = own.find((entry) => entry.time > servedNs && describeErrorMessage(entry) === message) ?? last;
   return describeOnset({ servedNs, failedNs: first.time }, faultSpans(history));
 }
 

@@ -2,7 +2,7 @@
 import { attempt } from '../base/attempt.ts';
 import { UsageError } from '../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
-import { defaultRecoveryMs } from '../run/phases/recovery.ts';
+import { defaultRecoveryMs } from '../run/drive/closing/plan.ts';
 import { findSearchBudget } from '../suite/config.ts';
 import { type Entry, entriesOf } from '../suite/entries.ts';
 import { timerMs } from '../base/time.ts';

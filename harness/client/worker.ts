@@ -66,10 +66,8 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
-  /** Whether a thread that errors have driven away may go back to its own node now. Default: never. */
+  /** Whether a thread that errors have driven away may go back to its own node now. If not, it only visits (`VISIT`). */
   readonly mayReturn?: (() => boolean) | undefined;
-  /** Whether a thread also visits its own node while `mayReturn` says no. See `VISIT`. */
-  readonly visitsHome?: boolean;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find bugs in the target. */
   readonly mistakes?: Pick<TargetBugDetector, 'clear' | 'suspect'>;
@@ -240,16 +238,16 @@ export class ClientWorker {
 
   /** Only between two keys: a lock or a delivery may last as long as its connection. */
   #returnHomeIfDue({ key }: Invocation): void {
-    const { cluster, mayReturn, visitsHome = false } = this.#options;
+    const { cluster, mayReturn } = this.#options;
     if (mayReturn === undefined) return;
     const lastKey = this.#key;
     this.#key = key;
-    const isAway = this.#closedCount > this.#closedCountAtHome || (visitsHome && this.#wasDiverted);
+    const isAway = this.#closedCount > this.#closedCountAtHome || this.#wasDiverted;
     if (!isAway) return;
     const awayNs = cluster.time.now() - this.#reopenedNs;
     if (awayNs < AWAY_MS_MIN * NANOS_PER_MS || isDeepStrictEqual(key, lastKey)) return;
     const isVisit = !mayReturn();
-    if (isVisit && !(visitsHome && awayNs >= VISIT.awayMs * NANOS_PER_MS)) return;
+    if (isVisit && awayNs < VISIT.awayMs * NANOS_PER_MS) return;
     this.#reopen();
     this.#closedCountAtHome = this.#closedCount;
     if (isVisit) this.#visit = { timeoutsLeft: VISIT.timeouts };

@@ -184,8 +184,6 @@ export interface ClusterPlan {
   readonly startTrouble?: StartTrouble;
   /** Whether an application's instance is restarted after a crash, which still fails the run. */
   readonly keepsGoing?: boolean;
-  /** The version of the run's rules (rules.ts). */
-  readonly rules?: number;
 }
 
 /** A change that a node has made to a file, or its death at a crash point. */

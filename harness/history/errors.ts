@@ -74,9 +74,14 @@ export function errorText(error: Json): string {
 }
 
 /** The operation with the status of its failure, or with the message without its values. */
-export function describeErrorKind({ f, error = null }: Ending): string {
-  const text = errorText(error);
-  return `${f}: ${/^status \d+/.exec(text)?.[0] ?? messageTemplate(text.replace(/^\{(.*)\}$/, '$1'))}`;
+export function describeErrorKind(ending: Ending): string {
+  const status = /^status \d+/.exec(errorText(ending.error ?? null))?.[0];
+  return `${ending.f}: ${status ?? describeErrorMessage(ending)}`;
+}
+
+/** The message without its values. It tells more errors apart than their kind, which may be only a status. */
+export function describeErrorMessage({ error = null }: Ending): string {
+  return messageTemplate(errorText(error).replace(/^\{(.*)\}$/, '$1'));
 }
 
 /** The operation with the status of its refusal, or with the message without its values. */

@@ -54,10 +54,12 @@ export type Outage = {
   /** True for a final operation on a key that has an acknowledged write. */
   readonly isUnread?: true;
   readonly error: string;
-  /** When the latest success began. Absent if the operation has only succeeded on other keys. */
+  /** When the latest success began on any key with such an outage. Absent if there was none. */
   readonly servedNs?: number;
   /** When the first of the failures in a row ended. */
   readonly failedNs: number;
+  /** When the last fault between those two times began that has hit the outage's node. */
+  readonly hitNs?: number;
   /** The index of that failure, if the history has it. */
   readonly operation?: number;
 };
@@ -84,13 +86,15 @@ export type AuditResult = {
   /** How long a failing operation was retried. */
   readonly limitMs: number;
   readonly outages: readonly Outage[];
-  /** The number of further keys that had not served again when the audit gave up. Absent if there were none. */
+  /** The number of keys with an outage. Absent if `outages` lists them all. */
+  readonly stuckKeyCount?: number;
+  /** The number of further keys that may be stuck, because the audit gave up before it tried them. */
   readonly otherKeyCount?: number;
   /** The keys with an acknowledged write that no final operation has reached, although none is known to be failing. */
   readonly unread: readonly Json[];
   /** The operations that the audit sent. */
   readonly attempts: number;
-  /** The number of keys that had final reads. */
+  /** The number of keys that had final reads, or should have had one. */
   readonly keyCount: number;
   readonly nodes: readonly NodeService[];
   /** Whether the audit has taken a minority away. */

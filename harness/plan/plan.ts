@@ -19,9 +19,9 @@ import { type Kind, findKind } from '../run/kind.ts';
 import { findWorkload, assertHasWorkloads } from '../run/target/load-target.ts';
 import { isPath } from '../run/target/reference.ts';
 import { assertClaimedFaultsExist, assertClientHasOperations } from '../run/target/assert-names.ts';
-import { canProveProgress } from '../run/phases/progress.ts';
-import { planAudit } from '../run/phases/audit/plan.ts';
-import { defaultRecoveryMs } from '../run/phases/recovery.ts';
+import { canProveProgress } from '../run/drive/closing/plan.ts';
+import { planAudit } from '../run/drive/closing/plan.ts';
+import { defaultRecoveryMs } from '../run/drive/closing/plan.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target } from '../run/target/target.ts';
 import type { Devices, Workload } from '../run/target/workload.ts';
@@ -152,7 +152,6 @@ export function createPlan<In extends Mode>(
     // Devices have their own wait for agreement.
     ...(hasClients && !hasDevices && mode !== 'cap' && { audit }),
     ...(values.failFast && { failFast: true }),
-    ...(kind.followsLeader && mode !== 'cap' && { followsLeader: true }),
     final: true,
   };
   const settings = planSettings(sim, plan);

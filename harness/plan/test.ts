@@ -7,7 +7,7 @@ import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
 import { type Attacks, appendAfterAttacks, planFirstAttacks } from '../explore/strategies/attacks.ts';
-import { stallThresholdMs } from '../history/stalls.ts';
+import { stallThresholdMs } from '../history/service/stalls.ts';
 import { formatTargetForCommand } from '../run/checkout.ts';
 import { isClaimed, listClaimsMet } from '../run/checks/claims.ts';
 import {
@@ -181,12 +181,10 @@ function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
 
 /** The attack on the leader with which the default faults begin. Undefined if the run has none. */
 function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefined {
-  const { values, kind, runtime, nodes, fixed } = plan;
+  const { values, kind, nodes, fixed } = plan;
   const { target } = plan.testbed;
   if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
-  // In the simulator, a node program's seed keeps the faults that it has always had.
-  if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
-    return undefined;
+  if (kind.followsLeader !== true && kind.reportsRoles !== true) return undefined;
   // An attack finds the leader by itself, or takes each node in turn.
   const parts = parseNemesis(requested.nemesis, { ...toFaultEnvironment(plan), hasLeader: true });
   const request = {

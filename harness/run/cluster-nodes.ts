@@ -25,7 +25,7 @@ export function listNodesOnRuntime(
 
 type NodeFieldsOfTestPlan = Pick<
   TestPlan,
-  'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing' | 'rules'
+  'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing'
 >;
 
 /**
@@ -38,12 +38,12 @@ export function planClusterNodes(
   target: Target,
   abilities: ReadonlySet<Ability>,
 ): Omit<ClusterPlan, 'runId' | 'seed' | 'settings' | 'directory' | 'progress'> {
-  const { nodes, spares = [], variant, options = {}, rarePaths, startTrouble, keepsGoing, rules } = plan;
+  const { nodes, spares = [], variant, options = {}, rarePaths, startTrouble, keepsGoing } = plan;
   const nodeModule = findProgram(target, variant);
   return {
     nodes,
     options: overrideOptions(target.options ?? {}, options),
-    ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing, rules }),
+    ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
     ...(abilities.has('upgrade') && { versions: listUpgradeVersions(target, nodeModule) }),

@@ -90,7 +90,7 @@ export interface Kind extends TargetTraits {
   readonly name: 'program' | 'server' | 'application';
   /** How a client picks the node for its next operation. */
   readonly routing: Routing;
-  /** The `TestPlan.followsLeader` of a new run: it tracks the leader, and keeps clients on both sides of a fault. */
+  /** Whether a run tracks the leader although the nodes need not report their roles. */
   readonly followsLeader?: boolean;
   /** Whether each node holds a copy of the data, so that the final reads are repeated at every node. */
   readonly hasReplicas?: boolean;

@@ -120,14 +120,14 @@ export class SimCluster implements SimulatedCluster {
     this.versions = Object.keys(plan.versions ?? {});
     const settings = parseSettings(plan.settings);
     this.#settings = settings;
-    const world = new World(plan.seed, plan);
+    const world = new World(plan.seed);
     this.world = world;
     this.time = world.time;
     this.#random = world.place('clients');
     const all = [...plan.nodes, ...this.spares];
     const network = new SimNetwork(world, all, settings);
     this.#network = network;
-    this.record = network.createRecord(plan);
+    this.record = network.createRecord();
     const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
     const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
     for (const id of all) {

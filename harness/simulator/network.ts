@@ -19,7 +19,6 @@ import type { MomentRandom } from './moment-random.ts';
 import type { LossReason } from './observer.ts';
 import { drawMs, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
-import { followsRule } from '../cluster/rules.ts';
 
 /** A message of the program, or a probe of the harness that travels in line with the messages. */
 export type Parcel = { readonly message: Json; readonly bytes?: Uint8Array } | { readonly probe: string };
@@ -196,9 +195,7 @@ export class SimNetwork {
     };
   }
 
-  /** Undefined unless the run's rules let the harness read what the simulator knows. */
-  createRecord(plan: { readonly rules?: number }): ClusterRecord | undefined {
-    if (!followsRule(plan, 'quickFaults')) return undefined;
+  createRecord(): ClusterRecord {
     return {
       readLink: (link) => {
         const { cut, shape, resets } = this.#find(link);

@@ -24,7 +24,6 @@ import { drain, setRealImmediate } from './builtins/internals.ts';
 import { MomentRandom, mixBits } from './moment-random.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
-import { followsRule } from '../cluster/rules.ts';
 
 /** Kinds of events. They are part of the checksum, so a number never changes. */
 export const EVENT = {
@@ -111,9 +110,11 @@ export class World {
   readonly #queue = new EventQueue();
   readonly #checksum = new Checksum();
   readonly #random: Random;
-  readonly #ties: Random;
-  /** Present if the order of simultaneous events does not depend on earlier events. */
-  readonly #tieKey: number | undefined;
+  /**
+   * The order of simultaneous events depends on their time and place, and not on the number of earlier draws. So a run
+   * stays the same when a list replaces its generator, and mostly so when shrinking removes an operation.
+   */
+  readonly #tieKey: number;
   #now = 0;
   #events = 0;
   #sequence = 0;
@@ -145,10 +146,9 @@ export class World {
 
   #refusal: UsageError | undefined;
 
-  constructor(seed: string, plan: { readonly rules?: number } = {}) {
+  constructor(seed: string) {
     this.#random = createRandom(seed, (bits) => this.#checksum.fold(bits));
-    this.#ties = this.random('order');
-    this.#tieKey = followsRule(plan, 'stableDraws') ? this.#ties.int(2 ** 32) : undefined;
+    this.#tieKey = this.random('order').int(2 ** 32);
     this.time = {
       now: () => this.#now,
       wall: () => this.wall(),
@@ -165,11 +165,6 @@ export class World {
 
   get events(): number {
     return this.#events;
-  }
-
-  /** See the rule `stableDraws` in cluster/rules.ts. */
-  get hasStableDraws(): boolean {
-    return this.#tieKey !== undefined;
   }
 
   get isRunning(): boolean {
@@ -269,10 +264,7 @@ export class World {
     // Rounded up, so that no timer fires early, and a positive delay always advances time.
     const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
     const time = this.#now + wait;
-    const tie =
-      this.#tieKey === undefined
-        ? (this.#ties.int(2 ** 32) - 2 ** 31) | 0
-        : mixBits(mixBits(this.#tieKey ^ time) + subject.bits + kind);
+    const tie = mixBits(mixBits(this.#tieKey ^ time) + subject.bits + kind);
     const parent = this.#events;
     const event = { time, tie, sequence: this.#sequence++, parent, kind, subject, content, run, place: -1 };
     if (this.#forked !== undefined) event.time += this.#forked.delay(event);

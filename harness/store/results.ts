@@ -66,16 +66,6 @@ export interface RunFields extends RunKindSettings {
   readonly stallMs?: number;
   /** How long clients may stall in total before the run is extended. Default: 0. */
   readonly toleratedMs?: number;
-  /** If too few operations succeed, the run gets 50% of its time limit extra, at most this many times. Default: 0. */
-  readonly overtimes?: number;
-  /** Whether the nemesis injects faults of other types while a probe confirms a fault. By default, it waits. */
-  readonly probesAside?: boolean;
-  /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Absent in old runs. */
-  readonly followsLeader?: boolean;
-  /** Whether the clock of the schedule stops while a fault is injected, so that a slow fault displaces no other. */
-  readonly awaitsInjections?: boolean;
-  /** The version of the rules by which splitbrain performs the run, so that it replays unchanged. Default: 1. */
-  readonly rules?: number;
   /** Present if a search makes the run in steps. The run then chooses the times and the nodes of its faults. */
   readonly steps?: StepSettings;
   /** The names of the suite's known failures. If this field is present, the run does not stop at a violation. */
@@ -342,7 +332,7 @@ export interface FaultRecord {
   readonly healEvidence: string;
 }
 
-/** How the wait of a fault with `until` has ended (run/faults/pace.ts). */
+/** How the wait of a fault with `until` has ended (run/drive/loop/holds.ts). */
 export interface Hold {
   readonly event: 'failover' | 'new-leader';
   /** False if the wait has reached its limit. */
@@ -352,9 +342,9 @@ export interface Hold {
   readonly leader?: string | undefined;
   /** The node that began to lead during the wait, if any. */
   readonly successor?: string | undefined;
-  /** On real nodes: the nodes that the fault has taken away. */
+  /** The nodes that the fault has taken away. */
   readonly victims?: readonly string[] | undefined;
-  /** On real nodes: whether another node began to lead, or keys that had stopped working were served again. */
+  /** Whether another node began to lead, or keys that had stopped working were served again. */
   readonly isObserved?: boolean | undefined;
 }
 

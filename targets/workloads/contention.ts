@@ -66,7 +66,7 @@ export function byContenders(
   return concurrentKeys(
     contendersOf(options, contenders),
     (index) => index,
-    () => processLimit(PROCESSES_PER_LOCK, limitKeyLife(options, life, operations)),
+    () => processLimit(PROCESSES_PER_LOCK, limitKeyLife(life, operations)),
   );
 }
 

@@ -9,10 +9,8 @@ import {
   type Thread,
   Wrapper,
   isOperation,
-  limit,
 } from '../../harness/generator/index.ts';
 import type { Operation } from '../../harness/history/operation.ts';
-import type { WorkloadOptions } from '../../harness/run/target/workload.ts';
 
 class UnrefusedLimit extends Wrapper {
   readonly #left: number;
@@ -39,10 +37,5 @@ class UnrefusedLimit extends Wrapper {
   }
 }
 
-export function limitKeyLife(
-  { sparesKeys }: WorkloadOptions,
-  operations: number,
-  generator: Generator,
-): Generator {
-  return sparesKeys === true ? new UnrefusedLimit(generator, operations) : limit(operations, generator);
-}
+export const limitKeyLife = (operations: number, generator: Generator): Generator =>
+  new UnrefusedLimit(generator, operations);

@@ -105,7 +105,7 @@ function shareKeys(
         : reserve([[Math.min(readers, length - 1), stagger(READ_GAP_MS, reads)]], updates),
     );
     const mixed = readers === 0 ? updates : shared;
-    return processLimit(processes, limitKeyLife(asked, lifeOf(operations, asked), mixed));
+    return processLimit(processes, limitKeyLife(lifeOf(operations, asked), mixed));
   });
 }
 

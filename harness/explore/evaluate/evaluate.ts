@@ -93,8 +93,6 @@ export interface Outcome {
   readonly recorded?: Scenario;
   /** Like `recorded`, but the list also includes the final operations. */
   readonly unrolled?: Scenario;
-  /** The scenario with fixed times for the faults that waited for a trigger. Absent if no fault has a trigger. */
-  readonly timed?: Scenario;
   /** The claims and the availability that `splitbrain cap` reports. */
   readonly availability?: MeasurementResult;
   readonly evidence?: Evidence;
@@ -121,7 +119,6 @@ export interface EvaluateOptions {
   readonly features?: boolean;
   readonly recorded?: boolean;
   readonly unrolled?: boolean;
-  readonly timed?: boolean;
   readonly availability?: boolean;
   /** A run has only one observer, so this flag finds no types if `features` is on. */
   readonly messageTypes?: boolean;

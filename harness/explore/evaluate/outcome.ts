@@ -26,7 +26,7 @@ import {
 import { findReachedAssertions } from '../coverage/tally.ts';
 import { measure } from '../measurement.ts';
 import type { EvaluateOptions, Outcome } from './evaluate.ts';
-import { withActualFaultTimes, withListedFinalOperations, withListedOperations } from './recorded.ts';
+import { withListedFinalOperations, withListedOperations } from './recorded.ts';
 import type { Judgement, SimulatedRun } from './simulate.ts';
 
 /** The outcome of a simulated run that has been checked. */
@@ -58,11 +58,10 @@ function buildRequestedResults(
   run: SimulatedRun,
   judgement: Judgement,
   options: EvaluateOptions,
-): Pick<Outcome, 'recorded' | 'unrolled' | 'timed' | 'availability'> {
+): Pick<Outcome, 'recorded' | 'unrolled' | 'availability'> {
   return {
     ...(options.recorded && { recorded: withListedOperations(run) }),
     ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
-    ...(options.timed && defined({ timed: withActualFaultTimes(run) })),
     ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
   };
 }

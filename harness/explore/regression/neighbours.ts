@@ -14,7 +14,7 @@
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
+import { defaultRecoveryMs } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { mapTimes } from '../shrink/simplify/timeline.ts';

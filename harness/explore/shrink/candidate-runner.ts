@@ -143,7 +143,7 @@ export class CandidateRunner {
     // A rule for late messages either lists its types of messages, or picks some of the types that occur.
     const picksLateTypes = (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types));
     return {
-      recorded: isGenerated,
+      recorded: isGenerated || scenario.faults.some(({ trigger }) => trigger !== undefined),
       messageTypes: picksLateTypes,
       evidence: needsGuesses ? this.#failedChecker : undefined,
     };

@@ -21,7 +21,7 @@ export function guessGenerated(clues: Clues, untilViolation: Scenario): Scenario
   const { share, least, most } = GENERATED_OPERATIONS;
   const operationCount = Math.min(most, Math.max(least, Math.ceil(share * operations.length)));
   // These two settings would extend a run in which few operations succeed.
-  const { stallMs: _stallMs, overtimes: _overtimes, ...scenario } = untilViolation;
+  const { stallMs: _stallMs, ...scenario } = untilViolation;
   const endMs = scenario.timeLimitMs;
 
   const firstOperationsEndMs = Math.min(endMs, Math.ceil(operations.at(operationCount)?.at ?? endMs));

@@ -5,7 +5,7 @@
  * The explicit version does not always repeat the run exactly. So each function offers it to the session as a
  * candidate, and the best scenario stays as it is if that candidate does not fail.
  */
-import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { byName } from '../../simulator/late.ts';
@@ -50,12 +50,4 @@ function mayRemoveFinalOperations(scenario: Scenario, target: Target, checkerNam
   // listed read gains something only if it names its node. Otherwise it searches for the leader, as final reads do.
   const isPrefixClosed = checker.prefixClosed ?? checker.online !== undefined;
   return isPrefixClosed && hasOperationsWithNodes(scenario);
-}
-
-/** Replaces each trigger of a fault, such as "when a node becomes leader", by the time at which it fired. */
-export async function replaceTriggers(session: ShrinkSession): Promise<void> {
-  const { scenario } = session.state;
-  if (session.budget.isAborted || scenario.faults.every(({ trigger }) => trigger === undefined)) return;
-  const rerun = await session.runner.evaluateUncached(scenario, { timed: true });
-  if (rerun?.timed !== undefined) await session.acceptIfFailing(rerun.timed);
 }

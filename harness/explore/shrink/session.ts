@@ -141,8 +141,7 @@ export class ShrinkSession {
     this.#acceptedCount++;
     this.setBest({ scenario, outcome });
     this.#options.progress?.(this.state);
-    if (scenario.operations === undefined && outcome.recorded?.operations !== undefined)
-      await this.acceptIfFailing(outcome.recorded);
+    if (outcome.recorded !== undefined) await this.acceptIfFailing(outcome.recorded);
     return true;
   }
 

@@ -14,7 +14,7 @@ import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
-import { listRandomChoices, replaceTriggers } from './make-explicit.ts';
+import { listRandomChoices } from './make-explicit.ts';
 import { hasDoneLess } from './performed.ts';
 import { proveFaultsNeeded } from './prove-faults.ts';
 import { type ReduceEnd, reduce } from './reduce.ts';
@@ -65,7 +65,6 @@ export async function shrink(
   const finished = (await reduceUnlessStartFailed(session, rules, testbed.target)) === 'finished';
   if (finished && scenario.steps === undefined)
     await retryWithPortableFaults(session, scenario, rules, testbed.target);
-  await replaceTriggers(session);
   // The result must not perform more operations or faults than the original run did.
   if (session.isOversized) session.revertOversized();
 

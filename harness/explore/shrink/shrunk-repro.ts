@@ -3,7 +3,7 @@
  * of its size from which reports say, for example, that the failure takes 3 operations and one kill.
  */
 import { PROGRESS } from '../../history/progress.ts';
-import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import type { Repro, ReproDraft } from '../../run/repro/repro.ts';
 import { labelFault } from '../../store/fault-record.ts';
 import type { Failure } from '../evaluate/evaluate.ts';

@@ -10,7 +10,7 @@ import { sum } from '../../base/collections.ts';
 import { type Json, type JsonObject, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
-import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 

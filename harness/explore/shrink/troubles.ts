@@ -5,7 +5,7 @@
  * one of these. So shrinking tries the scenario without each trouble, and reports name the troubles that remain.
  */
 import { describeStartTrouble } from '../../history/external/startup.ts';
-import { plansRemoval, withoutRemoval } from '../../run/phases/audit/plan.ts';
+import { plansRemoval, withoutRemoval } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import { withFaults } from './simplify/faults.ts';

@@ -12,7 +12,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
-import { withActualFaultTimes, withListedOperations } from '../evaluate/recorded.ts';
+import { withListedOperations } from '../evaluate/recorded.ts';
 import { type Clues, type RecordedCall, getEndMs, listRecentCalls, readClues } from './clues.ts';
 import { SHORT_GAP_MS, cutExcerpt } from './cut-excerpt.ts';
 import { guessGenerated } from './guess-generated.ts';
@@ -45,8 +45,7 @@ export function guessFromEvidence(
 
 export function zoomIn(clues: Clues): ZoomGuesses {
   const { scenario, history } = clues;
-  const listed = withListedOperations(clues);
-  const fullRun = withActualFaultTimes({ scenario: listed, history }) ?? listed;
+  const fullRun = withListedOperations(clues);
   const focusCalls = findFocusCalls(clues);
   const zoomed = listZoomLevels(clues, fullRun, focusCalls);
   const isUnderGeneratedLoad = scenario.operations === undefined && scenario.steps === undefined;

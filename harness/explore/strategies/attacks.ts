@@ -91,9 +91,5 @@ export function appendAfterAttacks(
 
 /** Whether the schedule has an attack like those of `planFirstAttacks`. */
 export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
-  return faults.some(({ until, plan }) => {
-    // `until` holds a fault until an event. With `unitMs`, it is one link in a chain of failovers, not an attack.
-    const isHeldAlone = until !== undefined && until.unitMs === undefined;
-    return isHeldAlone && plan.kind === LEADER_KIND;
-  });
+  return faults.some(({ until, plan }) => until !== undefined && plan.kind === LEADER_KIND);
 }

@@ -9,7 +9,6 @@
  * The run keeps its workload, its nodes and the simulator's settings.
  */
 import type { Random } from '../../base/random.ts';
-import { LATEST_RULES } from '../../cluster/rules.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { planFirstAttacks } from './attacks.ts';
 import { drawFailoverClients } from './draw-clients.ts';
@@ -49,13 +48,7 @@ function withAttack(scenario: Scenario, space: SearchSpace, random: Random): Sce
 /** Returns the scenario unchanged if the search has no fault that a step could use. */
 function withSteps(scenario: Scenario, space: SearchSpace, random: Random): Scenario {
   // The fields about stalls are dropped, because the loop that takes the steps heals a stalled cluster by itself.
-  const {
-    spares: _spares,
-    stallMs: _stallMs,
-    toleratedMs: _toleratedMs,
-    overtimes: _overtimes,
-    ...keptFields
-  } = scenario;
+  const { spares: _spares, stallMs: _stallMs, toleratedMs: _toleratedMs, ...keptFields } = scenario;
   const { nodes } = scenario;
   const { timeLimitMs } = space.fixed;
   const faults = drawStepFaults(space.parts, nodes, timeLimitMs, random.fork('faults'));
@@ -67,6 +60,5 @@ function withSteps(scenario: Scenario, space: SearchSpace, random: Random): Scen
     faults,
     // A user who names a rate wants the workload's own operations, and not the few that the steps would choose.
     steps: drawStepSettings({ isSteady: space.rate !== undefined }, random.fork('settings')),
-    rules: LATEST_RULES,
   };
 }

@@ -10,7 +10,6 @@
 import assert from 'node:assert';
 import { defined } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
-import { LATEST_RULES } from '../../cluster/rules.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { parseSettings } from '../../simulator/options.ts';
 import { DECKS } from './decks.ts';
@@ -64,7 +63,6 @@ function drawScheduledRun(context: RunContext): Scenario {
     ...createCommonFields(context),
     timeLimitMs,
     faults: mergeFaults(faults),
-    awaitsInjections: true,
   };
   const load = drawLoad(withTimeLimit(space, timeLimitMs), { ...run, ...scenario }, random);
   return { ...scenario, ...load };
@@ -85,7 +83,6 @@ function drawRunInSteps(request: StepsRequest, context: RunContext): Scenario {
     ...scenario,
     ...defined({ options, rarePaths }),
     ...planRealStepClients(space, run),
-    rules: LATEST_RULES,
   };
 }
 

@@ -4,7 +4,7 @@
  */
 import { fnv1a } from '../../base/fnv.ts';
 import { type Random, createRandom } from '../../base/random.ts';
-import { stallThresholdMs } from '../../history/stalls.ts';
+import { stallThresholdMs } from '../../history/service/stalls.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { findLongestFaultMs } from '../../run/faults/stretches.ts';
@@ -71,11 +71,9 @@ export function mergeFaults(faults: readonly ScheduledFault[]): ScheduledFault[]
  */
 export function planStalls(faults: readonly ScheduledFault[], { fixed }: HasFixedFields): Partial<Scenario> {
   if (fixed.recoveryLimitMs === undefined) return {};
-  const { toleratedShare, overtimes } = WEIGHTS.stalls;
   return {
     stallMs: stallThresholdMs({ ...fixed, intervalMs: findLongestFaultMs(faults) }),
-    toleratedMs: toleratedShare * fixed.timeLimitMs,
-    overtimes,
+    toleratedMs: WEIGHTS.toleratedStallShare * fixed.timeLimitMs,
   };
 }
 

@@ -70,7 +70,7 @@ export interface Strategy {
 }
 
 /** The part of a scenario that a strategy picks first. */
-export type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults' | 'probesAside'>;
+export type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults'>;
 /** The remaining fields of a scenario, mainly its clients, which are picked to suit the conditions. */
 export type Load = Pick<Scenario, 'concurrency'> & Partial<Scenario>;
 

@@ -140,7 +140,6 @@ function drawConditions(
     nodes,
     settings: parseSettings({ ...settings, ...space.settings }),
     faults,
-    probesAside: true,
   };
 }
 

@@ -200,7 +200,7 @@ const HABITS = {
   keyLife: { chance: 0.4, factors: [0.1, 0.3, 3] },
   /** The mix of operations changes within a run, so that no operation is rare all the time and goes untested. */
   mix: { chance: 0.35, everyMs: { low: 500, high: 5000 } },
-  /** A rest can outlast a lease or a session. It is too short to look like a stall (history/stalls.ts). */
+  /** A rest can outlast a lease or a session. It is too short to look like a stall (history/service/stalls.ts). */
   bursts: { chance: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
   /** Most clients crowd at one node, which by `slowChance` they reach only with a delay. */
   crowd: { chance: 0.25, slowChance: 0.5, slowMs: { low: 5, high: 200 } },
@@ -216,11 +216,8 @@ export const WEIGHTS = {
   families: FAMILIES,
   faults: FAULTS,
   steps: STEPS,
-  /**
-   * The share of the time limit for which clients may stall before a run is extended, and how often a run with too few
-   * successes gets more time. Both limit extensions, because a new run is worth more than a long run.
-   */
-  stalls: { toleratedShare: 0.5, overtimes: 3 },
+  /** Stalls extend a run only beyond this share of its time limit, because a new run is worth more than a long run. */
+  toleratedStallShare: 0.5,
   simulator: SIMULATOR,
   /** The share of a node program's calls of `rarely` that a run enables. */
   rarePathShares: [0, 0, 0.25, 0.5, 1],

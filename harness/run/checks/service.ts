@@ -15,15 +15,19 @@
 import { type History, isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { waitsIn } from '../../history/recovery.ts';
-import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
+import { ServiceRecord } from '../../history/service/record.ts';
+import {
+  type Stall,
+  listEndedStalls,
+  listOpenStalls,
+  stallThresholdMs,
+} from '../../history/service/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { FaultRecord, Service, TestPlan } from '../../store/results.ts';
 import { describeExcessiveRefusals } from './refusals.ts';
 
 /** Each operation (`read`, `write`, …) must have been free of stalls for this share of the time limit. */
 const SERVED_SHARE_MIN = 1 / 3;
-/** `Stalls` (history/stalls.ts) has this in place of an operation's name for periods in which nothing succeeded. */
-const ALL_OPERATIONS = undefined;
 
 export interface ServiceRequest {
   readonly plan: Pick<
@@ -43,13 +47,6 @@ export interface ServiceJudgement {
   readonly unknownReason?: string | undefined;
 }
 
-interface Stall {
-  /** The name of the stalled operation, or `ALL_OPERATIONS`. */
-  readonly operation: string | undefined;
-  /** The total time for which it was stalled. */
-  readonly stalledNs: number;
-}
-
 export function judgeService(run: ServiceRequest): ServiceJudgement {
   const { plan, history } = run;
   const plannedEndNs = plan.timeLimitMs * NANOS_PER_MS;
@@ -58,78 +55,59 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
   // The progress check injects a fault of its own, which does not count, because it comes after the workload.
   const confirmedFaults = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
   const hadFaults = confirmedFaults.length > 0;
-  const stalls = new Stalls(plan.stallMs ?? stallThresholdMs(plan), run.mayFail);
-  for (const entry of history) stalls.add(entry);
+  const record = new ServiceRecord(run.mayFail);
+  for (const entry of history) record.add(entry);
   const successes = countSuccessesByPhase(history, confirmedFaults);
+  const stalledTimes = sumStalledTimes(record, plan, endNs);
   const service = {
     successes,
-    stalledNs: Math.max(...sumStalledTimes(stalls, plan, endNs).values()),
+    stalledNs: Math.max(0, ...stalledTimes.values()),
     prolongedNs: plan.steps === undefined ? Math.round(endNs - plannedEndNs) : 0,
   };
 
-  const stall = findExcessiveStall(stalls, plan, endNs);
-  if (stall !== undefined) return { service, unknownReason: describeStall(stall, { endNs, hadFaults }) };
-  const refusals = describeExcessiveRefusals(history, run.mayFail);
+  // A run in steps has no planned length, so its actual length counts.
+  const servedNsMin = SERVED_SHARE_MIN * (plan.steps === undefined ? plannedEndNs : endNs);
+  for (const [activity, stalledNs] of stalledTimes) {
+    if (endNs - stalledNs >= servedNsMin) continue;
+    const times = `${formatDuration(stalledNs / NANOS_PER_MS)} of ${formatDuration(endNs / NANOS_PER_MS)}`;
+    const remedy = hadFaults
+      ? 'give the system fewer faults, or more time between them'
+      : 'see the errors of those operations';
+    const what = activity?.f ?? 'operation';
+    return {
+      service,
+      unknownReason: `the run tested too little: no ${what} succeeded for ${times}; ${remedy}`,
+    };
+  }
+  const refusals = describeExcessiveRefusals(record);
   if (refusals !== undefined) return { service, unknownReason: refusals };
   if (!hadFaults || successes.during + successes.between + successes.after > 0) return { service };
   const unknownReason = 'no operation succeeded after the first fault began; let the clients run for longer';
   return { service, unknownReason };
 }
 
-function describeStall(
-  { operation, stalledNs }: Stall,
-  { endNs, hadFaults }: { readonly endNs: number; readonly hadFaults: boolean },
-): string {
-  const what = operation === ALL_OPERATIONS ? 'operation' : operation;
-  const stalledTime = formatDuration(stalledNs / NANOS_PER_MS);
-  const totalTime = formatDuration(endNs / NANOS_PER_MS);
-  const remedy = hadFaults
-    ? 'give the system fewer faults, or more time between them'
-    : 'see the errors of those operations';
-  return `the run tested too little: no ${what} succeeded for ${stalledTime} of ${totalTime}; ${remedy}`;
-}
-
-/**
- * Returns an operation that was stalled for too much of a run that ends at `endNs`, or undefined if there is none. A
- * live run also calls this, to decide whether it needs more time (phases/recovery.ts).
- */
-export function findExcessiveStall(
-  stalls: Stalls,
-  plan: ServiceRequest['plan'],
-  endNs: number,
-): Stall | undefined {
-  // A run in steps has no planned length, so its actual length counts.
-  const plannedNs = plan.steps === undefined ? plan.timeLimitMs * NANOS_PER_MS : endNs;
-  for (const [operation, stalledNs] of sumStalledTimes(stalls, plan, endNs)) {
-    const servedNs = endNs - stalledNs;
-    if (servedNs < SERVED_SHARE_MIN * plannedNs) return { operation, stalledNs };
-  }
-  return undefined;
-}
-
-/** Returns the nanoseconds of stalls before `endNs`, by operation name. The Map always has `ALL_OPERATIONS`. */
+/** The time before `endNs` for which each operation was stalled. The first entry is for all operations together. */
 function sumStalledTimes(
-  stalls: Stalls,
+  record: ServiceRecord,
   plan: ServiceRequest['plan'],
   endNs: number,
-): Map<Stall['operation'], number> {
-  const thresholdNs = (plan.stallMs ?? stallThresholdMs(plan)) * NANOS_PER_MS;
-  // A streak is a series of failures without a success.
-  const measureNs = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
+): Map<Stall['activity'], number> {
+  const thresholdMs = plan.stallMs ?? stallThresholdMs(plan);
+  const measureNs = ({ sinceNs, untilNs }: Stall): number => Math.max(0, Math.min(untilNs, endNs) - sinceNs);
   // A run in steps waits out the stall after each of its faults, so a stall that has ended is normal there.
-  const pastStalls =
-    plan.steps === undefined ? stalls.ended.filter((streak) => measureNs(streak) >= thresholdNs) : [];
+  const ended = plan.steps === undefined ? listEndedStalls(record, thresholdMs) : [];
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
-  const streaks = [...pastStalls, ...stalls.open];
-
-  // A run without a recovery limit, such as one of an older release, gets no extra time to make up for its stalls. So
-  // the rule is milder: only the longest period counts in which no operation at all succeeded.
-  if (plan.recoveryLimitMs === undefined) {
-    const outagesNs = streaks.filter(({ f }) => f === ALL_OPERATIONS).map(measureNs);
-    return new Map([[ALL_OPERATIONS, Math.max(0, ...outagesNs)]]);
-  }
-  const totals = new Map<Stall['operation'], number>([[ALL_OPERATIONS, 0]]);
-  for (const streak of streaks) totals.set(streak.f, (totals.get(streak.f) ?? 0) + measureNs(streak));
+  const stalls = [
+    ...ended.filter((stall) => measureNs(stall) >= thresholdMs * NANOS_PER_MS),
+    ...listOpenStalls(record, 0),
+  ];
+  // A run without a recovery limit, such as a list of operations, gets no time to make up for its stalls. So only the
+  // longest period counts in which no operation at all succeeded.
+  if (plan.recoveryLimitMs === undefined)
+    return new Map([[undefined, Math.max(0, ...stalls.filter(({ activity }) => !activity).map(measureNs))]]);
+  const totals = new Map<Stall['activity'], number>([[undefined, 0]]);
+  for (const stall of stalls)
+    totals.set(stall.activity, (totals.get(stall.activity) ?? 0) + measureNs(stall));
   return totals;
 }
 

@@ -41,7 +41,7 @@ export interface Clients {
  * @param watch the test's clock, and the callbacks with which the clients report a bug in the target
  */
 export function createClients(
-  { plan, target, workload, runtime, exchangeSink }: DriveRequest,
+  { plan, target, workload, exchangeSink }: DriveRequest,
   { routing }: Kind,
   ledger: FaultLedger,
   watch: TargetBugWatch & { readonly time: Time },
@@ -66,8 +66,6 @@ export function createClients(
     impatience,
     crowded: habits?.crowd?.node,
     mayReturn: mayReturnHome ? watch.isCalm : undefined,
-    // On real nodes, a client also tries its home during faults. That would change the run of each simulated seed.
-    visitsHome: runtime.simulates !== true,
     cluster: ledger.cluster,
     factory: withObservers(client, { results, exchanges }),
     timeoutMs: plan.operationTimeoutMs,

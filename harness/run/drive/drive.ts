@@ -1,12 +1,9 @@
 /**
  * Drives a running cluster through one test. run.ts calls `drive` for a stored run, and explore/evaluate/simulate.ts
- * for a run in memory. This file puts the phases (main-phase.ts, phases.ts, audit/) in order:
+ * for a run in memory. A run has two phases:
  *
- * 1. The main phase: clients send operations while the nemesis injects faults.
- * 2. The nemesis heals all faults.
- * 3. If the plan asks for it, a minority of the nodes is removed, and the majority must make progress.
- * 4. The workload's final operations read every key that was used.
- * 5. The audit checks that everything that worked before the faults works again.
+ * 1. In the main phase, clients send operations while the loop plays the script of faults (main-phase.ts).
+ * 2. The closing phase checks what is left of the data, and that everything works again (closing/close.ts).
  *
  * A violation that is found on the way stops the clients (early-stop.ts), and only the healing follows. A run whose
  * real time is up is cut short (cut.ts). A failure of the harness becomes a problem in the outcome, and the history is
@@ -19,25 +16,14 @@ import { CUT } from '../../history/time-up.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertFaultsCanTakeEffect } from '../checks/requirements.ts';
 import { watchRuntime } from '../cluster-watchers.ts';
-import { runAudit } from './audit/audit.ts';
+import { close } from './closing/close.ts';
 import { CutWatch } from './cut.ts';
 import { LiveRun } from './live-run.ts';
-import { runMainPhase } from './main-phase.ts';
+import { MainPhase } from './main-phase.ts';
 import { concludeRun } from './outcome.ts';
-import { heal, runFinalPhase, runProgressPhase } from './phases.ts';
 import type { DriveOutcome, DriveRequest } from './request.ts';
 import { adaptToSimulatedHost } from './simulated-host.ts';
 import { createWatcher } from './watcher.ts';
-
-/** What the run is doing, in words that follow "while" in the message about a run that was cut short. */
-const ACTIVITY = {
-  main: 'the clients were working',
-  recovery: 'it waited for the system to recover',
-  healing: 'the faults were being healed',
-  progress: 'it waited for progress or background work',
-  final: 'it made its final operations and checks of the data',
-  audit: 'it audited the recovery',
-};
 
 /**
  * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, as with a full
@@ -61,45 +47,28 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
   const unsubscribe = stopOnOnlineViolation(run);
   const watcher = createWatcher(run);
   const runtimeWatch = abortOnRuntimeFailure(run);
-  let activity = ACTIVITY.main;
   let outcomeAtCut: DriveOutcome | undefined;
   const cutWatch = new CutWatch(request, run.cluster, run.kind, {
-    describePhase: () => (run.recovery.isWaiting ? ACTIVITY.recovery : activity),
+    describePhase: () => run.activity,
     onCut(cut) {
       outcomeAtCut = concludeRun(run);
       run.cutShort(cut);
     },
   });
-  const mayContinue = (): boolean => !run.clientsStopped.aborted;
-  const hasFinalPhases = request.final !== false;
   let clientWarnings: readonly string[] = [];
   try {
     await watcher.start?.();
-    await runMainPhase(run);
+    await new MainPhase(run).perform();
     request.onMainPhaseEnded?.();
-
-    activity = ACTIVITY.healing;
-    if (!cutWatch.hasFrozenNodes) await heal(run);
-    // All faults are healed, so a node that is still down has exited on its own.
-    const nodesToCheck = run.stopsAtExit && mayContinue() ? run.ledger.members() : [];
-    for (const node of nodesToCheck) if ((await run.cluster.state(node)) === 'down') run.onExit(node);
-
-    activity = ACTIVITY.progress;
-    if (mayContinue()) await runProgressPhase(run);
-    if (mayContinue()) await watcher.drain?.(run.clientsStopped);
-
-    activity = ACTIVITY.final;
-    if (mayContinue() && hasFinalPhases) await runFinalPhase(run);
-    await watcher.finish?.(run.clientsStopped);
-
-    activity = ACTIVITY.audit;
-    if (mayContinue() && hasFinalPhases) await runAudit(run);
-    if (run.targetError !== undefined) throw run.targetError;
+    run.rethrowFailure();
+    await (cutWatch.hasFrozenNodes ? watcher.finish?.(run.clientsStopped) : close(run, watcher));
+    run.rethrowFailure();
     if (run.cluster.findMiss !== undefined && !run.stopped.aborted) await run.nemesis.withdrawMisses();
     clientWarnings = concludeClientResults(run);
   } catch (error) {
     // Some faults recur until they are healed, so heal them before the cluster stops.
-    for (const { f, id } of run.nemesis.healingOperations) await run.nemesis.perform(f, id);
+    run.abort();
+    await run.faults.healUnrecorded();
     // A cut that freezes the databases makes the first check of an invariant throw. That error is expected.
     if (!cutWatch.hasFrozenNodes) throw error;
   } finally {
@@ -107,7 +76,7 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
     closeClients(run);
     unsubscribe();
     await runtimeWatch;
-    await run.failovers.leaders.stop();
+    await run.leaders.stop();
     await watcher.stop?.();
   }
   if (run.cut === undefined) return concludeRun(run, clientWarnings);

@@ -25,16 +25,17 @@ export interface EarlyStopOptions {
   now(): number;
   /** Whether the run was cut short for lack of real time. A violation after the cut does not count. */
   isCut(): boolean;
-  /** Called when a crashed instance of an application is restarted, with whether the main phase must end. */
-  noteRestart(time: number, endsMainPhase: boolean): void;
 }
 
 export class EarlyStopper {
   /** The violation that has stopped the clients, if any. */
   violation: EarlyStop | undefined;
+  /** When a crashed instance of an application was last restarted. */
+  restartedNs = -Infinity;
   readonly #request: DriveRequest;
   readonly #options: EarlyStopOptions;
   readonly #violated = new AbortController();
+  readonly #crashedTooOften = new AbortController();
   /** The history's entries about crashes. They are collected only with `--keep-going`. */
   readonly #crashes: Operation[] = [];
   #restarts = 0;
@@ -49,6 +50,11 @@ export class EarlyStopper {
   /** Aborts at the first violation. */
   get signal(): AbortSignal {
     return this.#violated.signal;
+  }
+
+  /** Aborts when the main phase must end because of its restarts. */
+  get tooManyCrashes(): AbortSignal {
+    return this.#crashedTooOften.signal;
   }
 
   stop(violation: Omit<EarlyStop, 'time'>): void {
@@ -68,8 +74,8 @@ export class EarlyStopper {
 
   #countRestart(time: number): void {
     this.#restarts++;
-    const endsMainPhase = this.#restarts >= RESTARTS_MAX.mainPhase;
-    this.#options.noteRestart(time, endsMainPhase);
+    this.restartedNs = time;
+    if (this.#restarts >= RESTARTS_MAX.mainPhase) this.#crashedTooOften.abort();
     if (this.#restarts < RESTARTS_MAX.run) return;
     // Each restart follows a crash, and the first crash is the finding.
     const firstCrash = this.#crashes[0];

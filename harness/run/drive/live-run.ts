@@ -1,56 +1,50 @@
 /**
  * The state of a run that is under way, which all phases share. drive.ts creates one `LiveRun` for each run. It holds:
  *
- * - the run's parts, such as the clients, the nemesis and the waits for recovery (wiring.ts creates the larger ones);
- * - the only way into the history, `sink`, which hands each entry to every part that follows the history;
+ * - the run's parts, such as the clients, the nemesis and the record of service;
+ * - the only way into the history, `record`, which hands each entry to every part that follows the history;
  * - the signals that end the run, and what one phase has found out for a later phase.
  */
-import type { UsageError } from '../../base/errors.ts';
-import { isJsonObject, type Json } from '../../base/json.ts';
-import { NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
+import type { Json } from '../../base/json.ts';
+import { Bell, type Interruption, NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { FaultLedger } from '../../cluster/fault.ts';
 import { createLedger } from '../../cluster/ledger.ts';
-import { Workers } from '../../generator/context.ts';
 import type { Generator } from '../../generator/generator.ts';
 import type { Problem } from '../../history/checker.ts';
 import { ANSWER } from '../../history/errors.ts';
 import { SERVICES } from '../../history/external/background.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
-import { RECOVERY } from '../../history/recovery.ts';
+import { ServiceRecord } from '../../history/service/record.ts';
 import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
-import { type Instances, isMild } from '../application/instances.ts';
-import type { Nemesis } from '../faults/nemesis.ts';
-import type { Triggers } from '../faults/trigger-watch.ts';
-import { type Kind, findKind } from '../kind.ts';
-import type { ServiceRecord } from '../phases/audit/service-record.ts';
-import { FinalPhase } from '../phases/final.ts';
-import { planProgress, type ProgressPlan } from '../phases/progress.ts';
-import type { Recovery } from '../phases/recovery.ts';
+import type { Leadership } from '../../store/results.ts';
+import { Instances } from '../application/instances.ts';
+import { LeaderWatch } from '../faults/leader-watch.ts';
+import { Nemesis } from '../faults/nemesis.ts';
+import { createRemovalFamily } from '../faults/removal.ts';
+import { type Kind, findKind, hasLeader } from '../kind.ts';
+import { type Pacing, findPacing } from '../script/pacing.ts';
 import { listNodesWithoutClients } from '../target/target.ts';
 import { type Clients, createClients } from './clients.ts';
 import { EarlyStopper } from './early-stop.ts';
-import { Failovers } from './failovers.ts';
-import { type OperationSink, UNRECORDED_INDEX, interpret } from './interpreter.ts';
+import { Faults, INSTANT_MS } from './faults.ts';
+import { type InterpreterOptions, interpret } from './interpreter.ts';
 import type { DriveRequest, LiveCounts } from './request.ts';
-import {
-  createInstances,
-  createNemesis,
-  createRecovery,
-  createServiceRecord,
-  createTriggers,
-} from './wiring.ts';
+import { Threads, UNRECORDED_INDEX } from './threads.ts';
 
-/** No fault has this id, so the nemesis finds nothing to inject or heal for it. */
-const UNKNOWN_FAULT_ID = -1;
+/** The gap between two polls grows to the time waited so far divided by this number, so a long wait has few polls. */
+const POLL_GAP_DIVISOR = 20;
 
-interface InterpretOptions {
-  /** Replaces the plan's timeout for each client operation. */
-  readonly timeoutMs?: number | undefined;
-  /** Replaces the run's `sink`, to observe the entries or to keep them out of the history. */
-  readonly sink?: OperationSink;
+interface WaitOptions {
+  readonly limitMs?: number;
+  /** The condition is tested after each entry of the history, and at least this often. */
+  readonly pollMs?: number;
+  /** Whether the gap between two polls stays the same, however long the wait lasts. */
+  readonly isSteady?: boolean;
+  /** Called before each poll's test. */
+  readonly poll?: () => void;
 }
 
 export class LiveRun {
@@ -64,24 +58,18 @@ export class LiveRun {
   /** The wall-clock time at which `time` started, in milliseconds since the epoch. */
   readonly startedMs: number;
   readonly recorder: Recorder;
-  /** Adds an entry to the history, and tells the parts that follow the history. Use it instead of `recorder`. */
-  readonly sink: OperationSink = { record: (entry) => this.#record(entry) };
+  readonly pacing: Pacing;
 
   readonly clients: Clients;
+  readonly threads: Threads;
   readonly nemesis: Nemesis;
+  readonly faults: Faults;
   /** Tracks the cluster's current members, and the nodes and links that active faults affect. */
   readonly ledger: FaultLedger;
-  /** Watches for the events that some faults of the schedule wait for. */
-  readonly triggers: Triggers;
-  readonly recovery: Recovery;
-  readonly failovers: Failovers;
+  readonly service: ServiceRecord;
+  readonly leaders: LeaderWatch;
   /** Tracks whether each instance has recovered. Undefined unless the system is an application. */
   readonly instances: Instances | undefined;
-  /** What each node has served on each key. Undefined if the plan has no audit. */
-  readonly serviceRecord: ServiceRecord | undefined;
-  /** Undefined when the plan asks for no progress phase. */
-  readonly progress: ProgressPlan | undefined;
-  readonly finalPhase: FinalPhase;
   readonly earlyStopper: EarlyStopper;
 
   /** Aborts when the test must end: the user has interrupted it, the runtime has gone away, or the time is up. */
@@ -90,96 +78,140 @@ export class LiveRun {
   readonly clientsStopped: AbortSignal;
   /** Why and when the run was cut short (cut.ts). Undefined if it was not. The history ignores later entries. */
   cut: { readonly value: Cut; readonly time: number } | undefined;
-  /** A bug in the target that has aborted the run, such as an invariant that throws. drive.ts rethrows the error. */
-  targetError: UsageError | undefined;
+  /** The error that has aborted the run, such as that of an invariant that throws. drive.ts rethrows it. */
+  #failure: { readonly error: unknown } | undefined;
   /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: Problem[] = [];
 
-  /** Whether all members were running and connected after the latest healing (`heal` in phases.ts). */
+  /** Whether all members were running and connected after the latest healing (closing/heal.ts). */
   isHealthy = true;
   /** Whether the members were the original nodes, with no change pending, after the latest healing. */
   hasOriginalMembers = true;
-  /** Whether the audit takes a minority of the nodes away. steps/real/loop.ts may decide that from its failovers. */
-  auditRemoval: 'needed' | 'needless' | 'chosen-by-seed' = 'chosen-by-seed';
+  /** What the run is doing, in words that follow "while" in the message about a run that was cut short. */
+  activity = 'the clients were working';
+  /** The id of the next fault that the main phase's script does not have. */
+  nextFaultId: number;
+  /** Whether the main phase has ended although the system had not recovered. */
+  hasGivenUp = false;
+  /** Whether the audit takes a minority of the nodes away. Undefined if the seed decides that. */
+  wantsRemoval: boolean | undefined;
+  /** When the clients' work is expected to end. */
+  findLimitMs = (): number => this.request.plan.timeLimitMs;
   /** The names of the invariants on the nodes' statuses. Undefined until watcher.ts has tested them. */
   watchedInvariants: readonly string[] | undefined;
 
-  readonly #threads: Workers;
   readonly #stop = new AbortController();
-  #wakeInterpreter: (() => void) | undefined;
+  /** The tests of the conditions that are being awaited. */
+  readonly #awaited = new Set<() => void>();
   /** The numbers of client operations that have ended with `ok`, and with any other outcome. */
   #succeeded = 0;
   #failed = 0;
 
   /** Some parts need a part that is created after them. They get a callback, which they call only later. */
   constructor(request: DriveRequest, cluster: Cluster, recorder: Recorder) {
-    const { plan, target, runtime } = request;
+    const { plan, target, workload, runtime } = request;
     this.request = request;
     this.cluster = cluster;
     this.recorder = recorder;
     this.kind = findKind(target, runtime);
     this.isSimulated = runtime.simulates === true;
+    this.pacing = findPacing(runtime);
+    this.nextFaultId = request.schedule.reduce((unusedId, { id }) => Math.max(unusedId, id + 1), 0);
     this.time = fromNow(cluster.time);
     this.startedMs = cluster.time.wall();
 
     this.earlyStopper = new EarlyStopper(request, {
       now: () => this.time.now(),
       isCut: () => this.cut !== undefined,
-      noteRestart: (time, endsMainPhase) => this.recovery.noteRestart(time, endsMainPhase),
     });
     this.stopped = AbortSignal.any([request.signal, this.#stop.signal]);
     this.clientsStopped = AbortSignal.any([this.stopped, this.earlyStopper.signal]);
 
-    const isFaultFree = (): boolean => this.nemesis.inForce.length === 0;
-    const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
-    const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
-    this.instances = createInstances(request, cluster);
-    this.finalPhase = new FinalPhase(plan, request.workload, this.kind, this.isSimulated);
-    this.progress = planProgress(request);
-    this.serviceRecord = createServiceRecord(request, { isFaultFree, hasHadFault });
-    this.ledger = createLedger(cluster, target.membership, findLeader);
-    this.failovers = new Failovers(request, {
-      kind: this.kind,
+    const { time, kind } = this;
+    const service = new ServiceRecord(workload.mayFail);
+    const application = cluster.system?.application;
+    this.service = service;
+    this.instances =
+      application &&
+      new Instances(application, service, workload, plan.operationTimeoutMs, target.allowedErrors);
+    this.ledger = createLedger(
+      cluster,
+      target.membership,
+      kind.followsLeader ? () => this.leaders.find() : undefined,
+    );
+    const rolesOrOutcomes = hasLeader(target) ? 'roles' : 'outcomes';
+    this.leaders = new LeaderWatch({
       ledger: this.ledger,
-      time: this.time,
-      workers: () => this.clients.workers,
-      isFaultFree,
-      recovery: () => this.recovery,
-    });
-
-    const { time, isSimulated, instances, serviceRecord, ledger, failovers } = this;
-    const baseParts = { request, cluster, time, isSimulated, instances, serviceRecord, ledger, failovers };
-    this.nemesis = createNemesis(baseParts);
-    this.recovery = createRecovery(baseParts, {
-      nemesis: this.nemesis,
-      record: (wait) => this.recordMarker(RECOVERY, wait),
-      report: (line) => this.announce(line, 'routine'),
-    });
-    this.triggers = createTriggers(baseParts);
-    this.#threads = new Workers(plan.concurrency, plan.seed);
-    this.clients = createClients(request, this.kind, ledger, {
       time,
-      isCalm: isFaultFree,
-      found: (targetError) => this.abortForTargetError(targetError),
+      service,
+      source: kind.reportsRoles || kind.followsLeader ? rolesOrOutcomes : 'none',
+      timeoutMs: plan.operationTimeoutMs,
+      entriesPerSurvey: this.pacing.entriesPerSurvey,
+    });
+    this.nemesis = this.#createNemesis();
+    const record = this.record.bind(this);
+    this.faults = new Faults({
+      nemesis: this.nemesis,
+      time,
+      record,
+      listLeading: () => this.leaders.listLeading(),
+    });
+    this.clients = createClients(request, kind, this.ledger, {
+      time,
+      isCalm: () => service.faults.isFaultFree,
+      found: (error) => this.fail(error),
+    });
+    const batches = kind.batchesHistory && !this.isSimulated ? recorder : undefined;
+    this.threads = new Threads({ seed: plan.seed, time, clients: this.clients.workers, record, batches });
+  }
+
+  #createNemesis(): Nemesis {
+    const { request, cluster, time, ledger, instances } = this;
+    const families = request.nemesis.map(({ family }) => family);
+    return new Nemesis({
+      families: [...families, createRemovalFamily([...families, ...(request.families ?? [])])],
+      ledger,
+      time,
+      abilities: request.runtime.abilities,
+      lacks: () => cluster.lacks,
+      // On real nodes, probes that overlap other faults would fail too often.
+      probesAside: this.isSimulated,
+      isSingleNode: () => ledger.members().length === 1,
+      whyNotKill: (nodes, restarts) => {
+        // A device serves also while it is offline, so its operations do not show whether it has recovered.
+        if (request.workload.background?.devices) return undefined;
+        return instances?.whyNotKill(nodes, this.nemesis.records, restarts, time.now());
+      },
+      onRecordChanged: (index, record) => request.onFacts?.({ faults: { [index]: record } }),
     });
   }
 
-  /** Adds an entry to the history, and tells every part that follows the history. */
-  #record(entry: Omit<Operation, 'index'>): Operation {
+  /**
+   * Adds an entry to the history, and tells every part that follows the history. Use it instead of `recorder`.
+   *
+   * @param isRecorded if false, only the record of service gets the entry
+   */
+  record(entry: Omit<Operation, 'index'>, isRecorded = true): Operation {
     if (this.cut !== undefined) return this.#recordAfterCut(entry, this.cut.time);
+    if (!isRecorded) {
+      const unrecorded = { ...entry, index: UNRECORDED_INDEX };
+      this.service.add(unrecorded);
+      return unrecorded;
+    }
     // Some refusals of an application are normal responses, such as "sold out". An `ANSWER` entry tells the checkers
     // so, and must precede the first refusal of its kind.
-    const refusalKind = this.instances?.findNewNormalRefusal(entry, this.nemesis.records);
+    const refusalKind = this.instances?.findNewNormalRefusal(entry);
     if (refusalKind !== undefined) this.recordMarker(ANSWER, refusalKind, entry.time);
     const operation = this.recorder.record(entry);
-    if (isClient(operation)) this.#addClientEntry(operation);
+    if (operation.type === 'ok') this.#succeeded++;
+    else if (isClient(operation) && operation.type !== 'invoke') this.#failed++;
     this.request.onEntryRecorded?.();
+    this.service.add(operation);
     this.instances?.add(operation);
-    this.serviceRecord?.add(operation);
-    this.recovery.add(operation);
-    this.failovers.add(operation);
+    this.leaders.add(operation);
     this.request.follower?.add(operation);
     this.earlyStopper.add(operation);
+    if (operation.type !== 'invoke') for (const test of this.#awaited) test();
     return operation;
   }
 
@@ -191,47 +223,59 @@ export class LiveRun {
       : { ...entry, index: UNRECORDED_INDEX };
   }
 
-  #addClientEntry(operation: Operation): void {
-    this.finalPhase.add(operation);
-    if (operation.type === 'invoke') return;
-    if (operation.type === 'ok') this.#succeeded++;
-    else this.#failed++;
-    this.triggers.countOperation();
-  }
-
   /** Records an entry that is neither a client's operation nor a fault, such as the outcome of the audit. */
   recordMarker(f: string, value: Json, time = this.time.now()): Operation {
-    return this.sink.record({ process: 'nemesis', type: 'info', f, time, value });
+    return this.record({ process: 'nemesis', type: 'info', f, time, value });
   }
 
   /** Performs the generator's operations until the generator ends or the clients are stopped. */
-  async interpret(
-    generator: Generator,
-    { timeoutMs, sink = this.sink }: InterpretOptions = {},
-  ): Promise<void> {
-    await interpret({
-      generator,
-      workers: this.#threads,
+  interpret(generator: Generator, options: Partial<InterpreterOptions> = {}): Promise<void> {
+    return interpret(generator, {
+      threads: this.threads,
       time: this.time,
-      sink,
-      clients: this.clients.workers,
-      timeoutMs,
-      batches: this.kind.batchesHistory && !this.isSimulated ? this.recorder : undefined,
-      nemesis: { perform: (f, value) => this.nemesis.perform(f, readFaultId(value)) },
-      listen: (wake) => {
-        this.#wakeInterpreter = wake;
-        this.nemesis.listen(wake);
-        this.failovers.pace.listen(wake);
-        return this.triggers.listen(wake);
-      },
       signal: this.clientsStopped,
+      ...options,
     });
-    if (this.targetError !== undefined) throw this.targetError;
   }
 
-  /** Makes the running interpreter ask its generator for an operation again. */
-  wakeInterpreter(): void {
-    this.#wakeInterpreter?.();
+  /** Waits for the condition, and returns whether it has come before the limit and before the end. */
+  async until(holds: () => boolean, ended: Interruption, options: WaitOptions = {}): Promise<boolean> {
+    const { limitMs = Infinity, pollMs = 1000, isSteady, poll } = options;
+    const { time } = this;
+    const sinceNs = time.now();
+    const [met, over] = [new Bell(), new Bell()];
+    const stop = (): void => over.ring();
+    const test = (): void => {
+      if (!over.aborted && holds()) met.ring();
+    };
+    met.addEventListener('abort', stop);
+    ended.addEventListener('abort', stop);
+    this.#awaited.add(test);
+    while (!over.aborted && !ended.aborted) {
+      poll?.();
+      test();
+      const waitedMs = (time.now() - sinceNs) / NANOS_PER_MS;
+      if (waitedMs >= limitMs) break;
+      const gapMs = isSteady ? pollMs : Math.max(pollMs, waitedMs / POLL_GAP_DIVISOR);
+      await time.sleep(Math.min(gapMs, limitMs - waitedMs), over);
+    }
+    this.#awaited.delete(test);
+    ended.removeEventListener('abort', stop);
+    // What follows gets a time of its own, so that a list of the recorded times keeps it after its cause.
+    await time.sleep(INSTANT_MS);
+    return met.aborted;
+  }
+
+  /** Runs work in the background. If it rejects, as for a bug in the workload, the run fails with that error. */
+  spawn(work: Promise<unknown>): void {
+    work.catch((error: unknown) => this.fail(error));
+  }
+
+  /** Each node that has led so far. Undefined if no node was seen to lead, or if no other node could take over. */
+  listLeaders(): Leadership[] | undefined {
+    const { plan, target } = this.request;
+    const mayFailOver = plan.nodes.length > 1 && target.hasNoElections !== true;
+    return this.leaders.hasSeenLeader && mayFailOver ? [...this.leaders.leaderships] : undefined;
   }
 
   /** The members that clients send their requests to. */
@@ -270,9 +314,13 @@ export class LiveRun {
     this.#stop.abort();
   }
 
-  abortForTargetError(targetError: UsageError): void {
-    this.targetError = targetError;
+  fail(error: unknown): void {
+    this.#failure ??= { error };
     this.#stop.abort();
+  }
+
+  rethrowFailure(): void {
+    if (this.#failure !== undefined) throw this.#failure.error;
   }
 
   addProblem(title: string, explanation: string): void {
@@ -287,20 +335,12 @@ export class LiveRun {
   }
 
   liveCounts(): LiveCounts {
-    const { endNs } = this.recovery;
-    // A run in steps on real nodes does not know its end until its last step.
-    const isEndKnown = endNs !== Infinity;
     return {
       elapsedMs: this.time.now() / NANOS_PER_MS,
-      limitMs: isEndKnown ? endNs / NANOS_PER_MS : this.request.plan.timeLimitMs,
+      limitMs: this.findLimitMs(),
       succeeded: this.#succeeded,
       failed: this.#failed,
       faults: this.nemesis.inForce,
     };
   }
-}
-
-/** The id of the fault in the value of a nemesis operation. */
-function readFaultId(value: Json): number {
-  return isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : UNKNOWN_FAULT_ID;
 }

@@ -1,45 +1,223 @@
 /**
- * The main phase of a run (drive.ts): the clients work while the nemesis injects faults, and then go on until the
- * system has recovered (phases/recovery.ts). The phase has one of three forms:
- *
- * - Normally, the faults follow the times of the schedule.
- * - In a run *in steps*, a loop injects each fault as soon as the system serves again after the previous fault. The
- *   simulator has one such loop (steps/loop.ts).
- * - Real nodes have another loop for runs in steps (steps/real/loop.ts).
+ * The main phase of a run (drive.ts): the clients work while the loop plays the run's script, and then go on until the
+ * system has recovered. This file gives the loop its load, and awaits the script's conditions on the system.
  */
-import { Bell } from '../../base/time.ts';
-import { restoreSecrets } from '../../base/secrets/operations.ts';
-import { followsRule } from '../../cluster/rules.ts';
-import type { Generator } from '../../generator/generator.ts';
-import { clientsAndNemesis } from '../../generator/index.ts';
-import { withDeadline } from '../../generator/time.ts';
-import type { StepSettings } from '../../store/step-settings.ts';
+import { type Json, isJsonObject } from '../../base/json.ts';
+import { createRandom } from '../../base/random.ts';
+import { Bell, NANOS_PER_MS, formatDuration } from '../../base/time.ts';
+import type { FaultPlan } from '../../cluster/fault.ts';
+import { isSteppable } from '../../generator/steppable.ts';
+import { RECOVERY } from '../../history/recovery.ts';
+import type { NodeId } from '../../node/program.ts';
 import { watchNodes } from '../cluster-watchers.ts';
-import { scheduleGenerator } from '../faults/schedule-generator.ts';
-import { createScriptedGenerator } from '../operations.ts';
-import type { OperationSink } from './interpreter.ts';
+import { createGenerator } from '../operations.ts';
+import { compileSchedule, compileSteps } from '../script/compile.ts';
+import type { ScriptedFault, SystemCondition } from '../script/script.ts';
 import type { LiveRun } from './live-run.ts';
-import { StepLoop } from './steps/loop.ts';
-import { RealStepLoop } from './steps/real/loop.ts';
+import { BurstLoad, TEAM_SIZE } from './load/burst-load.ts';
+import type { Load } from './load/load.ts';
+import { SparseLoad } from './load/sparse-load.ts';
+import { SteadyLoad } from './load/steady-load.ts';
+import { Holds } from './loop/holds.ts';
+import { type Director, Loop } from './loop/loop.ts';
+import { Recovery } from './loop/recovery.ts';
+import { Steps } from './loop/steps.ts';
+import { awaitTrigger } from './loop/triggers.ts';
+import { followSides } from './sides.ts';
 
-export async function runMainPhase(run: LiveRun): Promise<void> {
-  const { plan, observer, operations } = run.request;
-  observer.live(() => run.liveCounts());
-  const finished = new Bell();
-  const triggerWatch = run.triggers.watch(finished);
-  watchForExits(run, finished);
-  try {
-    // A fixed list of operations, as in a shrunk repro, replaces the loop that once chose them.
-    if (plan.steps === undefined || operations !== undefined) await runSchedule(run);
-    else if (run.isSimulated) await runSimulatedSteps(run, plan.steps);
-    else await runRealSteps(run, plan.steps);
-  } finally {
-    run.clients.impatience?.end();
-    run.failovers.pace.stop();
-    finished.ring();
-    await triggerWatch;
-    await run.recovery.startingMembers;
+/** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
+const EXTENSION_FACTOR_MAX = 2;
+/** A first response within this time does not delay the script of an application that starts cold. */
+const COLD_START_GRACE_MS = 500;
+
+export class MainPhase implements Director {
+  readonly #run: LiveRun;
+  readonly #loop: Loop;
+  /** Rings when the clients must stop. */
+  readonly #stopped = new Bell();
+  readonly #load: Load;
+  readonly #holds: Holds;
+  readonly #steps: Steps;
+  readonly #recovery: Recovery;
+  /** The time that stalls have cost so far. */
+  #lostMs = 0;
+
+  constructor(run: LiveRun) {
+    this.#run = run;
+    this.#loop = new Loop(run);
+    this.#load = chooseLoad(run, this.#stopped);
+    this.#holds = new Holds(run, this.#load, this.#loop.clock.ended);
+    this.#steps = new Steps(run, this.#load, this.#holds, this.#loop.clock);
+    this.#recovery = new Recovery(run);
   }
+
+  async perform(): Promise<void> {
+    const run = this.#run;
+    const { plan, schedule, operations, observer, mainPhaseTimeUp } = run.request;
+    const { clock } = this.#loop;
+    const stop = (): void => this.#stopped.ring();
+    this.#stopped.addEventListener('abort', () => clock.ended.ring());
+    AbortSignal.any([run.clientsStopped, run.earlyStopper.tooManyCrashes]).addEventListener('abort', stop);
+    // A search ends the script early if its budget runs out.
+    mainPhaseTimeUp?.addEventListener('abort', () => clock.ended.ring());
+    // A fixed list of operations, as in a shrunk repro, replaces the steps that once chose them.
+    const steps = operations === undefined ? plan.steps : undefined;
+    if (steps === undefined) run.findLimitMs = () => this.#findEndMs();
+    observer.live(() => run.liveCounts());
+    watchForExits(run, this.#stopped);
+    followSides(run);
+
+    // A run whose operations have run out ends with its last fault.
+    const allHealed = Promise.all(schedule.map(({ id }) => this.#loop.awaitMoment('healed', id)));
+    const work = this.#load.run?.();
+    if (work !== undefined) run.spawn(work.then(() => allHealed).then(stop));
+    const stalls = this.#healStalls();
+    run.spawn(stalls);
+    await this.#loop.play(
+      steps ? compileSteps(schedule, steps, run.pacing) : compileSchedule(schedule),
+      this,
+    );
+    const endMs = steps || mainPhaseTimeUp?.aborted ? run.time.now() / NANOS_PER_MS : this.#findEndMs();
+    await stalls;
+    const needsWait = run.nemesis.records.length > 0 || this.#recovery.listStalls().length > 0;
+    if (!this.#stopped.aborted && this.#recovery.canWait && needsWait) {
+      this.#load.keepTrying?.();
+      await this.#awaitRecovery(() => endMs, { isLast: true });
+    }
+    stop();
+    run.clients.impatience?.end();
+    await run.threads.awaitIdle();
+    run.hasGivenUp ||= run.earlyStopper.tooManyCrashes.aborted;
+    if (steps !== undefined) this.#chooseAuditRemoval();
+  }
+
+  awaitCondition(condition: SystemCondition): Promise<unknown> {
+    const { clock } = this.#loop;
+    const holds = this.#holds;
+    switch (condition.for) {
+      case 'delay':
+        return clock.sleep(Math.max(condition.ms, (condition.failovers ?? 0) * holds.failovers.usualMs));
+      case 'trigger':
+        return awaitTrigger(this.#run, condition.trigger, holds.pollMs, clock.ended);
+      case 'leader':
+        return clock.stopDuring(() => holds.awaitLeader(condition.isRequired));
+      case 'takeover':
+        return clock.stopDuring(() => holds.holdFault(condition.id, condition.event));
+      case 'time-limit':
+        return clock.sleepUntil(() => this.#findLimitOnClockMs());
+      case 'demands':
+        return Promise.resolve();
+      default:
+        return this.#steps.awaitCondition(condition);
+    }
+  }
+
+  aim({ plan, aim }: ScriptedFault): FaultPlan {
+    const { cluster, ledger, leaders, request } = this.#run;
+    if (aim?.at === 'victim')
+      return { ...plan, parameters: swapNodes(plan.parameters, cluster.nodes[0], this.#steps.victim) };
+    if (aim === undefined || plan.kind !== 'leader' || leaders.hasSeenLeader) return plan;
+    const members = ledger.members();
+    const node = members[aim.standIn % members.length];
+    const part = request.nemesis.find(({ family }) => family.name === plan.family);
+    return part?.family.plan(node, members, createRandom(node)) ?? plan;
+  }
+
+  /** The script's clock skips all lost time, but a run makes up for only some of it. */
+  #findLimitOnClockMs(): number {
+    const { timeLimitMs, toleratedMs = 0, recoveryLimitMs = 0 } = this.#run.request.plan;
+    const extensionMaxMs = Math.max(EXTENSION_FACTOR_MAX * timeLimitMs, recoveryLimitMs);
+    return timeLimitMs - this.#lostMs + Math.min(Math.max(0, this.#lostMs - toleratedMs), extensionMaxMs);
+  }
+
+  /** When the time for faults ends on the test's clock, as far as that is known now. */
+  #findEndMs(): number {
+    return this.#findLimitOnClockMs() + this.#loop.clock.behindNs / NANOS_PER_MS;
+  }
+
+  /** Heals each stall. A plan without `stallMs` keeps the times of its faults, and waits only at the end. */
+  async #healStalls(): Promise<void> {
+    const run = this.#run;
+    const { clock } = this.#loop;
+    const recovery = this.#recovery;
+    const { stallMs } = run.request.plan;
+    if (stallMs === undefined) return;
+    // A real application may need seconds to compile code or fill its pools, and faults would meet no traffic then.
+    if (run.instances !== undefined && !run.isSimulated && run.request.schedule.length > 0) {
+      const { activities, total } = run.service;
+      const isCold = (): boolean =>
+        activities.length > 0 &&
+        total.successes === 0 &&
+        activities.every(({ refusals }) => refusals.length === 0);
+      await clock.sleep(COLD_START_GRACE_MS);
+      const limitMs = stallMs - COLD_START_GRACE_MS;
+      if (isCold()) await clock.stopDuring(() => run.until(() => !isCold(), clock.ended, { limitMs }));
+    }
+    // A held fault is expected to cause a stall, and stops the clock itself.
+    const hasStalled = (): boolean =>
+      !this.#holds.isHolding && recovery.canWait && recovery.listStalls().length > 0;
+    while (await run.until(hasStalled, clock.ended)) {
+      const behindNs = clock.behindNs;
+      await this.#loop.suspend(async () => {
+        // The time of the stall is made up for too, and gives the system a rest before the next fault.
+        const makeUp = (): number => {
+          clock.setBack(stallMs * NANOS_PER_MS);
+          this.#lostMs += (clock.behindNs - behindNs) / NANOS_PER_MS;
+          return this.#findEndMs();
+        };
+        await this.#awaitRecovery(makeUp, { isLast: false });
+      });
+      if (!clock.ended.aborted && clock.nowMs < this.#findLimitOnClockMs())
+        run.announce(
+          `extending the run until ${formatDuration(this.#findEndMs())}, to make up for the stall`,
+          'routine',
+        );
+    }
+  }
+
+  /** Records the wait's outcome. Unless the system has recovered, the main phase ends. */
+  async #awaitRecovery(findEndMs: () => number, options: { isLast: boolean }): Promise<void> {
+    const run = this.#run;
+    const endBeforeMs = this.#findEndMs();
+    const { activity } = run;
+    run.activity = 'it waited for the system to recover';
+    const outcome = await this.#recovery.wait(this.#stopped, options);
+    run.activity = activity;
+    const hasRecovered = outcome !== undefined && outcome.stuck === undefined;
+    const endMs = hasRecovered || options.isLast ? findEndMs() : endBeforeMs;
+    if (outcome !== undefined)
+      run.recordMarker(RECOVERY, { ...outcome, limit: Math.round(endMs * NANOS_PER_MS) });
+    if (hasRecovered || !this.#recovery.canWait) return;
+    run.hasGivenUp = true;
+    this.#stopped.ring();
+  }
+
+  /**
+   * The audit can take a minority away once more. Only that removal can fail a system that does not fail over. But
+   * after as many failovers with bursts as there are nodes, it would show nothing new.
+   */
+  #chooseAuditRemoval(): void {
+    const run = this.#run;
+    const { misses, count } = this.#holds.failovers;
+    if (run.pacing.takeover !== 'failover') return;
+    if (misses > 0) run.wantsRemoval = true;
+    else if (this.#load instanceof BurstLoad && count >= run.cluster.nodes.length) run.wantsRemoval = false;
+  }
+}
+
+function chooseLoad(run: LiveRun, stopped: Bell): Load {
+  const { plan, workload, operations } = run.request;
+  const { steps, concurrency, timeLimitMs } = plan;
+  if (steps === undefined || steps.isSteady || operations !== undefined) return new SteadyLoad(run, stopped);
+  const work = createGenerator(workload, 'generator', { concurrency, timeLimitMs });
+  if (!isSteppable(work)) return new SteadyLoad(run, stopped);
+  if (run.pacing.burstMs === undefined) return new SparseLoad(run, stopped, steps, work.operationsOnKey);
+  // Bursts do not suit operations with a follow-up (`after`), such as locks, which need the workload's own timing.
+  const suitsBursts =
+    concurrency >= TEAM_SIZE * run.listClientNodes().length && work.operationsOnKey(0).after === undefined;
+  return suitsBursts
+    ? new BurstLoad(run, stopped, steps, work.operationsOnKey)
+    : new SteadyLoad(run, stopped);
 }
 
 /** Watches for nodes that exit on their own. A real run only tells the user, while a simulated run may stop early. */
@@ -50,49 +228,11 @@ function watchForExits(run: LiveRun, finished: Bell): void {
   else if (run.stopsAtExit) void watchNodes(run.ledger, finished, (node) => run.onExit(node));
 }
 
-/** The faults follow the schedule's times, and the clients work at the plan's rate. */
-function runSchedule(run: LiveRun): Promise<void> {
-  const { plan, schedule, operations, mainPhaseTimeUp } = run.request;
-  // A search ends the main phase early if its budget runs out.
-  mainPhaseTimeUp?.addEventListener('abort', () =>
-    run.recovery.setWorkEnd(Math.min(run.recovery.endNs, run.time.now())),
-  );
-  const faults = scheduleGenerator(schedule, {
-    triggers: run.triggers,
-    recovery: run.recovery,
-    // With `nemesis`, a fault waits until a probe has confirmed the previous fault of its type. Plans with the rule
-    // `quickFaults` skip that wait.
-    nemesis: followsRule(plan, 'quickFaults') ? undefined : run.nemesis,
-    pace: run.failovers.pace,
-  });
-  const work =
-    operations === undefined
-      ? run.failovers.createWork()
-      : createScriptedGenerator(restoreSecrets(operations));
-  return run.interpret(untilRecovered(clientsAndNemesis(work, faults), run));
-}
-
-async function runSimulatedSteps(run: LiveRun, settings: StepSettings): Promise<void> {
-  const loop = new StepLoop(run, settings);
-  // The loop's load follows the history too, to see when a node serves again.
-  const sink: OperationSink = {
-    record(entry) {
-      const operation = run.sink.record(entry);
-      loop.load.add?.(operation);
-      return operation;
-    },
-  };
-  loop.dispatcher.spawn(loop.run());
-  await run.interpret(untilRecovered(loop.load.generator, run), { sink }).finally(() => loop.stop());
-}
-
-async function runRealSteps(run: LiveRun, settings: StepSettings): Promise<void> {
-  const loop = new RealStepLoop(run, settings);
-  loop.dispatcher.spawn(loop.run());
-  await run.interpret(untilRecovered(loop.generator, run)).finally(() => loop.stop());
-}
-
-/** Ends the generator when the time for faults is over and the wait for recovery has ended. */
-function untilRecovered(generator: Generator, { recovery }: LiveRun): Generator {
-  return withDeadline(generator, ({ time, free }) => recovery.updateDeadline(time, free));
+/** Exchanges the names of two nodes everywhere in a JSON value. */
+function swapNodes(value: Json, a: NodeId, b: NodeId): Json {
+  if (Array.isArray(value)) return value.map((item: Json) => swapNodes(item, a, b));
+  if (isJsonObject(value))
+    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, swapNodes(field, a, b)]));
+  if (value === a) return b;
+  return value === b ? a : value;
 }

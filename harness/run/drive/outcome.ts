@@ -22,7 +22,7 @@ export function concludeRun(run: LiveRun, clientWarnings: readonly string[] = []
 
 function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): DriveOutcome {
   const { lacks } = run.cluster;
-  const hasLeader = hasLeadsFunction(run.request.target) || run.failovers.leaders.hasSeenLeader;
+  const hasLeader = hasLeadsFunction(run.request.target) || run.leaders.hasSeenLeader;
   // `exchanges` has recorded the requests and responses of an external system's clients.
   const findings = run.clients.exchanges?.conclude(() => run.recorder.operations, hasLeader);
   const { misreports = [], notes: passNotes = [] } = findings ?? {};
@@ -33,7 +33,7 @@ function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): Drive
     ...(caveats.length > 0 && { caveats }),
     startedMs: run.startedMs,
     faults: [...run.nemesis.records],
-    leaders: run.failovers.listLeaders(),
+    leaders: run.listLeaders(),
     actualSchedule: run.nemesis.injectedSchedule,
     problems: [...run.problems],
     notes: listClusterNotes(run),

@@ -3,15 +3,17 @@
  * observer that shows progress to the user, and the outcome. The many callers and parts of `drive` share these types.
  */
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
+import type { FaultFamily } from '../../cluster/fault.ts';
 import type { ExchangeSink } from '../../external/exchanges/watch.ts';
 import type { Misreport, Problem } from '../../history/checker.ts';
-import type { EarlyStop, FaultRecord, RunResults } from '../../store/results.ts';
+import type { EarlyStop, FaultRecord, RunResults, TestPlan } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../faults/nemesis-spec.ts';
-import type { GivenFault } from '../faults/schedule.ts';
+import type { GivenFault, ScheduledFault } from '../faults/schedule.ts';
 import type { ScheduledOperation } from '../operations.ts';
-import type { ProgressRequest } from '../phases/progress.ts';
+import type { Target } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 
 /** The numbers that the terminal shows while the clients work. */
 export interface LiveCounts {
@@ -36,8 +38,14 @@ export interface RunObserver {
 
 export const SILENT_OBSERVER: RunObserver = { phase: () => undefined, live: () => undefined };
 
-/** The part of a request that is known before the cluster starts. It inherits the plan, target and workload. */
-export interface RunSetup extends ProgressRequest {
+/** The part of a request that is known before the cluster starts. */
+export interface RunSetup {
+  readonly plan: TestPlan;
+  readonly target: Target;
+  readonly workload: Workload;
+  readonly schedule: readonly ScheduledFault[];
+  /** All fault types that the runtime supports. One of them removes a minority in the closing phase. */
+  readonly families?: readonly FaultFamily[];
   /** The fault types that the schedule uses, each with its kinds. */
   readonly nemesis: readonly NemesisPart[];
   /** A fixed list of client operations, as in a repro. If undefined, the workload generates the operations. */

@@ -9,14 +9,14 @@
  * - `rests`: sends nothing to a victim until the other nodes have taken over. It can then ask the victim for stale
  *   data.
  * - `stays`: goes on as usual, and so gets the responses that a victim sends late.
- *
- * failovers.ts and the loops in steps/ decide when these functions apply.
  */
 import { RestrictedContext } from '../../generator/context.ts';
 import type { Generator, Thread } from '../../generator/generator.ts';
 import { intercept } from '../../generator/wrapper.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ClientWorker } from '../../client/worker.ts';
+import { findVictims } from './faults.ts';
+import type { LiveRun } from './live-run.ts';
 
 /**
  * Thread `n` has the role `n % 4`. Workloads give neighbouring threads the same key, so each key gets several roles.
@@ -27,8 +27,28 @@ function hasRole(thread: number, role: (typeof ROLES)[number]): boolean {
   return ROLES[thread % ROLES.length] === role;
 }
 
-/** Makes the threads with the role `leaves` avoid the victims. Call it whenever the set of victims changes. */
-export function splitClients(workers: readonly ClientWorker[], victims: readonly NodeId[]): void {
+/** Makes the threads with the role `leaves` avoid the victims of each fault that leaves requests hanging. */
+export function followSides({ kind, faults, clients, leaders }: LiveRun): void {
+  if (kind.routing.takesSides !== true) return;
+  const victimsById = new Map<number, readonly NodeId[]>();
+  const split = (): void => splitClients(clients.workers, [...victimsById.values()].flat());
+  faults.listeners.add({
+    onInjected({ scripted, logged: { record } }) {
+      const { sides, effect } = record;
+      // Clients leave a dead node by themselves, because it refuses their connections.
+      const holdsRunningNodes = scripted.end.at(0)?.for === 'takeover' && effect?.stops !== true;
+      if ((sides !== undefined && effect?.flaps !== true) || effect?.by === 'pause' || holdsRunningNodes)
+        victimsById.set(scripted.id, findVictims(record, leaders.listLeading()));
+      split();
+    },
+    beforeHealing({ scripted }) {
+      victimsById.delete(scripted.id);
+      split();
+    },
+  });
+}
+
+function splitClients(workers: readonly ClientWorker[], victims: readonly NodeId[]): void {
   for (const [thread, worker] of workers.entries()) if (hasRole(thread, 'leaves')) worker.avoid(victims);
 }
 
@@ -48,15 +68,15 @@ export function sendClientsTo(
 /**
  * Wraps a generator so that a thread with the role `rests` gets no operation while it is connected to a victim.
  *
- * @param findVictims returns the victims during a wait for a failover, and otherwise undefined
+ * @param findAwaited returns the victims during a wait for a failover, and otherwise undefined
  */
 export function withRestingClients(
   work: Generator,
   workers: readonly ClientWorker[],
-  findVictims: () => readonly NodeId[] | undefined,
+  findAwaited: () => readonly NodeId[] | undefined,
 ): Generator {
   return intercept(work, (inner, context) => {
-    const victims = findVictims();
+    const victims = findAwaited();
     if (victims === undefined) return inner.next(context);
     const isResting = (thread: Thread): boolean => {
       if (thread === 'nemesis' || !hasRole(thread, 'rests')) return false;

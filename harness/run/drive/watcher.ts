@@ -8,8 +8,8 @@ import type { ProgramTarget } from '../target/target.ts';
 import { watchInvariants } from './invariants.ts';
 import type { LiveRun } from './live-run.ts';
 
-/** drive.ts calls these methods in this order. A watcher omits the methods that it does not need. */
-interface Watcher {
+/** A run calls these methods in this order. A watcher omits the methods that it does not need. */
+export interface Watcher {
   /** Called before the clients begin. */
   start?(): Promise<void>;
   /** Waits for the system's background work. Called after the faults are healed, before the final operations. */
@@ -41,7 +41,7 @@ function watchNodePrograms(run: LiveRun, target: ProgramTarget): Watcher {
       const { index } = run.recordMarker(ASSERTIONS, violation);
       run.earlyStopper.onAssertionFailed(violation, index);
     },
-    onTargetBug: (error) => run.abortForTargetError(error),
+    onTargetBug: (error) => run.fail(error),
     signal: run.stopped,
   });
 }
@@ -59,10 +59,10 @@ function watchExternalSystem(run: LiveRun): Watcher {
     plan,
     recorder: run.recorder,
     time: run.time,
-    record: (event) => run.sink.record({ ...event, process: 'nemesis', type: 'info', time: run.time.now() }),
+    record: (event) => run.record({ ...event, process: 'nemesis', type: 'info', time: run.time.now() }),
     findCutOff: (node) => run.instances?.findCutOff(node, run.nemesis.records),
     stopEarly: (violation) => run.earlyStopper.stop(violation),
-    onTargetBug: (error) => run.abortForTargetError(error),
+    onTargetBug: (error) => run.fail(error),
     note: (facts) => run.request.onFacts?.(facts),
     progress: (line) => run.request.observer.phase(line, 'routine'),
   });

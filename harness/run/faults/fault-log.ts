@@ -122,7 +122,7 @@ export class LoggedFault {
     this.publish();
   }
 
-  /** Records how the wait has ended, for a fault that was kept active until a failover (pace.ts). */
+  /** Records how the wait has ended, for a fault that was kept active until a failover. */
   addHold(hold: Hold): void {
     this.#record.hold = hold;
     this.publish();

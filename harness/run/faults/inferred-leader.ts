@@ -1,120 +1,100 @@
 /**
- * Infers the leader of a system that has no `leads` function, from the clients' outcomes. leader-watch.ts feeds it the
- * history, and gets the results through callbacks.
+ * Infers the leader of a system that has no `leads` function, from the clients' outcomes. leader-watch.ts gets
+ * the results through callbacks.
  *
  * The leader is the node that acknowledges an operation while all other nodes refuse it. For example, if every node
  * serves `read`, but only n2 accepts `write`, then `write` needs a leader, and the node that accepts a `write` leads.
- * The outcomes are counted for each *function*, which is the `f` of an operation, because its name does not tell
+ * Each kind of operation is judged alone, because its name does not tell
  * whether it writes. A system whose nodes forward requests to the leader looks like a system without a leader.
  */
-import { getOrInsert } from '../../base/collections.ts';
+import { sum } from '../../base/collections.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
+import type { ServiceRecord } from '../../history/service/record.ts';
+import type { Activity } from '../../history/service/tally.ts';
 import type { NodeId } from '../../node/program.ts';
 
 /** A node counts as a follower after this many refusals in a row. A leader may refuse too, but rarely this often. */
 const REFUSALS_MIN = 3;
 
 interface Listener {
-  readonly hasHadFault: () => boolean;
-  /** Whether no fault is active. During a fault, any node may refuse. */
-  readonly isFaultFree: () => boolean;
   /** Called whenever an outcome shows that a node leads, or that it does not lead. */
   readonly onRole: (node: NodeId, leads: boolean) => void;
   /** Withdraws all earlier calls of `onRole`: the system has no leader, and the other nodes were only slow to start. */
   readonly onRetract: () => void;
 }
 
-/** The outcomes of one function. */
-interface Outcomes {
-  /** The nodes at which the function has ever succeeded. */
-  readonly acknowledgers: Set<NodeId>;
-  /** The number of each node's refusals since that node's latest success. */
-  readonly refusals: Map<NodeId, number>;
-  /** Whether only a leader accepts the function. */
-  needsLeader: boolean;
-}
-
 export class InferredLeader {
   readonly #nodes: readonly NodeId[];
-  readonly #mayFail: readonly string[];
+  readonly #service: ServiceRecord;
   readonly #listener: Listener;
-  /** The outcomes of each function, by its name. */
-  readonly #outcomes = new Map<string, Outcomes>();
-  /** Whether some function has shown that the system has a leader. */
-  #hasLeader = false;
+  /** The operations that only a leader accepts. */
+  readonly #needingLeader = new Set<Activity>();
 
-  /**
-   * @param nodes the nodes that clients send requests to
-   * @param mayFail the functions whose refusals say nothing about a node
-   */
-  constructor(nodes: readonly NodeId[], mayFail: readonly string[], listener: Listener) {
+  /** @param nodes the nodes that clients send requests to */
+  constructor(nodes: readonly NodeId[], service: ServiceRecord, listener: Listener) {
     this.#nodes = nodes;
-    this.#mayFail = mayFail;
+    this.#service = service;
     this.#listener = listener;
   }
 
-  /** Whether a leader may still be inferred: some function has succeeded at only one node, and has been refused too. */
+  /** Whether a leader may still be inferred: some operation has succeeded at only one node, and was refused too. */
   get isUndecided(): boolean {
-    return [...this.#outcomes.values()].some(
-      ({ acknowledgers, refusals, needsLeader }) =>
-        !needsLeader && acknowledgers.size === 1 && refusals.size > 0,
+    return this.#listActivities().some(
+      (activity) =>
+        countServers(activity) === 1 && this.#nodes.some((node) => countRefusals(activity, node) > 0),
     );
   }
 
-  /** Takes each entry of the history. */
+  /** Takes each entry of the history, after the record of service. */
   add(entry: Operation): void {
     const { type, f, node } = entry;
-    if (!isClient(entry) || node === undefined || this.#mayFail.includes(f)) return;
-    const outcomes = getOrInsert(this.#outcomes, f, () => ({
-      acknowledgers: new Set<NodeId>(),
-      refusals: new Map<NodeId, number>(),
-      needsLeader: false,
-    }));
-    if (type === 'ok') this.#addSuccess(node, outcomes);
-    else if (type === 'fail') this.#addRefusal(node, outcomes);
+    const activity = this.#service.findActivity(entry);
+    if (!isClient(entry) || node === undefined || activity === undefined || this.#service.mayFail.includes(f))
+      return;
+    const refusals = activity.nodes.get(node)?.failing?.count ?? 0;
+    if (type === 'ok') this.#addSuccess(node, activity);
+    else if (type === 'fail' && this.#needingLeader.has(activity) && refusals >= REFUSALS_MIN)
+      this.#listener.onRole(node, false);
   }
 
-  #addSuccess(node: NodeId, outcomes: Outcomes): void {
-    const { acknowledgers, refusals } = outcomes;
-    const isSecondAcknowledger = acknowledgers.size === 1 && !acknowledgers.has(node);
-    // If the system is known to have a leader, and a function moves to a node that has refused it, that is a failover.
-    const hasFailedOver = this.#hasLeader && isSecondAcknowledger && refusals.has(node);
-    acknowledgers.add(node);
-    refusals.delete(node);
-    const isOnlyAcknowledger = acknowledgers.size === 1;
-    if (hasFailedOver || (isOnlyAcknowledger && this.#doAllOthersRefuse(node, outcomes)))
-      outcomes.needsLeader = true;
-    if (!outcomes.needsLeader) return;
-
-    if (isOnlyAcknowledger || this.#listener.hasHadFault()) {
-      this.#hasLeader = true;
-      this.#listener.onRole(node, true);
-    } else {
-      // A second node accepts the function although no fault has caused a failover, so the inference was wrong.
-      outcomes.needsLeader = false;
-      this.#hasLeader = false;
+  #addSuccess(node: NodeId, activity: Activity): void {
+    const servers = countServers(activity);
+    const { successes, faultFreeFailures = 0 } = activity.nodes.get(node) ?? {};
+    // If the system is known to have a leader, and an operation moves to a node that has refused it, that is a failover.
+    const hasFailedOver =
+      this.#needingLeader.size > 0 && servers === 2 && successes === 1 && faultFreeFailures > 0;
+    if (hasFailedOver || (servers === 1 && this.#doAllOthersRefuse(node, activity)))
+      this.#needingLeader.add(activity);
+    if (!this.#needingLeader.has(activity)) return;
+    if (servers === 1 || this.#service.faults.hasHadFault) this.#listener.onRole(node, true);
+    else {
+      // A second node accepts the operation although no fault has caused a failover, so the inference was wrong.
+      this.#needingLeader.delete(activity);
       this.#listener.onRetract();
     }
   }
 
-  #doAllOthersRefuse(acknowledger: NodeId, { refusals }: Outcomes): boolean {
-    const otherNodes = this.#nodes.filter((node) => node !== acknowledger);
+  #doAllOthersRefuse(server: NodeId, activity: Activity): boolean {
+    const otherNodes = this.#nodes.filter((node) => node !== server);
+    // Clients soon leave a node that refuses them, so its refusals of all operations count together.
+    const keepsRefusing = (node: NodeId): boolean =>
+      sum(this.#listActivities().map((one) => countRefusals(one, node))) >= REFUSALS_MIN;
     return (
-      otherNodes.length > 0 && otherNodes.every((node) => refusals.has(node) && this.#keepsRefusing(node))
+      otherNodes.length > 0 &&
+      otherNodes.every((node) => countRefusals(activity, node) > 0 && keepsRefusing(node))
     );
   }
 
-  /** Clients soon leave a node that refuses them, so its refusals of all functions count together. */
-  #keepsRefusing(node: NodeId): boolean {
-    const counts = [...this.#outcomes.values()].map(({ refusals }) => refusals.get(node) ?? 0);
-    return counts.reduce((sum, count) => sum + count, 0) >= REFUSALS_MIN;
+  #listActivities(): Activity[] {
+    return this.#service.activities.filter(({ f }) => !this.#service.mayFail.includes(f));
   }
+}
 
-  #addRefusal(node: NodeId, { refusals, needsLeader }: Outcomes): void {
-    // A refusal during a fault is no evidence that the function needs a leader.
-    if (!needsLeader && !this.#listener.isFaultFree()) return;
-    const count = (refusals.get(node) ?? 0) + 1;
-    refusals.set(node, count);
-    if (needsLeader && count >= REFUSALS_MIN) this.#listener.onRole(node, false);
-  }
+const countServers = ({ nodes }: Activity): number =>
+  sum([...nodes.values()].map(({ successes }) => Math.sign(successes)));
+
+/** The refusals since the node's latest success. During a fault, any node may refuse, so those do not count. */
+function countRefusals({ nodes }: Activity, node: NodeId): number {
+  const failing = nodes.get(node)?.failing;
+  return failing?.firstByMessage.values().some(({ type }) => type === 'fail') ? failing.faultFreeCount : 0;
 }

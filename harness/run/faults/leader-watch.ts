@@ -1,6 +1,6 @@
 /**
- * Follows which node leads during a run, so that faults can wait for a failover (pace.ts), and a report can say how
- * many failovers there were. drive/failovers.ts feeds it the history. If the nodes can report their roles, the watch
+ * Follows which node leads during a run, so that faults can wait for a failover, and a report can say how
+ * many failovers there were. drive/live-run.ts feeds it the history. If the nodes can report their roles, the watch
  * asks them in *surveys*. Otherwise the clients' outcomes show the leader (inferred-leader.ts).
  *
  * A deposed leader may believe for a long time that it still leads. So a node counts as a new leader only at the moment
@@ -15,6 +15,7 @@ import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultLedger, Leader } from '../../cluster/ledger.ts';
 import { type RoleProbe, probeRole, readRole } from '../../cluster/probe.ts';
 import type { Operation } from '../../history/operation.ts';
+import type { ServiceRecord } from '../../history/service/record.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Leadership } from '../../store/results.ts';
 import { InferredLeader } from './inferred-leader.ts';
@@ -39,18 +40,12 @@ export interface LeaderWatchOptions {
   readonly source: 'roles' | 'outcomes' | 'none';
   /** How long a node may take to report its role. */
   readonly timeoutMs: number;
-  /** The operations, by their `f`, that even a leader may refuse, such as `cas`. */
-  readonly mayFail: readonly string[];
-  readonly hasHadFault: () => boolean;
-  /** Whether no fault is active. */
-  readonly isFaultFree: () => boolean;
+  readonly service: ServiceRecord;
   /**
-   * Whether to survey only once after each fault, at the first success that does not come from the known leader. In a
-   * simulated run with few operations, regular surveys would otherwise be most of the requests.
+   * A survey with requests also needs this many entries since the last survey. In a simulated run with few operations,
+   * surveys would otherwise be most of the requests.
    */
-  readonly asksOncePerFault?: boolean;
-  /** Whether one of several leaders counts as a new leader after its restart. Stored simulated runs depend on that. */
-  readonly countsRestarts?: boolean;
+  readonly entriesPerSurvey: number;
 }
 
 export class LeaderWatch {
@@ -58,6 +53,8 @@ export class LeaderWatch {
   readonly leaderships: Leadership[] = [];
   /** Whether the system has a leader for each shard: several nodes led before any fault, or the nodes name shards. */
   hasManyLeaders = false;
+  /** How often a node has begun to lead, or has led in a new epoch. */
+  elections = 0;
   readonly #options: LeaderWatchOptions;
   /** The nodes that led at their latest response, in the order in which they began to lead. */
   readonly #leading = new Map<NodeId, { readonly epoch: number; readonly sinceNs: number }>();
@@ -70,21 +67,20 @@ export class LeaderWatch {
   /** Present if the source is `outcomes`. */
   readonly #inferred: InferredLeader | undefined;
   readonly #surveyIntervalNs: number;
-  /** When the latest survey began. Undefined before the first survey. */
-  #surveyedNs: number | undefined;
+  /** When the latest survey began. */
+  #surveyedNs = -Infinity;
+  #entriesSinceSurvey = Infinity;
   #isOver = false;
-  /** For `asksOncePerFault`: whether the nemesis has acted since the last survey. */
+  /** Whether the nemesis has acted since the last survey that followed a success. */
   #mayHaveChanged = true;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
-    const { source, ledger, mayFail, hasHadFault, isFaultFree } = options;
+    const { source, ledger, service } = options;
     this.#surveyIntervalNs =
       (ledger.cluster.peek === undefined ? SURVEY_MS.request : SURVEY_MS.peek) * NANOS_PER_MS;
     if (source !== 'outcomes') return;
-    this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], mayFail, {
-      hasHadFault,
-      isFaultFree,
+    this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], service, {
       onRole: (node, leads) => this.#addRole(node, { leads, epoch: NO_EPOCH }),
       onRetract: () => {
         this.hasManyLeaders = false;
@@ -120,24 +116,13 @@ export class LeaderWatch {
   add(entry: Operation): void {
     if (this.#isOver) return;
     this.#inferred?.add(entry);
-    if (this.#options.asksOncePerFault === true) this.#surveyOncePerFault(entry);
-    else if (this.#isSurveyDue(entry.time)) this.survey();
-  }
-
-  #isSurveyDue(nowNs: number): boolean {
-    return this.#surveyedNs === undefined || nowNs - this.#surveyedNs >= this.#surveyIntervalNs;
-  }
-
-  #surveyOncePerFault({ process, type, node }: Operation): void {
-    if (process === 'nemesis') {
-      this.#mayHaveChanged = true;
-      return;
-    }
-    if (!this.#mayHaveChanged || type !== 'ok') return;
+    const { ledger, entriesPerSurvey } = this.#options;
+    const isCheap = ledger.cluster.peek !== undefined || ++this.#entriesSinceSurvey >= entriesPerSurvey;
     // A success at the known leader suggests that this node still leads.
-    if (node === this.listLeading().at(0)) return;
-    this.#mayHaveChanged = false;
-    this.survey();
+    const suggestsChange =
+      this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0);
+    if (entry.process === 'nemesis' || suggestsChange) this.#mayHaveChanged = !suggestsChange;
+    if (suggestsChange || (isCheap && entry.time - this.#surveyedNs >= this.#surveyIntervalNs)) this.survey();
   }
 
   /** Asks each node for its role, unless an earlier request is still open. Does not wait for the responses. */
@@ -145,6 +130,7 @@ export class LeaderWatch {
     const { ledger, time, source } = this.#options;
     if (source !== 'roles') return;
     this.#surveyedNs = time.now();
+    this.#entriesSinceSurvey = 0;
     const { cluster } = ledger;
     if (cluster.peek !== undefined) {
       cluster.peek((node, status) => this.#addRole(node, readRole(status ?? {})));
@@ -154,6 +140,11 @@ export class LeaderWatch {
       const asked = this.#ask(node).then(() => void this.#openRequests.delete(node));
       this.#openRequests.set(node, asked);
     }
+  }
+
+  async awaitSurvey(): Promise<void> {
+    this.survey();
+    await Promise.all(this.#openRequests.values());
   }
 
   /** Finds the leader among the nodes that no fault has stopped. The highest epoch wins, and then the newest leader. */
@@ -219,15 +210,16 @@ export class LeaderWatch {
 
   /** Records that a node has begun to lead, or leads in a new epoch. `previous` is the node's response before that. */
   #addElection(node: NodeId, epoch: number, previous: RoleProbe | undefined): void {
-    const { time, hasHadFault, countsRestarts } = this.#options;
+    const { time, service } = this.#options;
     const nowNs = time.now();
     const isReelected = this.#leading.has(node);
     const hasOtherLeaders = this.#leading.keys().some((leader) => leader !== node);
     // No leader was deposed before the first fault, so a second leader at that time must lead another group.
-    const leadsAnotherGroup = hasOtherLeaders && !hasHadFault();
+    const leadsAnotherGroup = hasOtherLeaders && !service.faults.hasHadFault;
     if (leadsAnotherGroup) this.hasManyLeaders = true;
     // One of several leaders that also led at its previous response, as before a restart, has only resumed its work.
-    const hasResumed = this.hasManyLeaders && previous?.leads === true && countsRestarts !== true;
+    const hasResumed = this.hasManyLeaders && previous?.leads === true;
+    this.elections++;
     this.#setNewestLeader(node, epoch, hasResumed ? START_OF_TEST_NS : nowNs);
 
     const keepsItsGroup = hasOtherLeaders && isReelected;

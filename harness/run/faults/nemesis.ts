@@ -1,7 +1,7 @@
 /**
- * The nemesis injects and heals the faults of the schedule, one at a time. The interpreter calls `perform` for each
- * `start-<family>` and `stop-<family>` that is due. A *family* is a fault type, such as `partition`, whose code is in
- * the folder nemesis/. Each fault goes through these phases, and fault-log.ts records their results:
+ * The nemesis injects and heals faults, one at a time, when drive/faults.ts asks for it. A *family* is a fault type,
+ * such as `partition`, whose code is in the folder nemesis/. Each fault goes through these phases, and fault-log.ts
+ * records their results:
  *
  * 1. Aim: the family picks the nodes. A fault that cannot apply now is *skipped*, and gets no record.
  * 2. Inject: the family does the damage.
@@ -9,8 +9,6 @@
  *    with `probesAside` lets it run in the background. An *armed* fault, such as a crash point, takes effect at a time
  *    that the nodes choose, so it is confirmed only before it is healed.
  * 4. Heal: the family ends the fault, and a probe checks that the effect is gone.
- *
- * In the simulator, each `await` here affects the order of events, and so the replay of stored runs.
  */
 import { defined, type Json } from '../../base/json.ts';
 import { type Abilities, listAbilities } from '../../cluster/abilities.ts';
@@ -27,17 +25,15 @@ import {
   type FaultLedger,
   type FaultPlan,
 } from '../../cluster/fault.ts';
-import { createRandom } from '../../base/random.ts';
 import { messageOf } from '../../base/errors.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { SKIPPED } from '../../history/faults.ts';
-import { NANOS_PER_MS, type Time } from '../../base/time.ts';
-import type { FaultRecord, Hold } from '../../store/results.ts';
+import type { Time } from '../../base/time.ts';
+import type { FaultRecord } from '../../store/results.ts';
 import { FaultLog, type LoggedFault } from './fault-log.ts';
-import type { Pace, PlannedWait } from './pace.ts';
 import { confirmWithRetry, healWithRetry } from './retries.ts';
-import type { GivenFault, ScheduledFault } from './schedule.ts';
-import { describeTrigger } from './triggers.ts';
+import type { GivenFault } from './schedule.ts';
+import { type Trigger, describeTrigger } from './triggers.ts';
 
 /** The abilities of a runtime that end a node's process. A fault that needs any of them kills its nodes. */
 const FATAL_ABILITIES = listAbilities('fatal');
@@ -50,13 +46,15 @@ export interface NemesisOutcome {
 
 /** The part of a family that the nemesis uses. */
 export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
-  Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers' | 'plan'>>;
-/**
- * The part of a scheduled fault that the nemesis uses. The schedule's generator decides when a fault begins and ends.
- */
-export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
-  Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger' | 'standIn'>> &
-  PlannedWait;
+  Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers'>>;
+
+export interface PlannedFault {
+  /** A number that is unique within the run. */
+  readonly id: number;
+  readonly plan: FaultPlan;
+  /** The event that the fault has waited for. */
+  readonly trigger?: Trigger | undefined;
+}
 
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 
@@ -64,6 +62,8 @@ type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 interface ActiveFault {
   readonly fault: Fault;
   readonly logged: LoggedFault;
+  /** Whether the caller is waiting to heal the fault. */
+  isEnding?: boolean;
   /** Resolves when the background probe has ended, and never rejects. Absent if the fault has no such probe. */
   backgroundProbe?: Promise<void>;
   /** Whether the fault's end has come, but its healing must wait until no other fault is active (`Fault.needsCalm`). */
@@ -72,7 +72,6 @@ interface ActiveFault {
 
 export interface NemesisOptions {
   readonly families: readonly NemesisFamily[];
-  readonly schedule: readonly PlannedFault[];
   readonly ledger: FaultLedger;
   /** The test's clock. */
   readonly time: Time;
@@ -80,7 +79,7 @@ export interface NemesisOptions {
   readonly abilities: Abilities;
   /** Returns the abilities that the cluster has turned out to lack. Faults that need them are skipped. */
   readonly lacks?: () => Cluster['lacks'];
-  /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
+  /** Whether the nemesis goes on with other faults while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean | undefined;
   /** Whether the cluster has only one node. Faults that need a second node are then skipped. */
   readonly isSingleNode?: () => boolean;
@@ -92,24 +91,12 @@ export interface NemesisOptions {
     nodes: readonly string[],
     restarts: (fault: FaultRecord) => boolean,
   ) => string | undefined;
-  /** Moves the planned times while faults wait for failovers. If absent, the planned times hold. */
-  readonly pace?: Pick<Pace, 'whySkip' | 'toLatestNs'>;
-  /** Whether no node has been seen to lead. A fault of the leader then hits the node that its `standIn` names. */
-  readonly isLeaderless?: () => boolean;
-  /**
-   * Called when a fault has taken effect. If the fault is held until a failover, `report` adds the outcome to its
-   * record.
-   */
-  readonly onInjected?: (fault: PlannedFault, record: FaultRecord, report: (hold: Hold) => void) => void;
-  /** Called when the healing of a fault begins. */
-  readonly onHealing?: (record: FaultRecord) => void;
   /** Called when a record is new or has changed, with its index in `records`. */
   readonly onRecordChanged?: (index: number, record: FaultRecord) => void;
 }
 
 export class Nemesis {
   readonly #families: ReadonlyMap<string, KnownFamily>;
-  readonly #schedule: Map<number, PlannedFault>;
   readonly #options: NemesisOptions;
   /** The faults that have begun and are not healed yet, by their id. */
   readonly #active = new Map<number, ActiveFault>();
@@ -117,12 +104,9 @@ export class Nemesis {
   readonly #failures: string[] = [];
   /** The probes that are running in the background, by their fault's id. */
   readonly #runningProbes = new Map<number, { hadOtherOperations: boolean }>();
-  #probingFamilies: readonly string[] = [];
-  #onProbeEnded: (() => void) | undefined;
 
   constructor(options: NemesisOptions) {
     this.#families = new Map(options.families.map((family) => [family.name, { needs: [], ...family }]));
-    this.#schedule = new Map(options.schedule.map((fault) => [fault.id, fault]));
     this.#options = options;
     this.#log = new FaultLog(options.onRecordChanged);
   }
@@ -147,56 +131,38 @@ export class Nemesis {
     return [...this.#active.values()].map(({ fault }) => fault.description);
   }
 
-  /** The families whose latest fault is being confirmed in the background. Each change gives a new array. */
-  get probing(): readonly string[] {
-    return this.#probingFamilies;
-  }
-
-  isProbing(id: number): boolean {
-    return this.#runningProbes.has(id);
-  }
-
-  /** Calls `wake` whenever a family leaves `probing`, until the next call of this method. */
-  listen(wake: () => void): void {
-    this.#onProbeEnded = wake;
-  }
-
-  /** Whether the fault with this id is active, confirmed by a probe. */
-  isConfirmed(id: number): boolean {
-    return this.#active.get(id)?.logged.record.confirmed === true;
-  }
-
-  /** The operations that heal the active faults, the newest first. */
-  get healingOperations(): { readonly f: string; readonly id: number }[] {
-    return [...this.#active].map(([id, { logged }]) => ({ f: `stop-${logged.record.family}`, id })).reverse();
-  }
-
   /**
-   * Adds a fault that the schedule does not have, or replaces the plan of the fault with `scheduledId`. Returns the
-   * fault's id, for `perform`.
+   * Injects the fault, and confirms it. Never rejects.
+   *
+   * @param onInjected called as soon as the fault has taken effect, and not for a fault that is skipped
    */
-  add(plan: FaultPlan, scheduledId?: number, wait?: PlannedWait): number {
-    const id = scheduledId ?? this.#findUnusedId();
-    this.#schedule.set(id, { id, plan, ...wait });
-    return id;
+  start(planned: PlannedFault, onInjected?: (logged: LoggedFault) => void): Promise<NemesisOutcome> {
+    return this.#perform(planned.id, `start-${planned.plan.family}`, () => this.#start(planned, onInjected));
   }
 
-  #findUnusedId(): number {
-    return this.#schedule.keys().reduce((unusedId, id) => Math.max(unusedId, id + 1), 0);
+  /** Resolves when the fault's probe has ended, so that the fault can be healed. */
+  async awaitProbe(id: number): Promise<void> {
+    const active = this.#active.get(id);
+    if (active !== undefined) active.isEnding = true;
+    await active?.backgroundProbe;
   }
 
-  /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
-  async perform(f: string, id: number): Promise<NemesisOutcome> {
-    const backgroundProbe = this.#active.get(id)?.backgroundProbe;
-    if (backgroundProbe !== undefined) await backgroundProbe;
+  /** Heals the fault, and confirms its end. Never rejects. */
+  async stop({ id, plan }: PlannedFault): Promise<NemesisOutcome> {
+    await this.awaitProbe(id);
+    return this.#perform(id, `stop-${plan.family}`, async () => {
+      const outcome = await this.#stop(id);
+      for (const [otherId, { isOverdue }] of this.#active) if (isOverdue) await this.#stop(otherId);
+      return outcome;
+    });
+  }
+
+  async #perform(id: number, f: string, act: () => Promise<NemesisOutcome>): Promise<NemesisOutcome> {
     this.#disturbOtherProbes(id);
     const activeBefore = [...this.#active.values()];
     this.#attributeLostBytes(activeBefore);
     try {
-      if (f.startsWith('start-')) return await this.#start(id);
-      const outcome = await this.#stop(id);
-      for (const [otherId, { isOverdue }] of this.#active) if (isOverdue) await this.#stop(otherId);
-      return outcome;
+      return await act();
     } catch (error) {
       this.#failures.push(`${f} failed: ${messageOf(error)}`);
       return { value: null, error: messageOf(error) };
@@ -235,13 +201,12 @@ export class Nemesis {
     }
   }
 
-  async #start(id: number): Promise<NemesisOutcome> {
-    const { ledger, time, probesAside, onInjected } = this.#options;
+  async #start(scheduled: PlannedFault, onInjected?: (logged: LoggedFault) => void): Promise<NemesisOutcome> {
+    const { ledger, time, probesAside } = this.#options;
 
     // Aim.
-    const scheduled = this.#applyStandIn(this.#schedule.get(id));
-    const family = scheduled && this.#families.get(scheduled.plan.family);
-    if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
+    const family = this.#families.get(scheduled.plan.family);
+    if (family === undefined) return skip(`there is no fault type ${scheduled.plan.family}`);
     const reasonNotToAim = this.#whyNotAim(scheduled, family);
     if (reasonNotToAim !== undefined) return skip(reasonNotToAim);
     const aimResult = await family.aim(scheduled.plan, ledger);
@@ -258,39 +223,29 @@ export class Nemesis {
     let effectiveSinceNs: number | undefined;
     await fault.inject(() => (effectiveSinceNs = time.now()));
     logged.markInjected(effectiveSinceNs ?? time.now());
-    onInjected?.(scheduled, logged.record, (hold) => logged.addHold(hold));
+    onInjected?.(logged);
 
     // Confirm.
     if (isArmed(fault)) {
       logged.markArmed();
       return { value: `${fault.description} (armed)` };
     }
-    const probing = confirmWithRetry(fault, () => this.#isBeforeEnd(scheduled, logged.record));
-    if (probesAside === true && family.name !== PROGRESS) {
-      active.backgroundProbe = this.#confirmInBackground(id, logged, probing, hadOtherCrashes);
-      return { value: `${fault.description} (injected)` };
-    }
-    const probe = await probing;
-    logged.addFirstProbe(probe, { hadOtherCrashes: hadOtherCrashes(), hadOtherOperations: false });
-    return { value: `${fault.description} (${describeConfirmation(logged.record)})` };
-  }
-
-  /** If a fault of the leader has no leader to hit, returns a plan for the node that its `standIn` names. */
-  #applyStandIn(scheduled: PlannedFault | undefined): PlannedFault | undefined {
-    if (scheduled?.standIn === undefined || scheduled.plan.kind !== 'leader') return scheduled;
-    if (this.#options.isLeaderless?.() !== true) return scheduled;
-    const members = this.#options.ledger.members();
-    const node = members[scheduled.standIn % members.length];
-    const plan = this.#families.get(scheduled.plan.family)?.plan?.(node, members, createRandom(node));
-    return { ...scheduled, plan: plan ?? scheduled.plan };
+    const probing = this.#confirm(scheduled.id, active, hadOtherCrashes);
+    const mayGoOn = probesAside === true && family.name !== PROGRESS;
+    // The simulator's record confirms most faults at once.
+    await (mayGoOn ? Promise.race([probing, time.sleep(0)]) : probing);
+    if (!this.#runningProbes.has(scheduled.id))
+      return { value: `${fault.description} (${describeConfirmation(logged.record)})` };
+    active.backgroundProbe = probing;
+    return { value: `${fault.description} (injected)` };
   }
 
   /** Returns a reason to skip the fault whichever nodes it would hit, or undefined if there is none. */
   #whyNotAim(scheduled: PlannedFault, family: KnownFamily): string | undefined {
-    const { isSingleNode, lacks, pace } = this.#options;
+    const { isSingleNode, lacks } = this.#options;
     const { kind } = scheduled.plan;
     if (isSingleNode?.() === true && needsPeers(family, kind)) return 'this fault needs at least two nodes';
-    return findLack(family, kind, lacks?.()) ?? pace?.whySkip(scheduled);
+    return findLack(family, kind, lacks?.());
   }
 
   /** Returns a reason to spare the nodes at which the fault is aimed, or undefined if there is none. */
@@ -312,7 +267,11 @@ export class Nemesis {
     });
     const start = this.#options.time.now();
     const fields = { family: family.name, kind: plan.kind, description, nodes, ...optionalFields, start };
-    const active = { fault, logged: this.#log.add(fields, fault.named ?? plan), isOverdue: false };
+    const active: ActiveFault = {
+      fault,
+      logged: this.#log.add(fields, fault.named ?? plan),
+      isOverdue: false,
+    };
     this.#active.set(id, active);
     active.logged.publish();
     return active;
@@ -328,33 +287,16 @@ export class Nemesis {
     return () => fault.effect?.stops !== true && ledger.upheavals() > upheavalsBefore;
   }
 
-  /** Whether the fault's healing is not due yet. A fault without a planned end lasts until someone heals it. */
-  #isBeforeEnd({ start = 0, end = Infinity, trigger }: PlannedFault, record: FaultRecord): boolean {
-    const { time, pace } = this.#options;
-    // A fault with a trigger keeps its length, whenever it begins.
-    const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
-    return time.now() < (pace?.toLatestNs(endNs) ?? endNs);
-  }
-
-  async #confirmInBackground(
-    id: number,
-    logged: LoggedFault,
-    probing: Promise<Confirmation>,
-    hadOtherCrashes: () => boolean,
-  ): Promise<void> {
-    const { family } = logged.record;
+  async #confirm(id: number, active: ActiveFault, hadOtherCrashes: () => boolean): Promise<void> {
     const running = { hadOtherOperations: false };
     this.#runningProbes.set(id, running);
-    this.#probingFamilies = [...this.#probingFamilies, family];
     try {
-      const probe = await probing;
-      logged.addFirstProbe(probe, { ...running, hadOtherCrashes: hadOtherCrashes() });
+      const probe = await confirmWithRetry(active.fault, () => active.isEnding !== true);
+      active.logged.addFirstProbe(probe, { ...running, hadOtherCrashes: hadOtherCrashes() });
     } catch (error) {
-      this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
+      this.#failures.push(`start-${active.logged.record.family} failed: ${messageOf(error)}`);
     }
     this.#runningProbes.delete(id);
-    this.#probingFamilies = this.#probingFamilies.filter((name) => name !== family);
-    this.#onProbeEnded?.();
   }
 
   /** The nemesis is acting on the fault with this id, which excuses a failure of any other fault's running probe. */
@@ -365,7 +307,7 @@ export class Nemesis {
 
   /** Heals the fault, and confirms its end. A fault that is still unconfirmed first gets a last chance to show. */
   async #stop(id: number): Promise<NemesisOutcome> {
-    const { time, onHealing } = this.#options;
+    const { time } = this.#options;
     const active = this.#active.get(id);
     if (active === undefined) return { value: 'nothing to heal' };
     const { fault, logged } = active;
@@ -374,7 +316,6 @@ export class Nemesis {
 
     if (!logged.record.confirmed) await (isArmed(fault) ? concludeArmed(active) : probeAgain(active));
     const begunNs = time.now();
-    onHealing?.(logged.record);
     const probe = await healWithRetry(fault);
     this.#active.delete(id);
     logged.markHealed(probe, { begunNs, endedNs: time.now() });

@@ -21,9 +21,8 @@ import {
   type FaultEnvironment,
   type NemesisPart,
 } from './nemesis-spec.ts';
-import { untilEventShape } from './pace.ts';
 import { findDefaults, mergeParameters, type GivenFault } from './schedule.ts';
-import { triggerShape } from './triggers.ts';
+import { triggerShape, untilShape } from './triggers.ts';
 
 const DURATION_ERROR = 'expected milliseconds, or a duration such as "1.5s"';
 
@@ -40,7 +39,7 @@ const faultShape = z
     parameters: z.json().exactOptional(),
     start: durationShape.exactOptional(),
     trigger: triggerShape.exactOptional(),
-    until: untilEventShape.exactOptional(),
+    until: untilShape.shape.event.exactOptional(),
     end: durationShape.exactOptional(),
     lastsMs: durationShape.exactOptional(),
   } satisfies FieldShapes<GivenFault>)

@@ -1,6 +1,6 @@
 /**
  * Makes the fault *schedule* of a run: which fault begins and ends when. The planner (harness/plan) and the strategies
- * of searches call this file before the run, and schedule-generator.ts plays the result. So the same seed gives the
+ * of searches call this file before the run, and script/compile.ts turns the result into a script. So the same seed gives the
  * same faults at the same offsets on a machine of any speed. A user may give the faults instead, and the seed then
  * decides only what the user has left open. The last two functions list the steps and the families of a schedule.
  *
@@ -16,9 +16,8 @@ import { LIMITS, withinLimit } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { findFamily, type NemesisPart } from './nemesis-spec.ts';
-import type { Until } from './pace.ts';
 import type { TestPlan } from '../../store/results.ts';
-import type { Trigger } from './triggers.ts';
+import type { Trigger, Until } from './triggers.ts';
 
 /** A fault with its times, in milliseconds since the start of the test. */
 export interface ScheduledFault {
@@ -35,8 +34,8 @@ export interface ScheduledFault {
   /** For the kind `leader`: which member gets the fault if no leader is found, as an index into the members. */
   readonly standIn?: number;
   /**
-   * Set to true to keep the fault's duration if the nemesis injects it late. Later faults of the same type then move
-   * too. Otherwise, a fault that begins after its planned end is healed at once.
+   * Set to true to keep the fault's duration if the nemesis injects it late. All later faults then move too.
+   * Otherwise, a fault that begins after its planned end is healed at once.
    */
   readonly keepsLength?: boolean;
   /** In a run in steps: set to true to hit the planned nodes, whichever node the step attacks. */

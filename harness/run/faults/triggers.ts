@@ -1,7 +1,7 @@
 /**
  * *Triggers* are events that start a fault in place of a time: a number of client operations has ended, the leader has
  * changed, or a node program has passed a named *fail point* in its code. Users write them in schedule files.
- * This file defines and describes triggers, and trigger-watch.ts watches for their events during a run.
+ * drive/loop/triggers.ts waits for them during a run. A fault's `until` is the event at which it ends.
  */
 import { z } from 'zod';
 
@@ -32,6 +32,16 @@ export const triggerShape = z.union(
  * - `point`: nodes passed the fail point `nth` times, all nodes together or this `node`, which may be `leader`.
  */
 export type Trigger = z.infer<typeof triggerShape>;
+
+export const untilShape = z.strictObject({
+  /**
+   * `failover`: each common operation has succeeded at the nodes that the fault spares, and if the fault has hit the
+   * leader, another node leads. `new-leader`: another node leads, but may not have served yet.
+   */
+  event: z.enum(['failover', 'new-leader']),
+});
+
+export type Until = z.infer<typeof untilShape>;
 
 /** Describes a trigger for reports, as in "after 100 operations" or "50 ms after time 2 of a new leader". */
 export function describeTrigger(trigger: Trigger): string {

@@ -16,7 +16,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
-import type { History } from '../../history/operation.ts';
+import type { History, Operation } from '../../history/operation.ts';
+import { PROGRESS, PROGRESS_STOP } from '../../history/progress.ts';
 import { findAudit, waitsIn } from '../../history/recovery.ts';
 import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
 import { listRecordedOperations } from '../operations.ts';
@@ -64,9 +65,7 @@ export function withRecordedOperations(scenario: Scenario, history: History): Sc
   const {
     stallMs: _stallMs,
     toleratedMs: _toleratedMs,
-    overtimes: _overtimes,
     recoveryLimitMs: _recoveryLimitMs,
-    awaitsInjections: _awaitsInjections,
     steps: _steps,
     ...fixed
   } = withoutGenerator(withRecordedAudit(scenario, history));
@@ -74,72 +73,50 @@ export function withRecordedOperations(scenario: Scenario, history: History): Sc
   if (findFailedStart(history) !== undefined)
     return { ...fixed, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
 
-  const { endNs, hasMoved } = findEndOfWorkload(scenario, history);
+  const endNs = findEndOfWorkloadNs(scenario, history);
   const recorded = listRecordedOperations(history, scenario.concurrency, endNs);
   // If the scenario had a list that ended early, the final operations may have begun before `endNs`. They must not join
   // the list: shrinking would move them into a fault, or ahead of the time that the system gets to settle.
   const operations =
     scenario.operations === undefined ? recorded : recorded.slice(0, scenario.operations.length);
-  if (!hasMoved) return { ...fixed, operations };
+  if (!mayWait(scenario)) return { ...fixed, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   return { ...fixed, timeLimitMs, faults: listRecordedFaults(scenario, history, timeLimitMs), operations };
 }
 
-/**
- * Finds the time at which the workload's ordinary operations ended in the history. `hasMoved` is true if a wait may
- * have moved that time, and the faults, away from what the scenario says.
- */
-function findEndOfWorkload(scenario: Scenario, history: History): { endNs: number; hasMoved: boolean } {
-  const lastRecoveryWait = waitsIn(history).at(-1);
-  if (lastRecoveryWait !== undefined)
-    return { endNs: Math.max(lastRecoveryWait.time, lastRecoveryWait.value.limit), hasMoved: true };
-
-  const delayNs = findFirstFaultDelayNs(scenario, history);
-  // A run in steps has no planned end.
-  const plannedEndNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
-  if (!hasFaultsThatWait(scenario)) return { endNs: plannedEndNs, hasMoved: delayNs !== 0 };
-  return { endNs: Math.max(plannedEndNs, findEndAfterWaitsNs(scenario, history)), hasMoved: true };
+/** Whether the times of the faults depend on events in the run, such as a failover or the end of an injection. */
+function mayWait({ steps, recoveryLimitMs = 0, faults }: Scenario): boolean {
+  const waits = ({ until, trigger, keepsLength }: ScheduledFault): boolean =>
+    Boolean(until ?? trigger ?? keepsLength);
+  return steps !== undefined || recoveryLimitMs > 0 || faults.some(waits);
 }
 
-/** For a run whose faults have waited, but that has no wait for recovery: the time just after the workload's end. */
-function findEndAfterWaitsNs({ recoveryLimitMs = 0 }: Scenario, history: History): number {
+/** The time just after the workload's ordinary operations ended in the history. */
+function findEndOfWorkloadNs(scenario: Scenario, history: History): number {
+  const lastWait = waitsIn(history).at(-1);
+  const hasBegunFaults = listRequestedFaults(history).some(({ family }) => family !== PROGRESS);
+  // A run in steps has no planned end.
+  const plannedNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS : 0;
+  if (!mayWait(scenario) || (!hasBegunFaults && lastWait === undefined && plannedNs > 0)) return plannedNs;
+  if (lastWait !== undefined) return Math.max(lastWait.time, lastWait.value.limit);
   // A run with a recovery limit ends its workload with a wait for recovery. This run has none, so it was stopped early,
   // and has no final operations. In any other run, the final operations follow the last healing of a fault.
-  const wasStoppedEarly = recoveryLimitMs > 0;
-  const lastEntry = wasStoppedEarly ? history.at(-1) : history.findLast(({ f }) => f.startsWith('stop-'));
-  return (lastEntry?.time ?? 0) + 1;
+  const isLast = ({ f }: Operation): boolean =>
+    (scenario.recoveryLimitMs ?? 0) > 0 || (f.startsWith('stop-') && f !== PROGRESS_STOP);
+  return Math.max(plannedNs, (history.findLast(isLast)?.time ?? 0) + 1);
 }
-
-/** Whether the times of the faults depend on events in the run, such as a failover or the end of an injection. */
-function hasFaultsThatWait({ steps, awaitsInjections, faults }: Scenario): boolean {
-  return steps !== undefined || awaitsInjections === true || faults.some(({ until }) => until !== undefined);
-}
-
-/** On real nodes, a fault can begin this late without having waited for anything. */
-const FAULT_JITTER_NS = 100 * NANOS_PER_MS;
 
 /**
- * With `stallMs`, the faults wait until the system has responded for the first time. Returns how long they waited. In a
- * run that stopped early, the only trace of that wait is that the first fault began late.
+ * The scenario's faults that the nemesis was asked for, with their actual times and aims. None ends after the limit. A
+ * fault that was skipped stays, because the attempt takes time, and so shifts the rest of the run.
  */
-function findFirstFaultDelayNs({ faults, stallMs }: Scenario, history: History): number {
-  const recorded = listRequestedFaults(history).at(0);
-  if (stallMs === undefined || recorded === undefined) return 0;
-  const planned = faults.find(({ id, trigger }) => id === recorded.id && trigger === undefined);
-  if (planned === undefined) return 0;
-  const delayNs = recorded.start - planned.start * NANOS_PER_MS;
-  return delayNs > FAULT_JITTER_NS ? delayNs : 0;
-}
-
-/** Returns the scenario's faults that began in the history, with their actual times. None ends after `timeLimitMs`. */
 function listRecordedFaults(scenario: Scenario, history: History, timeLimitMs: number): ScheduledFault[] {
-  const spansById = new Map(faultSpans(history).map((span) => [span.id, span]));
-  return scenario.faults.flatMap(({ id, plan, standIn }) => {
-    const { start: startNs, stop: stopNs = Infinity, parameters = null } = spansById.get(id) ?? {};
-    if (startNs === undefined) return [];
-    const end = Math.min(stopNs / NANOS_PER_MS, timeLimitMs);
-    // A run in steps has chosen the fault's nodes itself, and the history has that choice.
-    const recordedPlan = scenario.steps === undefined ? plan : { ...plan, parameters };
-    return [{ id, start: startNs / NANOS_PER_MS, end, ...defined({ standIn }), plan: recordedPlan }];
+  const faultsById = new Map(scenario.faults.map((fault) => [fault.id, fault]));
+  return listRequestedFaults(history).flatMap(({ id, kind, parameters, start, stop }) => {
+    const { plan, standIn } = faultsById.get(id) ?? {};
+    if (plan === undefined) return [];
+    const times = { start: start / NANOS_PER_MS, end: Math.min(stop / NANOS_PER_MS, timeLimitMs) };
+    const aimed = { ...plan, kind: typeof kind === 'string' ? kind : plan.kind, parameters };
+    return [{ id, ...times, ...defined({ standIn }), plan: aimed }];
   });
 }

@@ -15,9 +15,7 @@ import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { ScheduledOperation } from '../operations.ts';
-import { untilShape } from '../faults/pace.ts';
-import { triggerShape } from '../faults/triggers.ts';
-import { runnableRulesShape } from '../../cluster/rules.ts';
+import { triggerShape, untilShape } from '../faults/triggers.ts';
 
 /** A complete description of a run, from which the simulator can repeat it. */
 export interface Scenario extends RunFields {
@@ -57,7 +55,6 @@ const scenarioShape = z.strictObject({
     .exactOptional(),
   concurrency: runFieldShapes.concurrency.max(...atMost(LIMITS.clients)),
   rate: z.number().positive().exactOptional(),
-  rules: runnableRulesShape.exactOptional(),
   timeLimitMs: milliseconds.max(...atMost(LIMITS.duration)),
   operationTimeoutMs: milliseconds,
   settings: z.custom<JsonObject>(

@@ -31,11 +31,6 @@ export interface WorkloadOptions {
    * search has time for only a few runs there.
    */
   readonly varies?: boolean | undefined;
-  /**
-   * True if operations that the system refuses should not count towards a key's number of operations. A search in steps
-   * sets it, so that the same keys are still in use after a failover.
-   */
-  readonly sparesKeys?: boolean | undefined;
   /** True outside the simulator. Runs take real time there, so a generator should not leave rare cases to chance. */
   readonly isReal?: boolean | undefined;
 }

@@ -27,7 +27,7 @@ export class SimHost implements Host {
   readonly sent: NetworkHost['sent'];
   readonly id: string;
   readonly random: Random;
-  readonly momentRandom: MomentRandom | undefined;
+  readonly momentRandom: MomentRandom;
   readonly handles = new Set<object>();
   readonly cleanups = new Set<() => void>();
   hasEnded = false;
@@ -47,7 +47,7 @@ export class SimHost implements Host {
     this.#subject = subjectOf(id);
     this.#bornNs = world.now;
     this.random = world.random(`host/${id}/${world.now}`);
-    this.momentRandom = world.hasStableDraws ? world.place(`math/${id}`) : undefined;
+    this.momentRandom = world.place(`math/${id}`);
   }
 
   wall(): number {

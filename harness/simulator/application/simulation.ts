@@ -66,16 +66,16 @@ export class Simulation {
   };
 
   /** Throws a UsageError if the plan's simulator settings are invalid. */
-  constructor(plan: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings' | 'rules'>) {
+  constructor(plan: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings'>) {
     const { seed, nodes, settings } = plan;
     installBuiltins();
     installNetwork();
     this.settings = parseSettings(settings);
-    this.world = new World(seed, plan);
+    this.world = new World(seed);
     this.time = this.world.time;
     // These two settings are for datagrams. TCP hides them, so the pings must not suffer them either.
     this.#network = new SimNetwork(this.world, nodes, { ...this.settings, loss: 0, duplicates: 0 });
-    this.record = this.#network.createRecord(plan);
+    this.record = this.#network.createRecord();
     this.tcp = new SimTcp(new Routes(this.world, this.#network, this.settings), nodes);
     this.harness = new SimHost({ id: HARNESS, world: this.world, tcp: this.tcp });
     this.harness.cleanups.add(holdStackLimit());

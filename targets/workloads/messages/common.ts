@@ -70,7 +70,7 @@ export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settle
  * aside for reads, and allows any number of unknown outcomes: these checkers need neither.
  */
 export function onTwoKeys(options: WorkloadOptions, operations: Generator): Generator {
-  const onOneKey = limitKeyLife(options, OPERATIONS_PER_KEY, operations);
+  const onOneKey = limitKeyLife(OPERATIONS_PER_KEY, operations);
   return concurrentKeys(
     Math.ceil(options.concurrency / 2),
     (index) => index,

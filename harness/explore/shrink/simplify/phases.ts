@@ -7,7 +7,7 @@
  * have nothing to judge once the bug is fixed. They become fewer along with the keys and clients, and
  * ../make-explicit.ts lists them for the other passes if the failing checker allows that.
  */
-import { plansRemoval, withoutRemoval } from '../../../run/phases/audit/plan.ts';
+import { plansRemoval, withoutRemoval } from '../../../run/drive/closing/plan.ts';
 import { withoutAudit } from '../../../run/repro/scenario.ts';
 import type { Pass } from './pass.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import { isError } from '../../../../harness/history/errors.ts';
-import { Stalls } from '../../../../harness/history/stalls.ts';
+import { Stalls } from '../../../../harness/history/service/stalls.ts';
 
 /** Follows one call a second for `seconds`, each beside a read that succeeds. Returns the stalled functions. */
 function stalledAfter(seconds: number, f: string, type: Operation['type'], mayFail?: string[]) {

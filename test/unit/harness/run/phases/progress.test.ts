@@ -10,7 +10,7 @@ import { unhealthyIn } from '../../../../../harness/history/recovery.ts';
 import { memoryRecorder } from '../../../../../harness/history/recorder.ts';
 import { drive } from '../../../../../harness/run/drive/drive.ts';
 import type { DriveOutcome } from '../../../../../harness/run/drive/request.ts';
-import { planProgress } from '../../../../../harness/run/phases/progress.ts';
+import { planProgress } from '../../../../../harness/run/drive/closing/plan.ts';
 import type { TestPlan } from '../../../../../harness/store/results.ts';
 import type { Claim } from '../../../../../harness/run/target/claim.ts';
 import { defineTarget } from '../../../../../harness/run/target/define-target.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import type { Wait } from '../../../../../harness/history/recovery.ts';
-import { Recovery } from '../../../../../harness/run/phases/recovery.ts';
+import { Recovery } from '../../../../../harness/run/drive/closing/plan.ts';
 import type { FaultRecord, TestPlan } from '../../../../../harness/store/results.ts';
 
 const SECOND = 1e9;

@@ -1,0 +1,206 @@
+/**
+ * The *record of service*: what has worked and what keeps failing, by operation, node and key (tally.ts). Whoever asks
+ * whether the system serves asks this record: the waits for a failover or a recovery, the audit, and the verdict. It is
+ * a function of the history alone, so `splitbrain check` builds the same record from a stored run.
+ */
+import {
+  Answers,
+  describeErrorKind,
+  describeErrorMessage,
+  isError,
+  isRefusal,
+  isRefused,
+} from '../errors.ts';
+import { type Operation, type ProcessId, isClient } from '../operation.ts';
+import { isRead } from '../reads.ts';
+import { FaultState } from './fault-state.ts';
+import { NormalRefusals } from './normal-refusals.ts';
+import { Activity, type Call, KeyTally, NodeTally, type Streak, Tally, toKeyId } from './tally.ts';
+
+/** Operations that may fail in any workload: their success depends on luck and on the other operations. */
+const MAY_FAIL = ['cas', 'dequeue'];
+
+/** A streak of one activity, or of all operations together, with the time of the success that has ended it. */
+export interface EndedStreak {
+  readonly tally: Tally;
+  readonly streak: Streak;
+  readonly endedNs: number;
+}
+
+export class ServiceRecord {
+  /** The operations, by their `f`, that even a healthy node may refuse. */
+  readonly mayFail: readonly string[];
+  readonly total = new Tally();
+  readonly activities: Activity[] = [];
+  /** The invocations that have not ended. */
+  readonly open = new Map<ProcessId, Operation>();
+  readonly endedStreaks: EndedStreak[] = [];
+  /** Each node's successes before the first fault, and since a fault of the script was last healed. */
+  readonly nodes = new Map<string, { before: number; after: number }>();
+  readonly faults = new FaultState();
+  readonly answers: Answers;
+  firstSuccessNs = Infinity;
+  readonly #normalRefusals = new NormalRefusals();
+  readonly #windows = new Set<ServiceRecord>();
+  #accepts: ((call: Call) => boolean) | undefined;
+
+  /** @param mayFail the workload's list of that name */
+  constructor(mayFail: readonly string[] = [], answers = new Answers()) {
+    this.mayFail = [...MAY_FAIL, ...mayFail];
+    this.answers = answers;
+  }
+
+  /** Returns a *window*: a record of only the accepted calls that begin from now on. It grows until it is disposed. */
+  openWindow(accepts?: (call: Call) => boolean): ServiceRecord & Disposable {
+    const window = new ServiceRecord(this.mayFail, this.answers);
+    window.#accepts = accepts;
+    this.#windows.add(window);
+    return Object.assign(window, { [Symbol.dispose]: () => void this.#windows.delete(window) });
+  }
+
+  findActivity(invoke: Pick<Operation, 'f' | 'value'>): Activity | undefined {
+    const isReadOnly = isRead(invoke);
+    return this.activities.find((activity) => activity.f === invoke.f && activity.isRead === isReadOnly);
+  }
+
+  /** The tally of each activity on this key. */
+  listOnKey(key: Operation['key']): KeyTally[] {
+    const keyId = toKeyId(key);
+    return this.activities.flatMap(({ keys }) => keys.get(keyId) ?? []);
+  }
+
+  /** Whether the system has processed the operation: it has succeeded, or is a refused `mayFail` operation. */
+  isServed(completion: Operation): boolean {
+    return completion.type === 'ok' || (isRefused(completion) && this.mayFail.includes(completion.f));
+  }
+
+  /** Whether the refusal comes from the data and not from a fault, as when a shop is sold out. */
+  isNormalRefusal(failure: Operation): boolean {
+    const activities = this.activities.values().filter(({ f }) => f === failure.f);
+    return this.#normalRefusals.has(
+      failure,
+      activities.flatMap(({ keys }) => keys.values()),
+    );
+  }
+
+  /** Takes each entry of the history, and what the audit does outside the history. */
+  add(entry: Operation): void {
+    if (!isClient(entry)) return this.#addEvent(entry);
+    for (const window of this.#windows) window.add(entry);
+    if (entry.type === 'invoke') {
+      this.open.set(entry.process, entry);
+      this.#getActivity(entry).invokedNs = entry.time;
+      return;
+    }
+    const invoke = this.open.get(entry.process);
+    if (invoke === undefined) return;
+    this.open.delete(entry.process);
+    const isFaultFree = invoke.time >= this.faults.changedNs && this.faults.isFaultFree;
+    const call = { invoke, completion: entry, isFaultFree };
+    if (this.#accepts?.(call) ?? true) this.#addCall(call);
+  }
+
+  #addEvent(entry: Operation): void {
+    const { hasHadFault, healedNs } = this.faults;
+    this.answers.add(entry);
+    this.faults.add(entry);
+    if (this.faults.healedNs !== healedNs) for (const counts of this.nodes.values()) counts.after = 0;
+    // Failures after the first fault say nothing about the nodes' roles.
+    if (this.faults.hasHadFault && !hasHadFault)
+      for (const activity of this.activities)
+        activity.hasRoles = activity.keys.values().some((key) => key.hasNodeThatOnlyFails);
+  }
+
+  #addCall(call: Call): void {
+    const { invoke, completion } = call;
+    const { node } = completion;
+    const activity = this.#getActivity(invoke);
+    const key = activity.keys.getOrInsertComputed(toKeyId(invoke.key), () => new KeyTally(invoke.key));
+    const overall = [this.total, activity];
+    const onKey = node === undefined ? [key] : [key, key.nodes.getOrInsertComputed(node, () => new Tally())];
+    const onNode =
+      node === undefined ? [] : [activity.nodes.getOrInsertComputed(node, () => new NodeTally())];
+    if (node !== undefined) this.nodes.getOrInsertComputed(node, () => ({ before: 0, after: 0 }));
+    activity.calls++;
+    if (isRefusal(completion)) activity.refusals.push(completion);
+
+    const isAnswer = this.answers.has(completion);
+    const isServed = this.isServed(completion);
+    for (const tally of onNode) {
+      tally.triedNs = completion.time;
+      // A refusal that is not known to be normal may or may not show a problem.
+      if (isServed || isAnswer || !isRefusal(completion)) tally.addAttempt(call, isServed || isAnswer);
+    }
+    if (completion.type === 'ok') this.#addAcknowledgement(call, activity, key);
+    if (completion.type === 'ok' || isAnswer) this.#addSuccess(call, overall, onNode);
+    // A follower refuses a `mayFail` operation too, so such a refusal neither begins nor ends a stall.
+    else if (isError(completion) || !this.mayFail.includes(invoke.f)) this.#addFailure(call, overall);
+
+    if (isServed) {
+      if (key.failing !== undefined) this.#normalRefusals.addEndedSeries(key.failing);
+      for (const tally of [activity, ...onKey, ...onNode]) tally.served = invoke;
+      for (const tally of [...onKey, ...onNode]) tally.addResponse(call);
+      return;
+    }
+    if (isRefused(completion) && this.#isUnrelatedToFaults(key)) this.#normalRefusals.add(completion);
+    // A key can be stuck behind a refusal that is otherwise normal, such as "locked".
+    this.#addFailure(call, isAnswer ? onKey : [...onKey, ...onNode]);
+  }
+
+  #addAcknowledgement(
+    { completion: { node, time }, isFaultFree }: Call,
+    activity: Activity,
+    key: KeyTally,
+  ): void {
+    this.firstSuccessNs = Math.min(this.firstSuccessNs, time);
+    key.firstServedNs ??= time;
+    key.successes++;
+    if (node === undefined) return;
+    if (isFaultFree) activity.addFaultFreeSuccess(key, node, this.faults.changedNs);
+    activity.servingNode = node;
+    const counts = this.nodes.get(node);
+    if (counts !== undefined) counts[this.faults.hasHadFault ? 'after' : 'before']++;
+  }
+
+  #addSuccess(call: Call, overall: readonly Tally[], onNode: readonly Tally[]): void {
+    for (const tally of overall)
+      if (tally.failing)
+        this.endedStreaks.push({ tally, streak: tally.failing, endedNs: call.completion.time });
+    for (const tally of [...overall, ...onNode]) {
+      tally.successes++;
+      tally.addResponse(call);
+    }
+  }
+
+  #addFailure(call: Call, tallies: readonly Tally[]): void {
+    const { hasHadFault, changedNs } = this.faults;
+    const error = {
+      kind: describeErrorKind(call.completion),
+      message: describeErrorMessage(call.completion),
+    };
+    const errors = Number(isError(call.completion));
+    for (const tally of tallies) {
+      tally.errors += errors;
+      tally.addFailure(call, error, hasHadFault ? changedNs : 0);
+    }
+  }
+
+  /**
+   * Whether no fault can explain a refusal of this key: there was no fault yet, or the key has had only normal refusals
+   * since its last success, and no fault has begun or ended since.
+   */
+  #isUnrelatedToFaults({ served, failing }: KeyTally): boolean {
+    const { hasHadFault, changedNs, isFaultFree } = this.faults;
+    if (!hasHadFault) return true;
+    if (served === undefined || served.time < changedNs) return false;
+    return failing === undefined || (isFaultFree && this.#normalRefusals.explains(failing));
+  }
+
+  #getActivity(invoke: Operation): Activity {
+    const known = this.findActivity(invoke);
+    if (known !== undefined) return known;
+    const activity = new Activity(invoke.f, isRead(invoke));
+    this.activities.push(activity);
+    return activity;
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * Chooses the operations that the audit (audit.ts) repeats after the faults, from the record of
+ * service. A *demand* is an operation of the run that must succeed once more: at a given
+ * node if every node serves that operation, and otherwise at any node.
+ *
+ * The audit knows no workload, so it repeats the run's own invocations. Only two kinds must succeed a second time: the
+ * *final reads*, with which the workload reads each key at the end, and the successful operations that the workload
+ * calls `repeatable`. Any other invocation is demanded only if the clients' own attempts have kept failing, and it only
+ * has to stop failing in that way. For example, a second `release` of a lock may be refused, but must not keep timing
+ * out. A copy of a workload with another generator may have values that work only once, so the repeats of its inherited
+ * `repeatable` operations are *tentative*: any response meets them, unless it says that the system is unavailable.
+ */
+import type { Random } from '../../../base/random.ts';
+import { describeErrorKind, isRefused } from '../../../history/errors.ts';
+import type { Operation } from '../../../history/operation.ts';
+import {
+  type Activity,
+  type KeyTally,
+  type Streak,
+  type Tally,
+  toKeyId,
+} from '../../../history/service/tally.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { listRepeatable } from '../../target/define-workload.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { FinalOperations } from './final.ts';
+
+/**
+ * An operation that is not sure to succeed twice is demanded only after this many failures in a row while no fault was
+ * active. `errorAfterSuccess` applies if the operation has succeeded before, and now ends in errors. Otherwise more are
+ * needed: a few refusals in a row are normal, and a workload may send bad values on purpose.
+ */
+const SYMPTOM_FAILURES_MIN = { errorAfterSuccess: 3, otherwise: 10 };
+/**
+ * A demand is required after this many failures in a row while no fault was active. The failures at any node include
+ * the refusals of followers, so more of them are needed.
+ */
+const SUSPECT_FAILURES_MIN = { atOneNode: 1, atAnyNode: 3 };
+
+export interface Demand {
+  /** The record of this kind of operation. */
+  readonly activity: Activity;
+  /** The outcomes so far, on the demand's key, at its node, or both. */
+  readonly tally: Tally;
+  /** The operation to repeat. */
+  readonly invoke: Operation;
+  /** Undefined if any node may serve the operation. */
+  readonly node: NodeId | undefined;
+  /** Whether the operation is a final read. Only such repeats may join the history. */
+  readonly isFinalRead?: boolean;
+  /** Whether any outcome meets the demand, except one that says that the system is unavailable. */
+  readonly isTentative?: boolean;
+  /** The kind of failure that the clients kept getting. If it is present, any other outcome meets the demand. */
+  readonly symptom?: string;
+  /**
+   * An invocation that has succeeded. The audit alternates it with `invoke`, which may fail only because of its value.
+   */
+  readonly successfulInvoke?: Operation | undefined;
+}
+
+/** One kind of operation, narrowed to one key, to one node, or to one key at one node. */
+interface Scope {
+  readonly activity: Activity;
+  readonly tally: Tally | undefined;
+  readonly node?: NodeId | undefined;
+  readonly key?: KeyTally;
+}
+
+/**
+ * Why a scope gets a demand. `required` demands are always sent. The others fill a sample in this order: keys whose
+ * latest attempt failed, which a fault may have left broken; other keys; and other keys at single nodes.
+ */
+type Priority = 'required' | 'failedKey' | 'key' | 'keyAtNode';
+
+export class Demands {
+  readonly #run: LiveRun;
+  readonly #final: FinalOperations;
+  /** The members that serve clients. */
+  readonly #nodes: readonly NodeId[];
+  /** The operations that every node serves. */
+  readonly #servedByAll: readonly Activity[];
+  /** The operations, by their `f`, that must succeed again if they have succeeded once. */
+  readonly #repeatable: readonly string[];
+
+  constructor(run: LiveRun, final: FinalOperations, nodes: readonly NodeId[]) {
+    this.#run = run;
+    this.#final = final;
+    this.#nodes = nodes;
+    // Without elections, a node never hands its work to another node.
+    const hasFixedRoles = run.request.target.hasNoElections === true || run.instances !== undefined;
+    this.#servedByAll = run.service.activities.filter(
+      (one) => nodes.length > 1 && (hasFixedRoles || one.areNodesEqual),
+    );
+    this.#repeatable = listRepeatable(run.request.workload);
+  }
+
+  /** The final reads that have succeeded, as demands that any node may serve. */
+  listFinalReads(): Demand[] {
+    return this.#run.service.activities
+      .flatMap((one) => this.#listOnKeys(one))
+      .filter(({ isFinalRead }) => isFinalRead);
+  }
+
+  /** The repeatable writes that have succeeded, as demands that any node may serve. */
+  listWrites(): Demand[] {
+    const writes = this.#run.service.activities.filter(
+      ({ f, isRead }) => !isRead && this.#repeatable.includes(f),
+    );
+    return writes
+      .flatMap((activity) => this.#listOnKeys(activity))
+      .filter(({ tally }) => tally.served !== undefined);
+  }
+
+  /** The same operations at the same nodes, on all other keys. */
+  listAlike(demands: readonly Demand[]): Demand[] {
+    const known = new Set(demands.map(({ tally }) => tally));
+    const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
+    return [...byScope.values()]
+      .flatMap(([{ activity, node }]) => this.#listOnKeys(activity, node))
+      .filter(({ tally }) => !known.has(tally));
+  }
+
+  /** The demands for what keeps failing or has not succeeded since the faults: all required ones, and a sample. */
+  listUnproven(sample: number, random: Random): Demand[] {
+    const { service, nemesis } = this.#run;
+    const healedNs = nemesis.records.reduce((latest, { start, end = start }) => Math.max(latest, end), 0);
+    const groups: Record<Priority, Demand[]> = { required: [], failedKey: [], key: [], keyAtNode: [] };
+    for (const activity of service.activities.filter(({ served }) => served !== undefined))
+      for (const node of [undefined, ...(this.#servedByAll.includes(activity) ? this.#nodes : [])]) {
+        const wholeNode = node === undefined ? [] : [{ activity, node, tally: activity.nodes.get(node) }];
+        for (const scope of [...wholeNode, ...listKeyScopes(activity, node)]) {
+          const demand = this.#createDemand(scope);
+          const priority = demand && findPriority(scope, demand.tally, healedNs);
+          if (demand !== undefined && priority !== undefined) groups[priority].push(demand);
+        }
+      }
+    const optional = [groups.failedKey, groups.key, groups.keyAtNode].flatMap((group) =>
+      random.shuffle(group),
+    );
+    return [...groups.required, ...optional.slice(0, sample)];
+  }
+
+  #listOnKeys(activity: Activity, node?: NodeId): Demand[] {
+    return listKeyScopes(activity, node).flatMap((scope) => this.#createDemand(scope) ?? []);
+  }
+
+  /** Chooses the invocation to repeat. Undefined if no invocation in this scope is sure to be valid a second time. */
+  #createDemand({ activity, tally, node, key }: Scope): Demand | undefined {
+    // A node must serve only what it has served before, because each key may have its own nodes.
+    if (tally === undefined || (node !== undefined && tally.served === undefined)) return undefined;
+    const { served, failing } = tally;
+    const scope = { activity, tally, node };
+    // A scope that has only a node uses the final read of the key that the node served last.
+    const finalReads = this.#final.served.activities.find(
+      ({ f, isRead }) => isRead && activity.isRead && f === activity.f,
+    );
+    const finalRead = finalReads?.keys.get(toKeyId((key ?? served)?.key))?.served;
+    if (finalRead !== undefined) return { ...scope, invoke: finalRead, isFinalRead: true };
+    if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
+    if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
+      const { invoke, completion } = failing.latest;
+      return { ...scope, invoke, symptom: describeErrorKind(completion), successfulInvoke: served };
+    }
+    const isTentative =
+      served !== undefined && this.#run.request.workload.repeatable?.includes(activity.f) === true;
+    return isTentative ? { ...scope, invoke: served, isTentative } : undefined;
+  }
+
+  /** Whether these failures of the clients' own attempts look like lasting damage. */
+  #suggestsDamage(activity: Activity, failing: Streak, served: Operation | undefined): boolean {
+    const { invoke, completion } = failing.latest;
+    // A key that was never written may rightly be missing.
+    if (activity.isRead && !this.#final.written.has(toKeyId(invoke.key))) return false;
+    const isErrorAfterSuccess = !isRefused(completion) && served !== undefined;
+    const failuresMin = SYMPTOM_FAILURES_MIN[isErrorAfterSuccess ? 'errorAfterSuccess' : 'otherwise'];
+    // A refusal that is normal for this system, such as "sold out", is no sign of damage.
+    return failing.faultFreeCount >= failuresMin && !this.#run.service.isNormalRefusal(completion);
+  }
+}
+
+function listKeyScopes(activity: Activity, node: NodeId | undefined): Scope[] {
+  return [...activity.keys.values()].map((key) => ({
+    activity,
+    node,
+    key,
+    tally: node ? key.nodes.get(node) : key,
+  }));
+}
+
+/** Undefined if the scope needs no demand, because it has succeeded since `sinceNs` and does not keep failing. */
+function findPriority(
+  { node, key }: Scope,
+  { served, failing }: Tally,
+  sinceNs: number,
+): Priority | undefined {
+  const failuresMin = node === undefined ? SUSPECT_FAILURES_MIN.atAnyNode : SUSPECT_FAILURES_MIN.atOneNode;
+  if (failing !== undefined && failing.faultFreeCount >= failuresMin) return 'required';
+  if (served !== undefined && served.time >= sinceNs) return undefined;
+  const isWholeNode = key === undefined;
+  if (isWholeNode) return 'required';
+  if (failing !== undefined) return 'failedKey';
+  return node === undefined ? 'key' : 'keyAtNode';
+}

@@ -1,0 +1,96 @@
+/**
+ * Describes the outages that the audit (audit.ts) finds, for its entry in the history. An *outage* is an operation that
+ * has kept failing until the recovery limit, although no fault of the script was active.
+ */
+import { defined } from '../../../base/json.ts';
+import { describeErrorMessage, errorText } from '../../../history/errors.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { Outage } from '../../../history/recovery.ts';
+import { type Tally, toKeyId } from '../../../history/service/tally.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { findVictims } from '../faults.ts';
+import type { LiveRun } from '../live-run.ts';
+import { UNRECORDED_INDEX } from '../threads.ts';
+import type { UnreadKey } from './final.ts';
+import { type Unmet, findServingNode } from './retries.ts';
+
+export interface Damage {
+  readonly outages: readonly Outage[];
+  /** The keys that may be stuck too, because the audit has not tried them. */
+  readonly untried: readonly UnreadKey['key'][];
+}
+
+export const NO_DAMAGE: Damage = { outages: [], untried: [] };
+
+export function describeUnmet({ service }: LiveRun, unmet: Unmet): Damage {
+  const outages = new Map<Tally, Outage>();
+  const untried: UnreadKey['key'][] = [];
+  for (const [{ activity, tally, node, invoke }, failure] of unmet) {
+    const atNode = node === undefined ? undefined : activity.nodes.get(node);
+    // A node that has served no key since the faults is out as a whole. Its keys would only blur when that began.
+    const isWholeNode = atNode?.served !== undefined && atNode.served.time < service.faults.healedNs;
+    if (failure === undefined) untried.push(...(isWholeNode ? [] : [invoke.key]));
+    else if (!isWholeNode)
+      outages.set(tally, { ...describeFailure(failure, tally), ...defined({ node, key: invoke.key }) });
+    else outages.set(atNode, { ...describeFailure(failure, atNode), ...defined({ node }) });
+  }
+  return { outages: [...outages.values()], untried };
+}
+
+/** @param sinceNs when the retries of the unread keys began */
+export function describeUnread(
+  run: LiveRun,
+  unread: readonly UnreadKey[],
+  nodes: readonly NodeId[],
+  sinceNs: number,
+): Damage {
+  const outages = unread.flatMap(({ key, failure }): Outage[] => {
+    const activity = failure && run.service.findActivity(failure);
+    if (failure === undefined || activity === undefined || failure.time < sinceNs) return [];
+    const tally = activity.keys.get(toKeyId(key));
+    // The error at the node that should serve says more than a follower's refusal, unless it predates the retries.
+    const atServingNode = tally?.nodes.get(findServingNode(run, activity, nodes) ?? '')?.failing?.latest
+      .completion;
+    const quoted = atServingNode !== undefined && atServingNode.time >= sinceNs ? atServingNode : failure;
+    return [{ ...describeFailure(quoted, tally), ...defined({ key }), isUnread: true }];
+  });
+  return {
+    outages,
+    untried: unread.flatMap(({ key, failure }) => ((failure?.time ?? 0) < sinceNs ? [key] : [])),
+  };
+}
+
+/**
+ * Dates the outages of each node, and those of all nodes, by the latest success on any of their keys. The clients have
+ * left the other keys long before, so those would blame an earlier fault. The outages that began first come first.
+ */
+export function dateOutages({ nemesis }: LiveRun, outages: readonly Outage[]): Outage[] {
+  const dated = [...Map.groupBy(outages, ({ node }) => node).values()].flatMap((alike) => {
+    const servedNs = alike.reduce((latest, outage) => Math.max(latest, outage.servedNs ?? 0), 0);
+    return alike.map((outage): Outage => {
+      const { node, failedNs } = outage;
+      const hit = nemesis.records.findLast(
+        (fault) =>
+          fault.start <= failedNs &&
+          (fault.end ?? Infinity) >= servedNs &&
+          findVictims(fault, []).includes(node ?? ''),
+      );
+      return { ...outage, ...(servedNs > 0 && { servedNs }), ...defined({ hitNs: hit?.start }) };
+    });
+  });
+  const rank = ({ servedNs = 0, failedNs }: Outage): number =>
+    failedNs < servedNs ? Number.MAX_VALUE : failedNs;
+  return dated.sort((a, b) => rank(a) - rank(b));
+}
+
+/** The outage began with the first failure that had the same message as the latest failure. */
+function describeFailure(latest: Operation, tally: Tally | undefined): Outage {
+  const first = tally?.failing?.firstByMessage.get(describeErrorMessage(latest)) ?? latest;
+  return {
+    f: latest.f,
+    error: errorText(latest.error ?? null),
+    failedNs: first.time,
+    ...defined({ servedNs: tally?.served?.time }),
+    ...(first.index !== UNRECORDED_INDEX && { operation: first.index }),
+  };
+}

@@ -1,0 +1,153 @@
+/**
+ * Sends demands (demands.ts) to the nodes, and retries those that fail. The retries come in *rounds*: each round
+ * *visits* every node, and tries each open demand once that the node may serve. A visit gives up as soon as failures
+ * outnumber successes, as they do at a follower.
+ *
+ * Only final reads join the history. A repeated write has the value of an earlier write, and checkers would take it for
+ * a duplicate. So the audit repeats writes last, and does not record them.
+ */
+import { NANOS_PER_MS, NANOS_PER_SECOND, formatDuration } from '../../../base/time.ts';
+import { describeErrorKind, isUnavailable } from '../../../history/errors.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { Activity } from '../../../history/service/tally.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { Demand } from './demands.ts';
+import { findFinalTimeoutMs } from './final.ts';
+
+/** Only this many client threads send demands, because each of them opens a connection to each node. */
+const THREADS_MAX = 8;
+/** A visit to a real node ends after `max` failures that each took at least `minNs`. More could cost minutes. */
+const SLOW_FAILURES = { max: 4, minNs: NANOS_PER_SECOND };
+/** The pause after a round without progress. It starts at `first`, and doubles up to `max`. */
+const PAUSE_MS = { first: 50, max: 2000 };
+/**
+ * Checkers ignore what the nodes log during unrecorded operations. Log entries have whole milliseconds, so a gap of
+ * this length before and after `firstUnrecordedNs` tells those entries from earlier entries.
+ */
+const LOG_GAP_MS = 2;
+
+export interface RetryOptions {
+  /** The nodes to send the demands to. */
+  readonly nodes: readonly NodeId[];
+  /** How long the retries go on while no demand is met. With 0, there is one round. */
+  readonly limitMs: number;
+  /** Whether the operations join the history. */
+  readonly isRecorded: boolean;
+  /** Whether the first success ends the retries. One served key shows that a failover has happened. */
+  readonly needsOnlyOne?: boolean;
+  /** Whether a visit tries all its demands, however many fail. */
+  readonly isExhaustive?: boolean;
+  /** No attempt begins after this time of the test's clock, even if demands are still being met. */
+  readonly deadlineNs?: number;
+}
+
+/** The demands that are not met, each with its failure in the last round. That is undefined if it was not tried. */
+export type Unmet = Map<Demand, Operation | undefined>;
+
+export class Retries {
+  /** The number of operations that have been sent for demands. */
+  attempts = 0;
+  /** When the first unrecorded operation began. Undefined if all operations were recorded. */
+  firstUnrecordedNs: number | undefined;
+  #rounds = 0;
+  readonly #run: LiveRun;
+
+  constructor(run: LiveRun) {
+    this.#run = run;
+  }
+
+  /** Retries the demands until they are met or the time runs out. Empty if the clients were stopped meanwhile. */
+  async retry(demands: readonly Demand[], options: RetryOptions): Promise<Unmet> {
+    const { time, clientsStopped, request } = this.#run;
+    const { limitMs, deadlineNs = Infinity } = options;
+    const open: Unmet = new Map(demands.map((demand) => [demand, undefined]));
+    const mayStayOpen = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
+    const isDone = (): boolean => open.size <= mayStayOpen || clientsStopped.aborted;
+    const mustStop = (): boolean => isDone() || time.now() > deadlineNs;
+    if (!isDone() && !options.isRecorded && this.firstUnrecordedNs === undefined) {
+      await time.sleep(LOG_GAP_MS);
+      this.firstUnrecordedNs = time.now();
+      await time.sleep(LOG_GAP_MS);
+    }
+
+    let lastProgressNs = time.now();
+    let pauseMs = PAUSE_MS.first;
+    while (!isDone()) {
+      const [{ activity }] = open.keys();
+      const openBefore = open.size;
+      const isLastRound = time.now() - lastProgressNs >= limitMs * NANOS_PER_MS;
+      const servingNode = findServingNode(this.#run, activity, options.nodes);
+      this.#rounds++;
+      for (const demand of open.keys()) open.set(demand, undefined);
+      for (const node of options.nodes.toSorted(
+        (a, b) => Number(b === servingNode) - Number(a === servingNode),
+      ))
+        await this.#visit(node, open, options, mustStop);
+
+      if (isDone()) break;
+      const hasProgress = open.size < openBefore && limitMs > 0;
+      if (mustStop() || (isLastRound && !hasProgress)) return open;
+      if (hasProgress) {
+        lastProgressNs = time.now();
+        pauseMs = PAUSE_MS.first;
+        continue;
+      }
+      // The user is told once: at the last pause that is shorter than the maximum.
+      if (pauseMs < PAUSE_MS.max && 2 * pauseMs >= PAUSE_MS.max)
+        request.observer.phase(`retrying ${activity.f} for up to ${formatDuration(limitMs)}`);
+      await time.sleep(pauseMs, clientsStopped);
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max);
+    }
+    return new Map();
+  }
+
+  async #visit(node: NodeId, open: Unmet, options: RetryOptions, mustStop: () => boolean): Promise<void> {
+    const run = this.#run;
+    const { isRecorded, nodes, isExhaustive = false } = options;
+    const queue = [...open.keys()].filter((demand) => (demand.node ?? node) === node).values();
+    const outcomes = { successes: 0, failures: 0, slowFailures: 0 };
+    const isHopeless = (): boolean =>
+      outcomes.failures > outcomes.successes ||
+      (!run.isSimulated && outcomes.slowFailures >= SLOW_FAILURES.max);
+    const send = async (thread: number): Promise<void> => {
+      for (const demand of queue) {
+        if (mustStop() || (!isExhaustive && isHopeless())) return;
+        // The failing invocation may have a bad value, so every second round sends an invocation that once succeeded.
+        const invoke = (this.#rounds % 2 === 0 ? demand.successfulInvoke : undefined) ?? demand.invoke;
+        // A final read gets a longer timeout, because it may return everything that the test has written.
+        const timeoutMs = demand.isFinalRead ? findFinalTimeoutMs(run) : undefined;
+        const sentNs = run.time.now();
+        this.attempts++;
+        const completion = await run.threads.perform(thread, invoke, { node, timeoutMs, isRecorded });
+        // If no node is known to be the one that should serve, any node may be.
+        const isAtServingNode =
+          (demand.node ?? findServingNode(run, demand.activity, nodes) ?? node) === node;
+        // A demand with a symptom only has to stop failing in that way. A follower's refusal does not show that.
+        const hasLostSymptom =
+          demand.symptom !== undefined && describeErrorKind(completion) !== demand.symptom;
+        const hasResponded = demand.isTentative === true && !isUnavailable(completion);
+        if (run.service.isServed(completion) || (isAtServingNode && (hasLostSymptom || hasResponded))) {
+          outcomes.successes++;
+          open.delete(demand);
+          continue;
+        }
+        outcomes.failures++;
+        if (completion.time - sentNs >= SLOW_FAILURES.minNs) outcomes.slowFailures++;
+        if (isAtServingNode || open.get(demand) === undefined) open.set(demand, completion);
+      }
+    };
+    const threads = [...run.clients.workers.keys()].slice(0, isExhaustive ? Infinity : THREADS_MAX);
+    await Promise.all(threads.map(send));
+  }
+}
+
+/** Which of `nodes` should serve this kind of operation: the leader, or else the node that served it last. */
+export function findServingNode(
+  run: LiveRun,
+  activity: Activity,
+  nodes: readonly NodeId[],
+): NodeId | undefined {
+  const candidates = [...run.leaders.listLeading(), activity.servingNode];
+  return candidates.find((node) => node !== undefined && nodes.includes(node));
+}

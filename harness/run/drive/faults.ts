@@ -1,0 +1,155 @@
+/**
+ * Asks the nemesis (faults/nemesis.ts) to inject and heal faults, one request at a time, and records each request and
+ * its outcome in the history. Those entries are the record from which repro/recorded-scenario.ts makes a new script.
+ *
+ * The *victims* of a fault are the nodes that it takes away from the rest of the cluster.
+ */
+import { type JsonObject, defined } from '../../base/json.ts';
+import { oneAtATime } from '../../base/settle.ts';
+import type { Time } from '../../base/time.ts';
+import type { Operation } from '../../history/operation.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { FaultRecord } from '../../store/results.ts';
+import type { LoggedFault } from '../faults/fault-log.ts';
+import type { Nemesis, NemesisOutcome } from '../faults/nemesis.ts';
+import type { ScriptedFault } from '../script/script.ts';
+
+/** The shortest time that a simulated run can sleep. */
+export const INSTANT_MS = 1e-6;
+
+export interface ActiveFault {
+  readonly scripted: ScriptedFault;
+  /** Who led before the injection. A real power failure can take longer than the election that it causes. */
+  readonly leading: readonly NodeId[];
+  /** Undefined if the nemesis has skipped the fault. */
+  logged?: LoggedFault;
+}
+
+export interface FaultsOptions {
+  readonly nemesis: Nemesis;
+  readonly time: Time;
+  readonly listLeading: () => readonly NodeId[];
+  readonly record: (entry: Omit<Operation, 'index'>, isRecorded: boolean) => void;
+}
+
+/** Follows the faults. The healing waits for `beforeHealing`. */
+export interface FaultListener {
+  onInjected?(fault: Required<ActiveFault>): void;
+  beforeHealing?(fault: Required<ActiveFault>): Promise<void> | void;
+}
+
+export class Faults {
+  /** The faults that have been requested and are not healed, by their id, the oldest first. */
+  readonly active = new Map<number, ActiveFault>();
+  readonly listeners = new Set<FaultListener>();
+  readonly #options: FaultsOptions;
+  readonly #enqueue = oneAtATime();
+  #actedNs = -1;
+
+  constructor(options: FaultsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @param aim called when it is the fault's turn; returns undefined if the fault is no longer wanted
+   * @param onInjected called when the fault has taken effect, or has been skipped
+   */
+  inject(aim: () => ScriptedFault | undefined, onInjected: () => void): Promise<void> {
+    const { nemesis, listLeading } = this.#options;
+    return this.#enqueue(async () => {
+      await this.#awaitOwnInstant();
+      const scripted = aim();
+      if (scripted === undefined) return;
+      const active: ActiveFault = { scripted, leading: listLeading() };
+      this.active.set(scripted.id, active);
+      const { kind, parameters } = scripted.plan;
+      // A trigger is JSON. The cast is needed only because its type lets optional fields be undefined.
+      const trigger = scripted.trigger as JsonObject | undefined;
+      await this.#request(
+        'start',
+        scripted,
+        { kind, parameters, ...defined({ trigger }), ...scripted.details },
+        () =>
+          nemesis.start(scripted, (logged) => {
+            active.logged = logged;
+            for (const listener of this.listeners) listener.onInjected?.({ ...active, logged });
+            onInjected();
+          }),
+      );
+    }).finally(onInjected);
+  }
+
+  /** Does nothing unless the fault is active. A skipped fault gets its entries too, as it does in a replay. */
+  async heal(id: number, details: JsonObject = {}): Promise<void> {
+    const { nemesis } = this.#options;
+    await nemesis.awaitProbe(id);
+    await this.#enqueue(async () => {
+      const active = this.active.get(id);
+      if (active === undefined) return;
+      const { scripted, logged } = active;
+      if (logged)
+        for (const listener of this.listeners) await listener.beforeHealing?.({ ...active, logged });
+      await this.#awaitOwnInstant();
+      this.active.delete(id);
+      await this.#request('stop', scripted, details, () => nemesis.stop(scripted));
+    });
+  }
+
+  /** Heals the newest fault first. */
+  async healAll(isWanted: (record: FaultRecord) => boolean = () => true): Promise<void> {
+    await this.awaitIdle();
+    for (const [id, { logged }] of [...this.active].reverse())
+      if (logged === undefined || isWanted(logged.record)) await this.heal(id);
+  }
+
+  /** Heals all faults even if the history can no longer be written. */
+  healUnrecorded(): Promise<void> {
+    return this.#enqueue(async () => {
+      for (const { scripted } of [...this.active.values()].reverse())
+        await this.#options.nemesis.stop(scripted);
+    });
+  }
+
+  awaitIdle(): Promise<void> {
+    return this.#enqueue(() => Promise.resolve());
+  }
+
+  /** Each request gets a time of its own, so that a list of the recorded times repeats the requests in their order. */
+  async #awaitOwnInstant(): Promise<void> {
+    const { time } = this.#options;
+    if (time.now() <= this.#actedNs) await time.sleep(INSTANT_MS);
+  }
+
+  async #request(
+    action: 'start' | 'stop',
+    { id, plan, isUnrecorded = false }: ScriptedFault,
+    details: JsonObject,
+    perform: () => Promise<NemesisOutcome>,
+  ): Promise<void> {
+    const { time, record } = this.#options;
+    const base = { process: 'nemesis', type: 'info', f: `${action}-${plan.family}` } as const;
+    record({ time: time.now(), ...base, value: { id, ...details } }, !isUnrecorded);
+    const outcome = await perform();
+    this.#actedNs = time.now();
+    record({ time: this.#actedNs, ...base, ...outcome }, !isUnrecorded);
+  }
+}
+
+/**
+ * The victims of a partition are all sides but the largest. Of two equally large sides, the side with a leader is taken
+ * away. The victims of any other fault are the nodes that it hits.
+ */
+export function findVictims({ sides, nodes }: FaultRecord, leaders: readonly NodeId[]): readonly NodeId[] {
+  if (sides === undefined) return nodes;
+  const leaderRank = (side: readonly NodeId[]): number =>
+    side.some((node) => leaders.includes(node)) ? 1 : 0;
+  const [_mainSide, ...victimSides] = sides.toSorted(
+    (a, b) => b.length - a.length || leaderRank(a) - leaderRank(b),
+  );
+  return victimSides.flat();
+}
+
+/** Whether the fault splits the cluster, or does nothing but kill or pause nodes. */
+export function takesNodesAway({ sides, effect }: FaultRecord): boolean {
+  return sides !== undefined || effect?.by !== undefined;
+}

@@ -1,0 +1,218 @@
+/**
+ * The waits around a fault of the leader: before it, until there is a leader to attack, and after it, until the other
+ * nodes have taken over. The fault is *held* during the second wait, which means that it stays active.
+ */
+import { type Random, createRandom } from '../../../base/random.ts';
+import { Bell, type Interruption, NANOS_PER_MS } from '../../../base/time.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { Takeover } from '../../script/script.ts';
+import { type ActiveFault, findVictims, takesNodesAway } from '../faults.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { Load } from '../load/load.ts';
+import { Failovers, PATIENCE_MS } from './failovers.ts';
+import { TakeoverWatch } from './takeover.ts';
+
+/**
+ * A held fault begins only after this many successes, so that the system has data to lose. If no leader shows within
+ * `leaderlessMs` after the first success, the fault begins without one. After `limitMs`, it begins in any case, or
+ * after `limitAfterMissMs` if a failover has not come, because the system may then never have a leader again.
+ */
+const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000, limitAfterMissMs: 3000 };
+/** The longest wait for some keys while other keys are served. Their shard may have no replica that could take over. */
+const KEYS_LIMIT_MS = 30_000;
+/** If nothing marks a load's updates, this many successes most likely include one. */
+const SUCCESSES_WITH_UPDATE = 4;
+/** The default limit of a failover that is in doubt, as a multiple of the usual length of a failover. */
+const LIMIT_FAILOVERS = 5;
+/** The time between two polls of simulated node programs, whose roles can be read without a request. */
+const PEEK_MS = 3;
+
+export interface HoldRequest {
+  readonly event: Takeover;
+  readonly victims: readonly NodeId[];
+  /** Absent in a plain wait for service. */
+  readonly fault?: ActiveFault | undefined;
+  /** Default: a limit that suits the failovers so far, and is at least `limitFailovers` times their usual length. */
+  readonly limitMs?: number;
+  readonly limitFailovers?: number;
+  /** Whether the wait goes on while a failover may be under way that nothing shows. */
+  readonly isPatient?: boolean;
+  readonly firstAsked?: NodeId | undefined;
+  readonly random?: Random;
+  /** The caller may ring it to end the wait early. */
+  readonly ended?: Bell;
+}
+
+export interface HoldOutcome {
+  readonly isReached: boolean;
+  readonly limitMs: number;
+  readonly waitedMs: number;
+  readonly servingNode: NodeId | undefined;
+  /** The node that has begun to lead. */
+  readonly successor: NodeId | undefined;
+}
+
+export class Holds {
+  readonly failovers: Failovers;
+  isHolding = false;
+  readonly #run: LiveRun;
+  readonly #load: Load;
+  readonly #ended: Interruption;
+
+  /** @param ended ends all waits */
+  constructor(run: LiveRun, load: Load, ended: Interruption) {
+    this.failovers = new Failovers(run.pacing);
+    this.#run = run;
+    this.#load = load;
+    this.#ended = ended;
+  }
+
+  get pollMs(): number {
+    return this.#run.cluster.peek === undefined ? this.#run.pacing.pollMs : PEEK_MS;
+  }
+
+  async awaitLeader(isRequired: boolean): Promise<void> {
+    const { service, leaders, time } = this.#run;
+    const isReady = (): boolean => {
+      if (service.total.successes < WARM_UP.successes) return false;
+      const { healedNs } = service.faults;
+      // Until something succeeds after a healing, a leader from before that time may be deposed.
+      const hasServed = service.activities.some(({ served }) => served && served.time >= healedNs);
+      if (leaders.listLeading(hasServed ? -Infinity : healedNs).length > 0) return true;
+      const hadTimeToShowLeader = time.now() - service.firstSuccessNs >= WARM_UP.leaderlessMs * NANOS_PER_MS;
+      return !isRequired && leaders.seemsLeaderless && hasServed && hadTimeToShowLeader;
+    };
+    const limitMs = this.failovers.misses > 0 ? WARM_UP.limitAfterMissMs : WARM_UP.limitMs;
+    await this.#run.until(isReady, this.#ended, {
+      limitMs,
+      pollMs: this.pollMs,
+      poll: () => leaders.survey(),
+    });
+  }
+
+  /** Holds an active fault of the schedule. */
+  async holdFault(id: number, event: Takeover): Promise<void> {
+    const fault = this.#run.faults.active.get(id);
+    if (fault?.logged === undefined) return;
+    await this.hold({
+      event,
+      fault,
+      victims: findVictims(fault.logged.record, this.#run.leaders.listLeading()),
+    });
+  }
+
+  /** Waits for the takeover, adds its outcome to the fault's record, and learns from it. */
+  async hold(request: HoldRequest): Promise<HoldOutcome> {
+    const { event, victims, fault, firstAsked, ended = new Bell() } = request;
+    const { leaders, time } = this.#run;
+    const load = this.#load;
+    const record = fault?.logged?.record;
+    const sinceNs = time.now();
+    const measureMs = (): number => (time.now() - sinceNs) / NANOS_PER_MS;
+    const leader = this.#findHitLeader(request);
+    const limitMs = request.limitMs ?? this.#chooseLimitMs(request, leader);
+    using watch = new TakeoverWatch(
+      this.#run,
+      victims,
+      (invoke) => event !== 'update' || (load.isPoll?.(invoke) ?? true),
+    );
+    // The successor of a single leader serves all keys, so the keys would show nothing more.
+    const watchesKeys = !leaders.hasSeenLeader || leaders.hasManyLeaders;
+    const findSuccessor = (): NodeId | undefined => leaders.findSuccessor(victims, record?.start ?? sinceNs);
+    // If a node that already leads one shard takes over another shard, only the keys show the failover.
+    const hasFailedOver = (): boolean =>
+      (leader !== undefined && findSuccessor() !== undefined) || (watchesKeys && watch.hasResumedKey);
+    const isReached = (): boolean => {
+      if (event === 'update')
+        return watch.served.total.successes >= (load.isPoll ? 1 : SUCCESSES_WITH_UPDATE);
+      if (leader !== undefined && event === 'new-leader') return hasFailedOver();
+      const isServing = watch.servesCommonOperations && (!watchesKeys || watch.servesAllKeys);
+      return isServing && (leader === undefined || hasFailedOver());
+    };
+    // Without a known leader, the clients may have abandoned the failing keys, or a node that is cut off may still be
+    // serving its keys. A success "at" a dead node only means that the client routes by key.
+    const patienceMs = request.isPatient ? Math.max(PATIENCE_MS, this.failovers.findLearnedMs(0)) : 0;
+    const isPartition = record?.family === 'partition';
+    const mayBeFailingOver = (): boolean =>
+      !leaders.hasSeenLeader &&
+      measureMs() < patienceMs &&
+      (watch.hasFailingKey || (isPartition && !watch.haveVictimsStopped));
+    const isOver = (): boolean => {
+      if (ended.aborted || isReached()) return ended.aborted || !mayBeFailingOver();
+      return (
+        leader === undefined &&
+        measureMs() >= KEYS_LIMIT_MS &&
+        event !== 'update' &&
+        watch.servesCommonOperations
+      );
+    };
+    // Asking the nodes costs as much as an operation, and cannot end a wait that still lacks its first success.
+    const poll = (): void => {
+      if (event === 'new-leader' || (event === 'failover' && watch.served.total.successes > 0))
+        leaders.survey();
+    };
+
+    this.isHolding = true;
+    const random = request.random ?? createRandom(String(sinceNs));
+    load.seekService({
+      victims,
+      served: watch.served,
+      firstAsked,
+      failoverMs: this.failovers.usualMs,
+      random,
+      ended,
+    });
+    const stop = (): void => ended.ring();
+    this.#ended.addEventListener('abort', stop);
+    await this.#run.until(isOver, ended, {
+      limitMs,
+      pollMs: event === 'update' ? limitMs : this.pollMs,
+      poll,
+    });
+    this.#ended.removeEventListener('abort', stop);
+    ended.ring();
+    this.isHolding = false;
+
+    const waitedMs = measureMs();
+    const successor = findSuccessor();
+    const servingNode = watch.served.activities.findLast(({ servingNode }) => servingNode)?.servingNode;
+    const outcome = { isReached: isReached(), limitMs, waitedMs, servingNode, successor };
+    if (fault?.logged === undefined || event === 'update' || this.#ended.aborted) return outcome;
+    const isObserved = outcome.isReached && hasFailedOver();
+    const hold = { event, isReached: outcome.isReached, waitedMs: Math.round(waitedMs), leader, successor };
+    fault.logged.addHold({ ...hold, victims, isObserved });
+    // Without a known leader, a partition may have been kept for longer than its failover took.
+    if (isObserved && (leader !== undefined || !isPartition)) this.failovers.addFailover(waitedMs);
+    if (outcome.isReached) this.failovers.survivals++;
+    else this.failovers.addMiss(limitMs);
+    return outcome;
+  }
+
+  /** Returns the victim that was leading, or undefined if the fault has hit no known leader. */
+  #findHitLeader({ fault, victims }: HoldRequest): NodeId | undefined {
+    const newestFirst = [...this.#run.leaders.listLeading(), ...(fault?.leading ?? [])];
+    // A fault of a follower may hit a deposed leader that still claims to lead, so only the newest leader counts.
+    const candidates = fault?.scripted.plan.kind === 'follower' ? newestFirst.slice(0, 1) : newestFirst;
+    return candidates.find((node) => victims.includes(node));
+  }
+
+  #chooseLimitMs(
+    { event, fault, limitFailovers = LIMIT_FAILOVERS }: HoldRequest,
+    leader: NodeId | undefined,
+  ): number {
+    const { faults, leaders } = this.#run;
+    const { count, misses } = this.failovers;
+    const others = [...faults.active.values()].filter((other) => other !== fault);
+    const failovers = limitFailovers;
+    // A simulated step has no need to wait for a slow failover, once the run has seen how long they take.
+    if (event === 'update') {
+      const isLikely = leader !== undefined && others.length === 0 && count === 0;
+      return this.failovers.chooseLimitMs({ isLikely, isPlausible: misses === 0, failovers });
+    }
+    // While another node is away too, there may be no failover at all.
+    const isPlausible = count === 0 || !others.some(({ logged }) => logged && takesNodesAway(logged.record));
+    // If no leader is known, the victim may still be a leader.
+    const isLikely = isPlausible && (leader !== undefined || !leaders.hasSeenLeader);
+    return this.failovers.chooseLimitMs({ isLikely, isPlausible, failovers });
+  }
+}

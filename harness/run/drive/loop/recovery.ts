@@ -1,0 +1,155 @@
+/**
+ * Waits for the system to recover. Faults overlap, so a system that needs some seconds to recover might never serve
+ * again, and further faults would test nothing. In a *wait*, the nemesis heals everything, and the clients go on until
+ * they are served again. A system that does not recover within the plan's *recovery limit* fails the run.
+ *
+ * A run waits after each stall (history/service/stalls.ts), and once more when its script has ended.
+ */
+import { type Interruption, NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
+import type { Lag, Wait } from '../../../history/recovery.ts';
+import type { ServiceRecord } from '../../../history/service/record.ts';
+import { type Stall, listOpenStalls, stallThresholdMs } from '../../../history/service/stalls.ts';
+import type { Activity } from '../../../history/service/tally.ts';
+import { listRepeatable } from '../../target/define-workload.ts';
+import type { LiveRun } from '../live-run.ts';
+
+/**
+ * A *short wait* lasts this share of the recovery limit. It is all that an operation gets if it has never succeeded, or
+ * only looks damaged, because the full limit would then mostly be wasted.
+ */
+const SHORT_WAIT_SHARE = 0.25;
+/** An operation *mostly ends in errors* if it has this many errors in the run, and no more successes than errors. */
+const MANY_ERRORS = 20;
+/** Such an operation is healthy again when it has succeeded `min` times since the healing, and `perError` per error. */
+const SUCCESSES_NEEDED = { min: 20, perError: 2 };
+
+export class Recovery {
+  readonly stallMs: number;
+  readonly #run: LiveRun;
+  readonly #limitMs: number;
+  /**
+   * Whether a short wait has passed. The run cannot pass with an operation that has never succeeded by then, but it
+   * goes on, because the other operations may still show a violation.
+   */
+  #ignoresUnserved = false;
+
+  constructor(run: LiveRun) {
+    const { plan } = run.request;
+    this.#run = run;
+    this.stallMs = plan.stallMs ?? stallThresholdMs(plan);
+    this.#limitMs = plan.recoveryLimitMs ?? 0;
+  }
+
+  /** If a fault could not be healed, that fault may be why nothing succeeds, so a wait would prove nothing. */
+  get canWait(): boolean {
+    return this.#limitMs > 0 && this.#run.nemesis.failures.length === 0;
+  }
+
+  /** The current stalls of the operations that clients still invoke. */
+  listStalls(): Stall[] {
+    const { service } = this.#run;
+    return listOpenStalls(service, this.stallMs).filter(({ activity }) =>
+      activity === undefined
+        ? service.activities.some((one) => this.#isInUse(one))
+        : this.#isExpected(activity),
+    );
+  }
+
+  /**
+   * Heals all faults, and waits. Returns undefined if the wait has proved nothing, because it was interrupted or an
+   * instance has crashed in it. That crash is the finding.
+   *
+   * @param isLast whether the wait goes on for a while if more operations could still show damage
+   */
+  async wait(ended: Interruption, { isLast }: { isLast: boolean }): Promise<Omit<Wait, 'limit'> | undefined> {
+    const { service, instances, time, faults, ledger, earlyStopper } = this.#run;
+    const stall = this.listStalls().at(0);
+    const stalledMs = stall && formatDuration((stall.untilNs - stall.sinceNs) / NANOS_PER_MS);
+    const reason = stall
+      ? `no ${stall.activity?.f ?? 'operation'} has succeeded for ${stalledMs}`
+      : 'time is up';
+    this.#run.announce(`${reason}: healing, and waiting for the system to recover`, 'routine');
+    await faults.healAll();
+    if (!this.canWait) return undefined;
+
+    const healed = time.now();
+    using sinceHealing = service.openWindow();
+    const measureMs = (): number => (time.now() - healed) / NANOS_PER_MS;
+    const findLags = (): Lag[] => instances?.findLags(healed, time.now()) ?? [];
+    const hasRecovered = (): boolean => this.#isServing(sinceHealing, measureMs()) && findLags().length === 0;
+    const isOver = (): boolean => {
+      const isShortWaitOver = measureMs() >= SHORT_WAIT_SHARE * this.#limitMs;
+      this.#ignoresUnserved ||= isShortWaitOver;
+      if (hasRecovered()) return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healed);
+      return service.total.successes > 0 ? measureMs() >= this.#limitMs : isShortWaitOver;
+    };
+    let isStuck = false;
+    const decide = (): boolean => isOver() && ((isStuck = !hasRecovered()), true);
+    while (!(await this.#run.until(decide, ended, { limitMs: this.stallMs }))) {
+      if (ended.aborted) return undefined;
+      // A change of members can take effect after its fault has ended, and so add a node that faults have left down.
+      // If a start fails, the closing phase tries again and reports it.
+      await ledger.settleMembers(0).catch(() => undefined);
+      await instances?.delayOtherInstances(findLags(), time);
+    }
+    if (!isStuck) return { healed };
+    if (earlyStopper.restartedNs >= healed) return undefined;
+
+    const lags = findLags();
+    const stuck =
+      sinceHealing.total.successes > 0 ? this.listStalls().flatMap(({ activity }) => activity ?? []) : [];
+    const suspects = stuck.length > 0 ? stuck : service.activities;
+    // The system owes whatever worked before the faults, so the checker then accepts no refusal as an excuse.
+    const isOwed =
+      lags.length > 0
+        ? lags.some(({ f, node }) =>
+            service.activities.some((one) => one.f === f && this.#hasStopped(one, node)),
+          )
+        : suspects.some((activity) => this.#hasStopped(activity));
+    const functions = [...new Set(stuck.map(({ f }) => f))];
+    return { healed, stuck: functions, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
+  }
+
+  #isServing(sinceHealing: ServiceRecord, waitedMs: number): boolean {
+    const { service } = this.#run;
+    if (sinceHealing.total.successes > 0)
+      return this.listStalls().every(({ activity }) => activity === undefined);
+    // After the length of a stall, a lack of successes counts against the system only if clients try and fail.
+    const areClientsFailing =
+      service.activities.some((one) => this.#isInUse(one)) && listOpenStalls(service, 0).length > 0;
+    return waitedMs >= this.stallMs && !areClientsFailing;
+  }
+
+  /** Whether an operation looks damaged although it has not stalled, or an instance has had too few operations. */
+  #needsMoreEvidence(sinceHealing: ServiceRecord, healedNs: number): boolean {
+    const { service, instances, time } = this.#run;
+    const looksDamaged = ({ f, isRead, calls, successes, errors, failing }: Activity): boolean => {
+      const since = sinceHealing.activities.find((other) => other.f === f && other.isRead === isRead);
+      const { successes: newSuccesses = 0, errors: newErrors = 0 } = since ?? {};
+      if ((successes === 0 && calls > 0) || (newSuccesses === 0 && failing !== undefined)) return true;
+      const successesNeeded = Math.max(SUCCESSES_NEEDED.min, SUCCESSES_NEEDED.perError * newErrors);
+      return errors >= Math.max(MANY_ERRORS, successes) && newSuccesses < successesNeeded;
+    };
+    const hasSuspect = service.activities.some(
+      (activity) => this.#isExpected(activity) && looksDamaged(activity),
+    );
+    return hasSuspect || instances?.needsMoreAttempts(healedNs, time.now()) === true;
+  }
+
+  /** Whether the operation has worked, at this node or at any, and has been failing since in a way that is not normal. */
+  #hasStopped(activity: Activity, node?: string): boolean {
+    const { service, request } = this.#run;
+    const { served, failing } = (node === undefined ? activity : activity.nodes.get(node)) ?? {};
+    if (!service.faults.hasHadFault || served === undefined || failing === undefined) return false;
+    const mustAlwaysSucceed = activity.isRead || listRepeatable(request.workload).includes(activity.f);
+    return mustAlwaysSucceed || !service.isNormalRefusal(failing.latest.completion);
+  }
+
+  #isExpected(activity: Activity): boolean {
+    return this.#isInUse(activity) && !(this.#ignoresUnserved && activity.successes === 0);
+  }
+
+  #isInUse({ invokedNs }: Activity): boolean {
+    return this.#run.time.now() - invokedNs < this.stallMs * NANOS_PER_MS;
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Tells from the record of service whether the other nodes have taken over from a fault's victims, during one wait
+ * (holds.ts). A sharded system goes on serving most keys when it loses a node, so one success at another node proves
+ * nothing. Without a single leader, a failover is over only when the keys that worked before the fault work again.
+ */
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { ServiceRecord } from '../../../history/service/record.ts';
+import { stallThresholdMs } from '../../../history/service/stalls.ts';
+import { type Call, type KeyTally, toKeyId } from '../../../history/service/tally.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { LiveRun } from '../live-run.ts';
+
+/** An operation is *common* if it has at least this share of all successes. A wait for a rarer one would be long. */
+const COMMON_SHARE = 0.05;
+/** A key must keep failing for this long to show a failover. The clients also need this long to try their keys. */
+const INTERRUPTION_NS = 400 * NANOS_PER_MS;
+/** A failing key that has not been tried for this long is abandoned, and a request that is open for as long hangs. */
+const SILENCE_NS = 1500 * NANOS_PER_MS;
+
+export class TakeoverWatch implements Disposable {
+  /** The successes at the other nodes, and the failures there on keys that those nodes should serve. */
+  readonly served: ServiceRecord & Disposable;
+  readonly #atVictims: ServiceRecord & Disposable;
+  readonly #run: LiveRun;
+  readonly #victims: readonly (NodeId | undefined)[];
+  readonly #sinceNs: number;
+
+  /** @param counts whether a success shows a takeover */
+  constructor(run: LiveRun, victims: readonly NodeId[], counts: (invoke: Operation) => boolean) {
+    this.#run = run;
+    this.#victims = victims;
+    this.#sinceNs = run.time.now();
+    const isAtVictim = ({ completion }: Call): boolean => this.#victims.includes(completion.node);
+    this.#atVictims = run.service.openWindow(isAtVictim);
+    this.served = run.service.openWindow((call) =>
+      call.completion.type === 'ok'
+        ? !isAtVictim(call) && counts(call.invoke)
+        : this.#mustSucceed(call.completion),
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.served[Symbol.dispose]();
+    this.#atVictims[Symbol.dispose]();
+  }
+
+  /** Whether each common operation has succeeded without the victims, or is no longer invoked by any client. */
+  get servesCommonOperations(): boolean {
+    const { service, time, request } = this.#run;
+    // With no interval, the threshold of a stall is just over the timeout of one operation.
+    const inUseSinceNs = time.now() - stallThresholdMs({ ...request.plan, intervalMs: 0 }) * NANOS_PER_MS;
+    const awaited = service.activities.filter(
+      ({ f, successes, invokedNs }) =>
+        successes >= COMMON_SHARE * service.total.successes &&
+        invokedNs >= inUseSinceNs &&
+        !service.mayFail.includes(f),
+    );
+    const hasSucceeded = ({ f, isRead }: (typeof awaited)[number]): boolean =>
+      this.served.activities.some((other) => other.f === f && other.isRead === isRead && other.successes > 0);
+    return this.served.total.successes > 0 && awaited.every(hasSucceeded);
+  }
+
+  /** Whether each known key that the clients still ask for has been served without the victims. */
+  get servesAllKeys(): boolean {
+    const nowNs = this.#run.time.now();
+    const isFailing = ({ successes, failing }: KeyTally): boolean =>
+      successes === 0 && failing !== undefined && nowNs - failing.latest.completion.time <= SILENCE_NS;
+    const awaitsFirstSuccess = (invoke: Operation): boolean =>
+      this.#mustSucceed(invoke) &&
+      !this.served.findActivity(invoke)?.keys.get(toKeyId(invoke.key))?.successes;
+    if (nowNs - this.#sinceNs < INTERRUPTION_NS || this.#listKeys().some(isFailing)) return false;
+    return !this.served.open.values().some(awaitsFirstSuccess);
+  }
+
+  /** Whether a key has stopped working, and the other nodes have then served it. Slow successes do not count. */
+  get hasResumedKey(): boolean {
+    return this.#listKeys().some(({ longestStreakNs }) => longestStreakNs >= INTERRUPTION_NS);
+  }
+
+  /** Whether some key has been tried since the fault, but no operation on it has succeeded. */
+  get hasFailingKey(): boolean {
+    const isServed = (key: Operation['key']): boolean =>
+      this.served.listOnKey(key).some(({ successes }) => successes > 0);
+    return this.#listKeys().some(
+      ({ failing }) => failing !== undefined && !isServed(failing.latest.invoke.key),
+    );
+  }
+
+  /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
+  get haveVictimsStopped(): boolean {
+    const { activities, open, total } = this.#atVictims;
+    const hangs = ({ node, time }: Operation): boolean =>
+      this.#victims.includes(node) && this.#run.time.now() - time > SILENCE_NS;
+    return total.successes === 0 && (activities.some(({ calls }) => calls > 0) || open.values().some(hangs));
+  }
+
+  #listKeys(): IteratorObject<KeyTally> {
+    return this.served.activities.values().flatMap(({ keys }) => keys.values());
+  }
+
+  /** A node may always refuse the keys of other shards, so only its own keys and the victims' keys count. */
+  #mustSucceed({ f, key, node }: Operation): boolean {
+    const { service } = this.#run;
+    if (this.#victims.includes(node) || service.mayFail.includes(f)) return false;
+    const isOwner = (server: NodeId): boolean => server === node || this.#victims.includes(server);
+    return service.activities.some(({ f: other, keys }) => {
+      const tally = service.mayFail.includes(other) ? undefined : keys.get(toKeyId(key));
+      if (!tally?.successes) return false;
+      return (
+        node === undefined || tally.nodes.entries().some(([server, { served }]) => served && isOwner(server))
+      );
+    });
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * Compiles the faults of a scenario to a script (script.ts). They are a *schedule*, in which each fault has its planned
+ * times, whether they come from a schedule file, from `--nemesis` or from the record of an earlier run. In a run *in
+ * steps*, the faults with the same `start` form one step, and the times give only their order.
+ */
+import { createRandom, logBetween } from '../../base/random.ts';
+import type { StepSettings } from '../../store/step-settings.ts';
+import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
+import type { Pacing } from './pacing.ts';
+import type { Condition, Script, ScriptedFault } from './script.ts';
+
+const injected = ({ id }: ScheduledFault): Condition => ({ for: 'injected', id });
+const healed = ({ id }: ScheduledFault): Condition => ({ for: 'healed', id });
+const at = (atMs: number): Condition => ({ for: 'time', atMs });
+
+export function compileSchedule(schedule: readonly ScheduledFault[]): Script {
+  const timed = schedule.filter(({ trigger }) => !trigger).toSorted((a, b) => a.start - b.start);
+  const lastByStart = new Map(timed.map((fault) => [fault.start, fault]));
+  const faults = timed.map((fault, index): ScriptedFault => {
+    const { id, plan, until, standIn, keepsLength } = fault;
+    const start = [...timed.slice(Math.max(0, index - 1), index).map(injected), at(fault.start)];
+    const end = [at(fault.end)];
+    // A fault that begins just when this one ends comes first, so that no gap lies between the two.
+    const successor = lastByStart.get(fault.end);
+    if (successor !== undefined && successor.until === undefined) end.push(injected(successor));
+    if (until !== undefined) {
+      start.push({ for: 'leader', isRequired: plan.kind === 'leader' && standIn === undefined });
+      end.unshift({ for: 'takeover', event: until.event, id });
+    }
+    const aim = standIn === undefined ? undefined : ({ at: 'leader', standIn } as const);
+    return { id, plan, aim, start, end, stopsClock: keepsLength === true || until !== undefined };
+  });
+  return { faults: [...faults, ...schedule.flatMap(compileTriggered)], end: [{ for: 'time-limit' }] };
+}
+
+function compileTriggered({ id, plan, start, end, trigger }: ScheduledFault): ScriptedFault[] {
+  if (trigger === undefined) return [];
+  const event: Condition[] = [
+    { for: 'trigger', trigger },
+    { for: 'delay', ms: trigger.afterMs ?? 0 },
+  ];
+  // Operations count from the start of the test, and other events only from the fault's `start`.
+  const conditions = 'operations' in trigger ? [...event, at(start)] : [at(start), ...event];
+  return [{ id, plan, trigger, start: conditions, end: [{ for: 'delay', ms: end - start }] }];
+}
+
+/** The share of the steps whose fault meets an update. */
+const UPDATE_SHARE = 0.6;
+/** The share of those updates that get a head start, and its length. The fault then hits during the replication. */
+const HEAD_START = { share: 0.5, ms: { low: 0.1, high: 16 } };
+/** An overlap of two steps' faults may end early in the failover, or outlast the failover. */
+const OVERLAP_FAILOVERS = { low: 0.1, high: 1.5 };
+/** A step that ends early does so at one of this many first syncs. */
+const EARLY_SYNCS_MAX = 5;
+/** A step's pause, as a share of the longest pause that the run's settings allow. */
+const DWELL_SHARE = { low: 0.1, high: 1 };
+/** A short pause hits the node in the middle of its new work. After a long pause, the other nodes have followed. */
+const AFTER_NEW_ACTIVITY_MS = { low: 1, high: 500 };
+/** A leader without its majority mostly steps down within this share of the time that a failover takes. */
+const STEP_DOWN_FAILOVERS = 0.5;
+
+/**
+ * A fault with `keepsLength` lasts `end - start` milliseconds. Any other fault is healed by the first step whose
+ * `start` is at or after its `end`, once that step's faults are injected, so that the cluster has no moment to recover.
+ * A step with such a fault is an *attack*, and waits for the other nodes to take over.
+ */
+export function compileSteps(
+  schedule: readonly ScheduledFault[],
+  given: StepSettings,
+  pacing: Pacing,
+): Script {
+  const settings = { ...given, ...pacing.steps };
+  const hasAttacks = schedule.some(({ keepsLength }) => !keepsLength);
+  const ends = new Map<ScheduledFault, Condition[]>();
+  const starts = new Map<ScheduledFault, Condition[]>();
+  const exercise: Condition[] = [{ for: 'service' }, { for: 'exercise' }];
+  let sincePreviousStep = exercise;
+  let lasting: ScheduledFault[] = [];
+  for (const [index, step] of groupSteps(schedule).entries()) {
+    const [first] = step;
+    const seed = `${settings.seed}/${first.start}`;
+    const random = createRandom(seed);
+    const allInjected = injected(step[step.length - 1]);
+    const { attacks = [], timed = [] } = Object.groupBy(step, (one) =>
+      one.keepsLength ? 'timed' : 'attacks',
+    );
+    const isAttack = attacks.length > 0;
+    // A restart of all nodes hits hardest while the previous victim is behind. In other timed steps, a missing node
+    // would hide the effect.
+    const needsAllNodes =
+      !isAttack && step.some(({ start, end, keepsNodes }) => keepsNodes === true || end > start);
+    const leadMs = random.chance(HEAD_START.share) ? logBetween(random, HEAD_START.ms) : 0;
+    const updateLeadMs = random.chance(UPDATE_SHARE) ? leadMs : undefined;
+    const isRequired = index < (settings.stepsMin ?? 0);
+    starts.set(first, [...sincePreviousStep, { for: 'turn', seed, isRequired, needsAllNodes, updateLeadMs }]);
+    for (const [before, fault] of step.slice(1).entries()) starts.set(fault, [injected(step[before])]);
+
+    const overlap = random.chance(settings.overlapShare) ? logBetween(random, OVERLAP_FAILOVERS) : 0;
+    const expired = lasting.filter(({ end }) => end <= first.start);
+    lasting = [...attacks, ...lasting.filter(({ end }) => end > first.start)];
+    for (const fault of expired) ends.set(fault, [allInjected, { for: 'delay', ms: 0, failovers: overlap }]);
+    for (const fault of timed) {
+      const ms = fault.end - fault.start;
+      const isOutage = needsAllNodes && fault.keepsNodes !== true && ms > 0;
+      ends.set(fault, [allInjected, { for: 'delay', ms, failovers: isOutage ? STEP_DOWN_FAILOVERS : 0 }]);
+    }
+
+    const isBulk = random.chance(settings.bulkShare) && (isAttack || !hasAttacks);
+    const burstMs = pacing.burstMs?.[isBulk ? 'long' : 'brief'];
+    const work: Condition = {
+      for: 'work',
+      ms: burstMs === undefined ? 0 : logBetween(random, burstMs),
+      failovers: settings.dwell * logBetween(random, DWELL_SHARE),
+      afterNewActivityMs: isBulk ? logBetween(random, AFTER_NEW_ACTIVITY_MS) : undefined,
+      leavesVictimBehind: first.start === settings.longStep,
+    };
+    const survival: Condition = {
+      for: 'survival',
+      seed,
+      ids: lasting.map(({ id }) => id),
+      limitFailovers: logBetween(random, pacing.limitFailovers),
+      syncsMax: random.chance(settings.earlyShare) ? 1 + random.int(EARLY_SYNCS_MAX) : Infinity,
+    };
+    const healedAtOnce = [
+      ...(overlap > 0 ? [] : expired),
+      ...timed.filter(({ start, end }) => end === start),
+    ];
+    const ready: Condition = { for: 'all-nodes-ready' };
+    const awaitTimed = (...conditions: Condition[]): Condition[] => [...timed.map(healed), ...conditions];
+    // If the step has stopped the service, the clients should be at work as soon as it returns.
+    if (!isAttack && first.keepsNodes !== true)
+      sincePreviousStep = awaitTimed({ for: 'service' }, work, ready);
+    else if (!isAttack) sincePreviousStep = awaitTimed(ready, { for: 'service' }, work);
+    // The first poll for an update is best sent just when restarted nodes listen. A failover is timed from its fault.
+    else if (pacing.takeover === 'update')
+      sincePreviousStep = [allInjected, ...healedAtOnce.map(healed), survival, work];
+    else sincePreviousStep = [allInjected, survival, ...healedAtOnce.map(healed), work];
+  }
+  const faults = [...starts].map(([fault, start]): ScriptedFault => {
+    const { id, plan, keepsNodes, keepsLength } = fault;
+    const aim = keepsNodes === true ? undefined : ({ at: 'victim' } as const);
+    return { id, plan, aim, start, end: ends.get(fault) ?? [at(Infinity)], stopsClock: keepsLength };
+  });
+  return { faults, end: sincePreviousStep };
+}

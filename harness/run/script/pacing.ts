@@ -1,0 +1,66 @@
+/**
+ * The numbers in which runs differ between runtimes. In the simulator, waiting is free and each operation costs CPU
+ * time. On real nodes, each second counts and operations are cheap.
+ */
+import type { LogRange } from '../../base/random.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { StepSettings } from '../../store/step-settings.ts';
+import type { Takeover } from './script.ts';
+
+export interface Pacing {
+  /** What a step waits for. */
+  readonly takeover: Takeover;
+  /** Replaces some settings of the steps. */
+  readonly steps: Partial<StepSettings>;
+  /** The length of the burst of operations that ends a step. Undefined if the clients send only a few operations. */
+  readonly burstMs: { readonly brief: LogRange; readonly long: LogRange } | undefined;
+  /** Slow failovers prolong a run in steps, but no step begins more than this long after the time limit. */
+  readonly extraMs: number;
+  /** The longest wait for all nodes to be ready. With 0, steps never wait for that. */
+  readonly readyLimitMs: number;
+  /** A step heals all faults after this many steps in a row without a takeover. */
+  readonly missesMax: number;
+  /** A takeover that is in doubt gets `margin` times this quantile of the failovers so far, and at least `minMs`. */
+  readonly learnedLimit: { readonly quantile: number; readonly margin: number; readonly minMs: number };
+  /** It also gets this many times the usual length of a failover, because an election may need several tries. */
+  readonly limitFailovers: LogRange;
+  /** The time between two polls of the nodes, for their roles or their fail points. */
+  readonly pollMs: number;
+  /** The number of entries of the history between two routine surveys of the nodes' roles. */
+  readonly entriesPerSurvey: number;
+  /** How long the audit may take to count the keys that are stuck. */
+  readonly countingMs: number;
+}
+
+const SIMULATED: Pacing = {
+  takeover: 'update',
+  steps: {},
+  burstMs: undefined,
+  extraMs: 90_000,
+  readyLimitMs: 0,
+  missesMax: 8,
+  // The median may be too low: if nodes forward requests, only the slowest changes of the server are failovers.
+  learnedLimit: { quantile: 0.8, margin: 1.5, minMs: 0 },
+  limitFailovers: { low: 2, high: 4 },
+  pollMs: 20,
+  entriesPerSurvey: 100,
+  countingMs: 600_000,
+};
+
+const REAL: Pacing = {
+  takeover: 'failover',
+  steps: { dwell: 0, overlapShare: 0 },
+  // A long burst outlasts the usual timers for flushes and snapshots.
+  burstMs: { brief: { low: 100, high: 400 }, long: { low: 1200, high: 2500 } },
+  extraMs: 0,
+  readyLimitMs: 30_000,
+  missesMax: 1,
+  learnedLimit: { quantile: 1, margin: 2, minMs: 4000 },
+  limitFailovers: { low: 2, high: 2 },
+  pollMs: 30,
+  entriesPerSurvey: 1,
+  countingMs: 10_000,
+};
+
+export const findPacing = ({ simulates }: Pick<Runtime, 'simulates'>): Pacing =>
+  simulates ? SIMULATED : REAL;

@@ -1,0 +1,108 @@
+/**
+ * A *script* says which faults a run gets: each has an aim, a start and an end. compile.ts makes scripts from schedules
+ * and steps, and drive/loop/loop.ts plays them on every runtime.
+ *
+ * A start or an end is a list of *conditions*, which the fault awaits one after another. Each condition on the system
+ * under test has a limit, after which the script goes on without it.
+ */
+import type { JsonObject } from '../../base/json.ts';
+import type { PlannedFault } from '../faults/nemesis.ts';
+import type { Trigger } from '../faults/triggers.ts';
+
+export interface Script {
+  readonly faults: readonly ScriptedFault[];
+  /** Faults that have not begun by the end are dropped. */
+  readonly end: readonly Condition[];
+}
+
+export interface ScriptedFault extends PlannedFault {
+  /** Absent if the plan itself says which nodes to hit. */
+  readonly aim?: Aim | undefined;
+  readonly start: readonly Condition[];
+  readonly end: readonly Condition[];
+  /** Whether the script's clock stops from when the fault is due until it is confirmed. */
+  readonly stopsClock?: boolean | undefined;
+  /** Further fields for the history's entry about the start. */
+  readonly details?: JsonObject;
+  /** Whether the history gets no entries about the fault. */
+  readonly isUnrecorded?: boolean;
+}
+
+export type Aim =
+  /** In the plan, the cluster's first node stands for the node that the step attacks. */
+  | { readonly at: 'victim' }
+  /** The leader or, if no node has been seen to lead, the member with this index. */
+  | { readonly at: 'leader'; readonly standIn: number };
+
+/**
+ * What shows that the other nodes have taken over from a fault's victims. `new-leader`: one of them leads. `failover`:
+ * they also serve each common operation and the recent keys. `update`: one of them has acknowledged an update.
+ */
+export type Takeover = 'new-leader' | 'failover' | 'update';
+
+/** The conditions on the script itself. Times are on the script's clock, which stops while the script waits. */
+export type ScriptCondition =
+  | { readonly for: 'time'; readonly atMs: number }
+  | { readonly for: 'injected' | 'healed'; readonly id: number };
+
+export type SystemCondition =
+  /** The longer of `ms`, and `failovers` times the usual length of this system's failovers. */
+  | { readonly for: 'delay'; readonly ms: number; readonly failovers?: number }
+  | { readonly for: 'trigger'; readonly trigger: Trigger }
+  /** The system has data to lose, and has a leader. If none is required, it may also work without one. */
+  | { readonly for: 'leader'; readonly isRequired: boolean }
+  /** Holds the fault until the other nodes have taken over. The script's clock stops meanwhile. */
+  | { readonly for: 'takeover'; readonly event: Takeover; readonly id: number }
+  /** The time limit has passed, apart from the time that stalls have cost. */
+  | { readonly for: 'time-limit' }
+  /** The closing phase has sent its operations to the nodes that the fault spares. */
+  | { readonly for: 'demands' }
+  | StepCondition;
+
+/** A condition with `seed` makes its random choices from that, so it keeps them when shrinking removes other steps. */
+export type StepCondition =
+  /** All faults are healed, and the system serves. Otherwise the script ends. */
+  | { readonly for: 'service' }
+  | { readonly for: 'all-nodes-ready' }
+  /** The clients have tried each operation. */
+  | { readonly for: 'exercise' }
+  | Turn
+  | Survival
+  | Work;
+
+/** A step may begin, and has chosen its victim. If the time is up, the script ends instead. */
+export interface Turn {
+  readonly for: 'turn';
+  readonly seed: string;
+  /** Whether the step begins even if the time is up. */
+  readonly isRequired: boolean;
+  /** Whether the previous victim must rejoin first, even if the system can do without it. */
+  readonly needsAllNodes: boolean;
+  /** If present, the victim gets updates this long before the fault. */
+  readonly updateLeadMs: number | undefined;
+}
+
+/** The other nodes have taken over from a step's victims. If they keep failing to, all faults are healed. */
+export interface Survival {
+  readonly for: 'survival';
+  readonly seed: string;
+  /** The faults that last until a later step, the step's main fault first. */
+  readonly ids: readonly number[];
+  /** The limit, as a multiple of the usual length of a failover. */
+  readonly limitFailovers: number;
+  /** The wait also ends after this many syncs to disk, so that the next fault hits the middle of a failover. */
+  readonly syncsMax: number;
+}
+
+/** The clients have worked for a while, as with `delay`. */
+export interface Work {
+  readonly for: 'work';
+  readonly ms: number;
+  readonly failovers: number;
+  /** If present, they first write until a node does something new to its files, and the next step hits it this late. */
+  readonly afterNewActivityMs?: number | undefined;
+  /** Whether they work until the victim needs a snapshot, and then visit it. */
+  readonly leavesVictimBehind?: boolean;
+}
+
+export type Condition = ScriptCondition | SystemCondition;
