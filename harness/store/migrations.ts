@@ -46,14 +46,30 @@ export const migrateRepro = forObjects((repro) => {
  */
 function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): JsonObject {
   const { target, settings, [faultsField]: faults } = run;
-  const migrateScheduled = forObjects((fault) => ({ ...fault, plan: migrateFault(fault['plan']) }));
   return {
-    ...omit(run, ['leftOut']),
+    ...omit(run, DROPPED_RUN_FIELDS),
     ...(typeof target === 'string' && { target: followMovedExample(target) }),
     ...(isJsonObject(settings) && { settings: omit(settings, ['rules']) }),
     ...(Array.isArray(faults) && { [faultsField]: faults.map(migrateScheduled) }),
   };
 }
+
+/** Each chose between an older behaviour of the engine and today's, or had no effect. */
+const DROPPED_RUN_FIELDS = [
+  'leftOut',
+  'rules',
+  'probesAside',
+  'awaitsInjections',
+  'followsLeader',
+  'overtimes',
+];
+
+/** A link of a chain of failovers, whose times stretched with `until.unitMs`, becomes a fault that is only held. */
+const migrateScheduled = forObjects(({ until, ...fault }) => ({
+  ...fault,
+  ...(isJsonObject(until) && { until: omit(until, ['unitMs', 'needsAllReady']) }),
+  plan: migrateFault(fault['plan']),
+}));
 
 /** By fault family: the parameters that chose between an older behaviour and today's. */
 const DROPPED_PARAMETERS = new Map([
