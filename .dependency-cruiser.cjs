@@ -26,7 +26,7 @@ const LAYERS = {
   'harness/explore': 'coverage evaluate strategies shrink',
   'harness/databases': 'sql',
   'harness/explore/shrink': 'simplify',
-  'harness/history': 'findings',
+  'harness/history': 'findings external',
   'harness/history/formats': 'entries',
   'harness/external':
     'assertions exchanges http mocks clients strace origins app invariants cluster pods compose',
@@ -34,7 +34,8 @@ const LAYERS = {
   'harness/races/sources': 'record',
   'harness/project': 'files',
   'harness/simulator/builtins': 'files modules',
-  'harness/run': 'target faults checks application phases repro',
+  'harness/run': 'target script faults checks application repro',
+  'harness/run/drive': 'load loop',
   'harness/simulator': 'guard builtins',
   'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',

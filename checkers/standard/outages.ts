@@ -145,7 +145,8 @@ export function describeOnset(
   if (last === undefined) return '';
   const name = typeof last.kind === 'string' ? `${last.family}:${last.kind}` : last.family;
   const others = between.length > 1 ? `, the last of ${between.length} faults since the last success` : '';
-  return ` ${node === undefined ? 'That' : `On ${node}, that`} began after the fault ${name} at ${spanWords(last.start)}${others}.`;
+  const subject = node === undefined ? 'That' : `On ${node}, that`;
+  return ` ${subject} began after the fault ${name} at ${spanWords(last.start)}${others}.`;
 }
 
 /**

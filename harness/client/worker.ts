@@ -66,7 +66,7 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
-  /** Whether a thread that errors have driven away may go back to its own node now. If not, it only visits (`VISIT`). */
+  /** Whether a thread that errors have driven away may stay at its own node again, and not only visit it. */
   readonly mayReturn?: (() => boolean) | undefined;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find bugs in the target. */

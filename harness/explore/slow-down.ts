@@ -8,7 +8,7 @@
  * last such fault is made longer instead, so that it still hits a slow request.
  */
 import type { Runtime } from '../cluster/cluster.ts';
-import type { ScheduledFault } from '../run/faults/schedule.ts';
+import type { ScheduledFault } from '../run/script/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { StoredRun } from '../run/repro/stored-run.ts';
 import { withFaults } from './shrink/simplify/faults.ts';

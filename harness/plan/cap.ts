@@ -12,7 +12,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { supportedKinds, splitKind, type FaultFamily } from '../cluster/fault.ts';
 import { createMeasurementScenario } from '../explore/measurement.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { listUsableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
+import { listUsableFamilies, parseNemesis, type NemesisPart } from '../run/script/nemesis-spec.ts';
 import { assertNodeProgram } from '../run/target/load-target.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { findRuntime, targets } from '../stock/registry.ts';

@@ -18,7 +18,7 @@ import {
   findFamily,
   listFamilyNames,
   parseNemesis,
-} from '../run/faults/nemesis-spec.ts';
+} from '../run/script/nemesis-spec.ts';
 import { hasLeader } from '../run/kind.ts';
 import type { Claim } from '../run/target/claim.ts';
 import type { Workload } from '../run/target/workload.ts';

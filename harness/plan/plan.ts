@@ -14,7 +14,7 @@ import type { NodeId } from '../node/program.ts';
 import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
 import { listNodesOnRuntime } from '../run/cluster-nodes.ts';
-import { DEVICE_ROUND_MS } from '../run/faults/stretches.ts';
+import { DEVICE_ROUND_MS } from '../run/script/stretches.ts';
 import { type Kind, findKind } from '../run/kind.ts';
 import { findWorkload, assertHasWorkloads } from '../run/target/load-target.ts';
 import { isPath } from '../run/target/reference.ts';

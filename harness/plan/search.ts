@@ -21,7 +21,7 @@ import {
   listUsableFamilies,
   listUsefulKinds,
   parseNemesis,
-} from '../run/faults/nemesis-spec.ts';
+} from '../run/script/nemesis-spec.ts';
 import { type Kind, findKind, hasLeader, hasLeadsFunction } from '../run/kind.ts';
 import type { Claim } from '../run/target/claim.ts';
 import { findWorkload } from '../run/target/load-target.ts';

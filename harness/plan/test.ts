@@ -25,15 +25,15 @@ import {
   listFamilyNames,
   parseNemesis,
   countSpareNodes,
-} from '../run/faults/nemesis-spec.ts';
-import { groupByFamily, readSchedule } from '../run/faults/schedule-file.ts';
+} from '../run/script/nemesis-spec.ts';
+import { groupByFamily, readSchedule } from '../run/script/schedule-file.ts';
 import {
   type GivenFault,
   assertFaultCountWithinLimit,
   createTestSchedule,
   withEachFamily,
-} from '../run/faults/schedule.ts';
-import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
+} from '../run/script/schedule.ts';
+import { findLongestFaultMs, generateDeviceStretches } from '../run/script/stretches.ts';
 import { hasLeadsFunction } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import type { Driver } from '../run/test-request.ts';

@@ -18,8 +18,8 @@ import type { JsonObject } from '../base/json.ts';
 import type { Routing } from '../client/worker.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { listSettings } from '../external/operator.ts';
-import type { generateSchedule } from './faults/schedule.ts';
-import { generateStretches } from './faults/stretches.ts';
+import type { generateSchedule } from './script/schedule.ts';
+import { generateStretches } from './script/stretches.ts';
 import type { Target } from './target/target.ts';
 
 /** The traits that follow from the target alone, before its runtime exists. An absent flag is false. */

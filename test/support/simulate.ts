@@ -12,8 +12,8 @@ import { formatLine } from '../../harness/history/formats/jsonl.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { findWorkload } from '../../harness/run/target/load-target.ts';
-import { parseNemesis } from '../../harness/run/faults/nemesis-spec.ts';
-import { generateSchedule } from '../../harness/run/faults/schedule.ts';
+import { parseNemesis } from '../../harness/run/script/nemesis-spec.ts';
+import { generateSchedule } from '../../harness/run/script/schedule.ts';
 import { faults } from '../../nemesis/index.ts';
 import { targets } from '../../targets/index.ts';
 

@@ -28,8 +28,8 @@ import {
   SILENT_OBSERVER,
   createEmptyOutcome,
 } from '../../run/drive/request.ts';
-import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
-import { listScheduledFamilies } from '../../run/faults/schedule.ts';
+import { collectAbilities } from '../../run/script/nemesis-spec.ts';
+import { listScheduledFamilies } from '../../run/script/schedule.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { toTestPlan } from '../../run/repro/stored-plan.ts';

@@ -13,7 +13,7 @@
  * their faults (`EVERY_NTH`). A run in steps chooses its own times, so its neighbours are neither retimed nor repeated.
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import { defaultRecoveryMs } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';

@@ -12,7 +12,7 @@ import type { Problem } from '../../history/checker.ts';
 import { faultSpans } from '../../history/faults.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
 import type { Access } from '../../run/checks/evidence/accesses.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';

@@ -5,7 +5,7 @@
  * checker's evidence. route-calls.ts makes each call reach the same node as in the failed run.
  */
 import type { FaultPlan } from '../../cluster/fault.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import { LISTED_OPERATIONS_MAX } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Clues, type RecordedCall, getEndMs } from './clues.ts';

@@ -7,7 +7,7 @@
  * *recipe*, and shorter recipes take the place of very long lists of operations.
  */
 import type { Runtime } from '../../cluster/cluster.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import { hasShortOperationList } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Clues, type RecordedCall, EVIDENCE_MARGIN_MS, listRecentCalls } from './clues.ts';

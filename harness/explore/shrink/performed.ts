@@ -3,7 +3,7 @@
  * the run) plans, because a run may stop at its failure. The user sees these counts before and after shrinking, so the
  * result of shrinking must not exceed those of the original run. size.ts measures what scenarios plan.
  */
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 interface FinishedRun {

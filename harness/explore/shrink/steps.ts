@@ -15,7 +15,7 @@
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { listRequestedFaults } from '../../history/faults.ts';
 import { RECOVERY, findAudit } from '../../history/recovery.ts';
-import { type ScheduledFault, groupSteps } from '../../run/faults/schedule.ts';
+import { type ScheduledFault, groupSteps } from '../../run/script/schedule.ts';
 import { withoutRemoval } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withoutFaultsAfter } from '../../run/repro/recorded-scenario.ts';

@@ -44,7 +44,7 @@ export function guessFromEvidence(
 }
 
 export function zoomIn(clues: Clues): ZoomGuesses {
-  const { scenario, history } = clues;
+  const { scenario } = clues;
   const fullRun = withListedOperations(clues);
   const focusCalls = findFocusCalls(clues);
   const zoomed = listZoomLevels(clues, fullRun, focusCalls);

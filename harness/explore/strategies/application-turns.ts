@@ -14,7 +14,7 @@ import { type Random, logBetween } from '../../base/random.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { StartTrouble } from '../../history/external/startup.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { parseSettings } from '../../simulator/options.ts';
 import { APPLICATION_TURNS, type ApplicationTurn, DEVICE_TURNS } from './application-turn-lists.ts';

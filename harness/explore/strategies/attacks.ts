@@ -9,8 +9,8 @@
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 
 /** The kinds of a fault that hit the leader, and any one node. */
 const LEADER_KIND = 'leader';

@@ -10,8 +10,8 @@
 import { type Random, logBetween } from '../../base/random.ts';
 import { type FaultFamily, requiredAbilities } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import { type ScheduledFault, generateSchedule } from '../../run/script/schedule.ts';
 import { GOALS, drawCoveringPartitions, formatPartition } from './covering.ts';
 import { mergeFaults, pickPartnerIndex } from './scenario-helpers.ts';
 import type { SearchSpace } from './strategy.ts';

@@ -11,8 +11,8 @@ import { defined } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { type ScheduledFault, createDealer } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import { type ScheduledFault, createDealer } from '../../run/script/schedule.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
 import {
   type AttackCard,

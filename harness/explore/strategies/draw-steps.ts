@@ -12,8 +12,8 @@
  */
 import type { LogRange, Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
 import { type PlanningContext, type StepFault, planIfAllowed } from './fault-requests.ts';
 import {

@@ -10,8 +10,8 @@ import type { JsonObject } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { mergeParameters } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import { mergeParameters } from '../../run/script/schedule.ts';
 
 /** When a fault of a step is healed. With neither field, the next step heals it. */
 export interface FaultDuration {

@@ -15,7 +15,7 @@
  * periods with one fault type (*family*) each. A *part* is a family with the kinds of it that the search may use.
  */
 import { interleave } from '../../base/collections.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import {
   type Recipe,
   type RoundRequest,

@@ -10,7 +10,7 @@
  */
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { ON_DEMAND_ABILITIES } from '../evaluate/sharing-rules.ts';
 import { listAttackParts } from './attacks.ts';
 import type { DeckName } from './decks.ts';

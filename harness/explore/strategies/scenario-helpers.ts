@@ -5,9 +5,9 @@
 import { fnv1a } from '../../base/fnv.ts';
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/service/stalls.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import { findLongestFaultMs } from '../../run/faults/stretches.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
+import { findLongestFaultMs } from '../../run/script/stretches.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import { WEIGHTS } from './weights.ts';
 

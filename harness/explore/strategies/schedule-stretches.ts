@@ -11,8 +11,8 @@
 import { type Random, logBetween } from '../../base/random.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import { type ScheduledFault, generateSchedule } from '../../run/script/schedule.ts';
 import { ROUND_WEIGHTS } from './round-weights.ts';
 import { getFamilyWeights } from './weights.ts';
 

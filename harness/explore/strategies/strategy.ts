@@ -9,7 +9,7 @@
  */
 import { interleave } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
-import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
 import type { AttackRequest } from './attacks.ts';

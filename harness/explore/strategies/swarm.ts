@@ -12,8 +12,8 @@
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
-import { type NemesisPart, countSpareNodes } from '../../run/faults/nemesis-spec.ts';
-import { type ScheduledFault, listScheduledFamilies } from '../../run/faults/schedule.ts';
+import { type NemesisPart, countSpareNodes } from '../../run/script/nemesis-spec.ts';
+import { type ScheduledFault, listScheduledFamilies } from '../../run/script/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type OptionRanges, drawOptions } from '../../run/target/search-options.ts';
 import { type SimSettings, parseSettings } from '../../simulator/options.ts';

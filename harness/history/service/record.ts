@@ -85,7 +85,10 @@ export class ServiceRecord {
 
   /** Takes each entry of the history, and what the audit does outside the history. */
   add(entry: Operation): void {
-    if (!isClient(entry)) return this.#addEvent(entry);
+    if (!isClient(entry)) {
+      this.#addEvent(entry);
+      return;
+    }
     for (const window of this.#windows) window.add(entry);
     if (entry.type === 'invoke') {
       this.open.set(entry.process, entry);

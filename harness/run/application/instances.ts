@@ -1,8 +1,8 @@
 /**
  * Tracks whether each instance of an application has recovered from the faults by itself. Healthy instances hide an
  * instance whose connection pool or worker is dead, and a kill would revive that instance. So the wait for recovery
- * (drive/loop/recovery.ts) lasts until every instance has done again all that it did before, and the nemesis does not kill
- * an instance that has yet to show this. The record of service has the operations' outcomes.
+ * (drive/loop/recovery.ts) lasts until every instance has done again all that it did before, and the nemesis does not
+ * kill an instance that has yet to show this. The record of service has the operations' outcomes.
  *
  * An *activity* is one kind of operation, such as `checkout`, or one recurring background event, such as "a job ran",
  * on one instance. A *lag* is an activity that has not recovered. One success is not enough, because a pool with a

@@ -17,7 +17,7 @@ import { INVARIANTS } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../script/nemesis-spec.ts';
 import {
   type CheckResult,
   type ClaimResult,

@@ -15,7 +15,7 @@ import { faultSpans } from '../../history/faults.ts';
 import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, type TestPlan, listClaimsOn } from '../../store/results.ts';
 import type { Claim } from '../target/claim.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';
 

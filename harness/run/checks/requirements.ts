@@ -22,7 +22,7 @@ import {
 } from '../../cluster/fault.ts';
 import { SKIPPED } from '../../history/faults.ts';
 import type { FaultRecord, TestPlan } from '../../store/results.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { findKind } from '../kind.ts';
 import { type Target, listDataInvariants } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';

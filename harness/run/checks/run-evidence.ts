@@ -18,7 +18,7 @@ import {
   decides,
 } from '../../store/results.ts';
 import type { Target } from '../target/target.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { type ClaimsRequest, findListedFaults, listClaimsMet } from './claims.ts';
 import { collectFailoverEvidence } from './failovers.ts';
 import {

@@ -13,7 +13,7 @@ import { EXITED, UNCAUGHT } from '../../history/external/background.ts';
 import { findCrashChecker } from '../../history/external/crashes.ts';
 import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { decides, type TestPlan } from '../../store/results.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';

@@ -23,7 +23,7 @@ import type { Leadership } from '../../store/results.ts';
 import { Instances } from '../application/instances.ts';
 import { LeaderWatch } from '../faults/leader-watch.ts';
 import { Nemesis } from '../faults/nemesis.ts';
-import { createRemovalFamily } from '../faults/removal.ts';
+import { createRemovalFamily } from './closing/removal.ts';
 import { type Kind, findKind, hasLeader } from '../kind.ts';
 import { type Pacing, findPacing } from '../script/pacing.ts';
 import { listNodesWithoutClients } from '../target/target.ts';

@@ -14,7 +14,7 @@ import type { Miss } from '../../cluster/cluster.ts';
 import type { Confirmation, Fault, FaultPlan } from '../../cluster/fault.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import type { FaultRecord, Hold } from '../../store/results.ts';
-import type { GivenFault } from './schedule.ts';
+import type { GivenFault } from '../script/schedule.ts';
 
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 type LostBytes = NonNullable<FaultRecord['lostBytes']>[number];

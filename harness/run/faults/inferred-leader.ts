@@ -60,7 +60,7 @@ export class InferredLeader {
   #addSuccess(node: NodeId, activity: Activity): void {
     const servers = countServers(activity);
     const { successes, faultFreeFailures = 0 } = activity.nodes.get(node) ?? {};
-    // If the system is known to have a leader, and an operation moves to a node that has refused it, that is a failover.
+    // In a system with a leader, an operation that moves to a node that has refused it shows a failover.
     const hasFailedOver =
       this.#needingLeader.size > 0 && servers === 2 && successes === 1 && faultFreeFailures > 0;
     if (hasFailedOver || (servers === 1 && this.#doAllOthersRefuse(node, activity)))

@@ -32,8 +32,9 @@ import type { Time } from '../../base/time.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import { FaultLog, type LoggedFault } from './fault-log.ts';
 import { confirmWithRetry, healWithRetry } from './retries.ts';
-import type { GivenFault } from './schedule.ts';
-import { type Trigger, describeTrigger } from './triggers.ts';
+import type { GivenFault } from '../script/schedule.ts';
+import type { ScriptedFault } from '../script/script.ts';
+import { describeTrigger } from '../script/triggers.ts';
 
 /** The abilities of a runtime that end a node's process. A fault that needs any of them kills its nodes. */
 const FATAL_ABILITIES = listAbilities('fatal');
@@ -48,14 +49,7 @@ export interface NemesisOutcome {
 export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
   Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers'>>;
 
-export interface PlannedFault {
-  /** A number that is unique within the run. */
-  readonly id: number;
-  readonly plan: FaultPlan;
-  /** The event that the fault has waited for. */
-  readonly trigger?: Trigger | undefined;
-}
-
+type PlannedFault = Pick<ScriptedFault, 'id' | 'plan' | 'trigger'>;
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 
 /** A fault whose injection has begun, and that is not healed yet. */

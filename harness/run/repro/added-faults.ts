@@ -7,7 +7,7 @@
  */
 import { isJsonObject } from '../../base/json.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
-import type { ScheduledFault } from '../faults/schedule.ts';
+import type { ScheduledFault } from '../script/schedule.ts';
 
 /**
  * The families whose kinds do different things although they have no `aim` parameter. In other families without that

@@ -19,7 +19,7 @@ import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { PROGRESS, PROGRESS_STOP } from '../../history/progress.ts';
 import { findAudit, waitsIn } from '../../history/recovery.ts';
-import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
+import { type ScheduledFault, groupSteps } from '../script/schedule.ts';
 import { listRecordedOperations } from '../operations.ts';
 import { type Scenario, withoutAudit, withoutGenerator } from './scenario.ts';
 

@@ -13,9 +13,9 @@ import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
-import type { ScheduledFault } from '../faults/schedule.ts';
+import type { ScheduledFault } from '../script/schedule.ts';
 import type { ScheduledOperation } from '../operations.ts';
-import { triggerShape, untilShape } from '../faults/triggers.ts';
+import { triggerShape, untilShape } from '../script/triggers.ts';
 
 /** A complete description of a run, from which the simulator can repeat it. */
 export interface Scenario extends RunFields {

@@ -5,7 +5,7 @@
  */
 import { createRandom, logBetween } from '../../base/random.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
-import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
+import { type ScheduledFault, groupSteps } from './schedule.ts';
 import type { Pacing } from './pacing.ts';
 import type { Condition, Script, ScriptedFault } from './script.ts';
 

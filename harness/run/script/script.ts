@@ -6,8 +6,8 @@
  * under test has a limit, after which the script goes on without it.
  */
 import type { JsonObject } from '../../base/json.ts';
-import type { PlannedFault } from '../faults/nemesis.ts';
-import type { Trigger } from '../faults/triggers.ts';
+import type { FaultPlan } from '../../cluster/fault.ts';
+import type { Trigger } from './triggers.ts';
 
 export interface Script {
   readonly faults: readonly ScriptedFault[];
@@ -15,7 +15,12 @@ export interface Script {
   readonly end: readonly Condition[];
 }
 
-export interface ScriptedFault extends PlannedFault {
+export interface ScriptedFault {
+  /** A number that is unique within the run. */
+  readonly id: number;
+  readonly plan: FaultPlan;
+  /** The event among the conditions of its start that reports name. */
+  readonly trigger?: Trigger | undefined;
   /** Absent if the plan itself says which nodes to hit. */
   readonly aim?: Aim | undefined;
   readonly start: readonly Condition[];

@@ -5,7 +5,7 @@ import { UsageError } from '../../base/errors.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { loadTarget } from '../../run/target/load-target.ts';
 import { resolveTargetModule } from '../../run/target/reference.ts';
-import { listUsableFamilies } from '../../run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../run/script/nemesis-spec.ts';
 import * as registry from '../../stock/registry.ts';
 
 interface Choices {

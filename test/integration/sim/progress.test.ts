@@ -11,7 +11,7 @@ import {
 } from '../../../harness/explore/evaluate/simulate.ts';
 import { findProgress } from '../../../harness/history/progress.ts';
 import { formatLine } from '../../../harness/history/formats/jsonl.ts';
-import { listUsableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../harness/run/script/nemesis-spec.ts';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { testbedOf, scenarioOf, type SimulationOptions } from '../../support/simulate.ts';

@@ -3,7 +3,7 @@
  * test in containers is a single run. So each test has the default faults of `splitbrain test` and two more families in
  * turn. Then a mistake that needs wrong clocks or a hunted leader meets them in one of the first tries.
  */
-import { listUsableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../harness/run/script/nemesis-spec.ts';
 import type { Target } from '../../../harness/run/target/target.ts';
 import { isClaimed } from '../../../harness/run/checks/claims.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';

@@ -3,8 +3,8 @@ import { allLinks, linkName, type Link } from '../../../harness/cluster/cluster.
 import type { Fault, FaultFamily } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { parseNemesis } from '../../../harness/run/faults/nemesis-spec.ts';
-import { generateSchedule } from '../../../harness/run/faults/schedule.ts';
+import { parseNemesis } from '../../../harness/run/script/nemesis-spec.ts';
+import { generateSchedule } from '../../../harness/run/script/schedule.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';

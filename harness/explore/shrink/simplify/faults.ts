@@ -14,7 +14,7 @@ import {
   supportedKinds,
 } from '../../../cluster/fault.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { ScheduledFault } from '../../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { simRuntime } from '../../../simulator/runtime.ts';
 import { measureFaultPlan } from '../size.ts';

@@ -6,7 +6,7 @@
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { nodeNames } from '../../../run/cluster-nodes.ts';
-import type { ScheduledFault } from '../../../run/faults/schedule.ts';
+import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { listLeaves } from '../size.ts';

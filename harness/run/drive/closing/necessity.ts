@@ -26,7 +26,7 @@ import {
   pickRemovalFamily,
   planRemoval,
   sparesSameNodes,
-} from '../../faults/removal.ts';
+} from './removal.ts';
 import { findVictims } from '../faults.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Demand } from './demands.ts';

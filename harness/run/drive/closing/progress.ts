@@ -18,7 +18,7 @@ import {
   pickRemovalFamily,
   planRemoval,
   sparesSameNodes,
-} from '../../faults/removal.ts';
+} from './removal.ts';
 import { createGenerator } from '../../operations.ts';
 import type { LiveRun } from '../live-run.ts';
 import { type Removal, heal, whileRemoved } from './heal.ts';

@@ -1,5 +1,5 @@
 /**
- * Chooses the key of each operation for burst-load.ts, which is the load of a run in steps on real nodes. A key is *open*
+ * Chooses the key of each operation for the bursts of a run in steps on real nodes (burst-load.ts). A key is *open*
  * while it gets updates. When it is used up and has been read once more, it is *closed*, and a new key takes its place.
  *
  * Several dozen keys are open at once, so that each shard has some, and many keys get updates on both sides of a fault.

@@ -1,5 +1,5 @@
 /**
- * The share of the clients that works at one node in a run in steps on real nodes (burst-load.ts), and what their outcomes
+ * The share of the clients that works at one node during bursts (burst-load.ts), and what their outcomes
  * say about that node. Each node has an equal share, so a node that hangs takes no client from its successor.
  */
 import type { NodeId } from '../../../node/program.ts';

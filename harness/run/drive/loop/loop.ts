@@ -34,7 +34,7 @@ export class Loop {
     const stop = (): void => ended.ring();
     const stopped = new Promise<void>((resolve) => ended.addEventListener('abort', resolve));
     run.clientsStopped.addEventListener('abort', stop);
-    if (run.clientsStopped.aborted) return stop();
+    if (run.clientsStopped.aborted) stop();
     for (const fault of faults) run.spawn(this.#perform(fault, director));
     run.spawn(this.#awaitAll(end, director).then(stop));
     await stopped;

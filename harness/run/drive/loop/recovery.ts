@@ -76,23 +76,23 @@ export class Recovery {
     using sinceHealing = service.openWindow();
     const measureMs = (): number => (time.now() - healed) / NANOS_PER_MS;
     const findLags = (): Lag[] => instances?.findLags(healed, time.now()) ?? [];
-    const hasRecovered = (): boolean => this.#isServing(sinceHealing, measureMs()) && findLags().length === 0;
+    const outcome = { isRecovered: false };
     const isOver = (): boolean => {
       const isShortWaitOver = measureMs() >= SHORT_WAIT_SHARE * this.#limitMs;
       this.#ignoresUnserved ||= isShortWaitOver;
-      if (hasRecovered()) return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healed);
+      outcome.isRecovered = this.#isServing(sinceHealing, measureMs()) && findLags().length === 0;
+      if (outcome.isRecovered)
+        return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healed);
       return service.total.successes > 0 ? measureMs() >= this.#limitMs : isShortWaitOver;
     };
-    let isStuck = false;
-    const decide = (): boolean => isOver() && ((isStuck = !hasRecovered()), true);
-    while (!(await this.#run.until(decide, ended, { limitMs: this.stallMs }))) {
+    while (!(await this.#run.until(isOver, ended, { limitMs: this.stallMs }))) {
       if (ended.aborted) return undefined;
       // A change of members can take effect after its fault has ended, and so add a node that faults have left down.
       // If a start fails, the closing phase tries again and reports it.
       await ledger.settleMembers(0).catch(() => undefined);
       await instances?.delayOtherInstances(findLags(), time);
     }
-    if (!isStuck) return { healed };
+    if (outcome.isRecovered) return { healed };
     if (earlyStopper.restartedNs >= healed) return undefined;
 
     const lags = findLags();
@@ -136,7 +136,7 @@ export class Recovery {
     return hasSuspect || instances?.needsMoreAttempts(healedNs, time.now()) === true;
   }
 
-  /** Whether the operation has worked, at this node or at any, and has been failing since in a way that is not normal. */
+  /** Whether the operation has worked, at this node or at any, and has been failing abnormally since. */
   #hasStopped(activity: Activity, node?: string): boolean {
     const { service, request } = this.#run;
     const { served, failing } = (node === undefined ? activity : activity.nodes.get(node)) ?? {};

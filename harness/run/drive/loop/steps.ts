@@ -85,7 +85,8 @@ export class Steps {
   }
 
   async #beginStep({ seed, isRequired, needsAllNodes, updateLeadMs }: Turn): Promise<void> {
-    if (!this.#mayBeginStep(isRequired)) return this.#clock.ended.ring();
+    if (!this.#mayBeginStep(isRequired)) this.#clock.ended.ring();
+    if (this.#clock.ended.aborted) return;
     if (this.#away.length > 0 && (needsAllNodes || this.#mustRejoinFirst)) {
       await this.#restoreCluster();
       await this.#work({ for: 'work', ms: REJOIN_WORK_MS, failovers: 0 });
@@ -108,7 +109,7 @@ export class Steps {
     return testsFailover && !hasAttackedLeader(nemesis.records, cluster.nodes);
   }
 
-  /** A Raft follower can vote as soon as it is back, but a primary's standby can take over only when it has caught up. */
+  /** A Raft follower can vote as soon as it is back, but a primary's standby must catch up before it takes over. */
   get #mustRejoinFirst(): boolean {
     const { leaders, pacing } = this.#run;
     const { usualMs, misses, survivals } = this.#holds.failovers;

@@ -6,7 +6,7 @@ import { sum } from '../../../base/collections.ts';
 import type { Interruption } from '../../../base/time.ts';
 import { probePoints } from '../../../cluster/probe.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { Trigger } from '../../faults/triggers.ts';
+import type { Trigger } from '../../script/triggers.ts';
 import type { LiveRun } from '../live-run.ts';
 
 const POINTS_TIMEOUT_MS = 150;

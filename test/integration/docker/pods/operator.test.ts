@@ -6,7 +6,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { runtimeOfSystem } from '../../../../harness/external/runtimes.ts';
 import { Nemesis } from '../../../../harness/run/faults/nemesis.ts';
-import { buildSchedule } from '../../../../harness/run/faults/schedule.ts';
+import { buildSchedule } from '../../../../harness/run/script/schedule.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import etcd from '../../../../targets/external/etcd.ts';
 import { Chatters } from '../../../fixtures/external/chatter.ts';

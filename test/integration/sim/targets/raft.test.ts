@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { verify } from '../../../../harness/api/mocha.ts';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
-import { listUsableFamilies } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../../harness/run/script/nemesis-spec.ts';
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { EPOCH_MS } from '../../../../harness/simulator/world.ts';
 import { countOutcomes, isClient } from '../../../../harness/history/operation.ts';

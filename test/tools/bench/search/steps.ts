@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
-import { groupSteps } from '../../../../harness/run/faults/schedule.ts';
+import { groupSteps } from '../../../../harness/run/script/schedule.ts';
 import { splitbrain } from '../../mutants/command.ts';
 import { SERVERS, SOURCES, copyServers, readBugs } from '../../mutants/yardstick/bugs.ts';
 import { readYardstick } from '../../mutants/yardstick/results.ts';

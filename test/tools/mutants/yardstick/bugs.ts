@@ -4,7 +4,7 @@
  */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { GivenFault } from '../../../../harness/run/faults/schedule.ts';
+import type { GivenFault } from '../../../../harness/run/script/schedule.ts';
 import { type InSet, readSets } from '../catalogue/sets.ts';
 import type { Mistake } from '../catalogue/mistake.ts';
 import { applyPatch } from '../catalogue/patch.ts';

@@ -4,7 +4,7 @@ import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/ev
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { generateSchedule } from '../../../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../../../harness/run/script/schedule.ts';
 import type { ScheduledOperation } from '../../../../harness/run/operations.ts';
 import { kill, partition } from '../../../../nemesis/index.ts';
 

@@ -9,7 +9,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { hostAndPort, running } from '../../../../harness/index.ts';
 import { runtimeOfSystem } from '../../../../harness/external/runtimes.ts';
-import { collectAbilities, parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { collectAbilities, parseNemesis } from '../../../../harness/run/script/nemesis-spec.ts';
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { clients } from '../../../../nemesis/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/external/loopback.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { runtimeOfSystem } from '../../../../harness/external/runtimes.ts';
 import { SYSTEM } from '../../../../harness/external/shape.ts';
-import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { parseNemesis } from '../../../../harness/run/script/nemesis-spec.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
 const idle = () => undefined;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { explainYama } from '../../../../harness/external/strace/abilities.ts';
 import { StraceOutput } from '../../../../harness/external/strace/output.ts';
-import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { parseNemesis } from '../../../../harness/run/script/nemesis-spec.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
 describe('strace', () => {

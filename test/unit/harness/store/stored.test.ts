@@ -12,7 +12,7 @@ import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { compareHistories } from '../../../../harness/run/repro/compare-histories.ts';
 import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
+import { readSchedule } from '../../../../harness/run/script/schedule-file.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
 import { namedFailures, symptomsOf } from '../../../../harness/store/results.ts';

@@ -1,7 +1,7 @@
 /** Faults among nodes whose names have hyphens, or are node specs themselves. */
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { requireKind } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { requireKind } from '../../../../harness/run/script/nemesis-spec.ts';
 import { aimProblem, namesIn } from '../../../../nemesis/common/aim.ts';
 import { familyOf } from '../simulated-nodes.ts';
 

@@ -8,7 +8,7 @@ import { parseSettings } from '../../../../harness/simulator/options.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { generateSchedule } from '../../../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../../../harness/run/script/schedule.ts';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
 import { ALIVE, createOutage } from '../../../../nemesis/common/outage.ts';
 import { kill } from '../../../../nemesis/process/kill.ts';

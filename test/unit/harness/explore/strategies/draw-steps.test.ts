@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { drawStepFaults } from '../../../../../harness/explore/strategies/draw-steps.ts';
-import { groupSteps } from '../../../../../harness/run/faults/schedule.ts';
+import { groupSteps } from '../../../../../harness/run/script/schedule.ts';
 import { faults as families } from '../../../../../nemesis/index.ts';
 
 const ALL = families.map((family) => ({ family, kinds: Object.keys(family.kinds) }));

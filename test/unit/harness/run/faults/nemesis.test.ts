@@ -6,7 +6,7 @@ import { createLedger } from '../../../../../harness/cluster/ledger.ts';
 import { type NemesisFamily, Nemesis, type PlannedFault } from '../../../../../harness/run/faults/nemesis.ts';
 import type { FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
-import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
+import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { FAKE_ABILITIES, FakeCluster } from '../../../../support/fake-cluster.ts';
 

@@ -7,8 +7,8 @@ import { withActualFaultTimes } from '../../../../../harness/explore/evaluate/re
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
 import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
-import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
-import { describeTrigger, type Trigger } from '../../../../../harness/run/faults/triggers.ts';
+import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
+import { describeTrigger, type Trigger } from '../../../../../harness/run/script/triggers.ts';
 import { Triggers } from '../../../../../harness/run/faults/trigger-watch.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../../../../harness/base/time.ts';
 import { quickOutcomes, simulate as generate } from '../../../../../harness/generator/index.ts';

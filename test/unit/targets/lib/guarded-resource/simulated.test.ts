@@ -7,7 +7,7 @@ import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { judge, simulate, type Judgement } from '../../../../../harness/explore/evaluate/simulate.ts';
-import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
+import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
 
 /** A fault on these nodes, from one time to another. */
 const fault = (

@@ -27,7 +27,7 @@ import {
   shorterGaps,
 } from '../../../../../../harness/explore/shrink/simplify/times.ts';
 import type { Json } from '../../../../../../harness/base/json.ts';
-import type { ScheduledFault } from '../../../../../../harness/run/faults/schedule.ts';
+import type { ScheduledFault } from '../../../../../../harness/run/script/schedule.ts';
 import { faults } from '../../../../../../nemesis/index.ts';
 import { madeUp } from '../../scenarios.ts';
 

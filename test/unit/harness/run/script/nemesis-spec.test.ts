@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Ability } from '../../../../../harness/cluster/abilities.ts';
 import type { Runtime } from '../../../../../harness/cluster/cluster.ts';
 import { UsageError } from '../../../../../harness/base/errors.ts';
-import { parseNemesis } from '../../../../../harness/run/faults/nemesis-spec.ts';
+import { parseNemesis } from '../../../../../harness/run/script/nemesis-spec.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { abilitiesNamed } from '../../../../support/fake-cluster.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Makes the fault *schedule* of a run: which fault begins and ends when. The planner (harness/plan) and the strategies
- * of searches call this file before the run, and script/compile.ts turns the result into a script. So the same seed gives the
+ * of searches call this file before the run, and compile.ts makes a script of the result. So the same seed gives the
  * same faults at the same offsets on a machine of any speed. A user may give the faults instead, and the seed then
  * decides only what the user has left open. The last two functions list the steps and the families of a schedule.
  *

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { quickOutcomes, simulate } from '../../../../../harness/generator/index.ts';
 import { canonical } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { type ScheduledFault, generateSchedule } from '../../../../../harness/run/faults/schedule.ts';
+import { type ScheduledFault, generateSchedule } from '../../../../../harness/run/script/schedule.ts';
 import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
 import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
 import { faults } from '../../../../../nemesis/index.ts';

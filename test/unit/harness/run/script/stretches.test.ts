@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { generateStretches } from '../../../../../harness/run/faults/stretches.ts';
+import { generateStretches } from '../../../../../harness/run/script/stretches.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
 const PARTS = ['statements', 'steps', 'kill', 'terminate', 'outage'].map((name) => {

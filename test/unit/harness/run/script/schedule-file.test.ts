@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { buildSchedule } from '../../../../../harness/run/faults/schedule.ts';
+import { buildSchedule } from '../../../../../harness/run/script/schedule.ts';
 import {
   groupByFamily,
   readSchedule,
   formatSchedule,
-} from '../../../../../harness/run/faults/schedule-file.ts';
+} from '../../../../../harness/run/script/schedule-file.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { abilitiesNamed } from '../../../../support/fake-cluster.ts';

@@ -5,15 +5,15 @@
  * An ordinary fault type, or *family*, such as `partition` or `pause`, does the work. But the removal is wrapped in a
  * family of its own, `progress`, so that its record can be told from the faults of the schedule.
  */
-import type { Fault, FaultFamily, FaultPlan } from '../../cluster/fault.ts';
-import { isJsonObject } from '../../base/json.ts';
-import type { Random } from '../../base/random.ts';
-import { PROGRESS } from '../../history/progress.ts';
-import type { NodeId } from '../../node/program.ts';
-import { isClaimed } from '../checks/claims.ts';
-import type { Target } from '../target/target.ts';
-import type { NemesisFamily } from './nemesis.ts';
-import type { ScheduledFault } from './schedule.ts';
+import type { Fault, FaultFamily, FaultPlan } from '../../../cluster/fault.ts';
+import { isJsonObject } from '../../../base/json.ts';
+import type { Random } from '../../../base/random.ts';
+import { PROGRESS } from '../../../history/progress.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { isClaimed } from '../../checks/claims.ts';
+import type { Target } from '../../target/target.ts';
+import type { NemesisFamily } from '../../faults/nemesis.ts';
+import type { ScheduledFault } from '../../script/schedule.ts';
 
 /** The parameters of a removal: the nodes that are taken `away`, and the nodes that are left `alone` to serve. */
 type Removal = { readonly away: readonly NodeId[]; readonly alone: readonly NodeId[] };
