@@ -181,10 +181,12 @@ function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
 
 /** The attack on the leader with which the default faults begin. Undefined if the run has none. */
 function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefined {
-  const { values, kind, nodes, fixed } = plan;
+  const { values, kind, runtime, nodes, fixed } = plan;
   const { target } = plan.testbed;
   if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
-  if (kind.followsLeader !== true && kind.reportsRoles !== true) return undefined;
+  // A simulated node program is tested at full speed, so a wait for its failover could cost minutes of CPU time.
+  if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
+    return undefined;
   // An attack finds the leader by itself, or takes each node in turn.
   const parts = parseNemesis(requested.nemesis, { ...toFaultEnvironment(plan), hasLeader: true });
   const request = {

@@ -55,14 +55,7 @@ function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): 
 }
 
 /** Each chose between an older behaviour of the engine and today's, or had no effect. */
-const DROPPED_RUN_FIELDS = [
-  'leftOut',
-  'rules',
-  'probesAside',
-  'awaitsInjections',
-  'followsLeader',
-  'overtimes',
-];
+const DROPPED_RUN_FIELDS = ['leftOut', 'rules', 'probesAside', 'awaitsInjections', 'followsLeader'];
 
 /** A link of a chain of failovers, whose times stretched with `until.unitMs`, becomes a fault that is only held. */
 const migrateScheduled = forObjects(({ until, ...fault }) => ({

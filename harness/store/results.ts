@@ -66,6 +66,8 @@ export interface RunFields extends RunKindSettings {
   readonly stallMs?: number;
   /** How long clients may stall in total before the run is extended. Default: 0. */
   readonly toleratedMs?: number;
+  /** If too few operations succeed, the run gets 50% of its time limit extra, at most this many times. Default: 0. */
+  readonly overtimes?: number;
   /** Present if a search makes the run in steps. The run then chooses the times and the nodes of its faults. */
   readonly steps?: StepSettings;
   /** The names of the suite's known failures. If this field is present, the run does not stop at a violation. */

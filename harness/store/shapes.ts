@@ -139,6 +139,7 @@ export const runFieldShapes = {
     .exactOptional(),
   stallMs: z.number().min(0).exactOptional(),
   toleratedMs: z.number().min(0).exactOptional(),
+  overtimes: z.int().min(0).exactOptional(),
   steps: stepSettingsShape.exactOptional(),
   known: z.array(z.string()).exactOptional(),
   failFast: z.boolean().exactOptional(),

@@ -58,32 +58,40 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
   const record = new ServiceRecord(run.mayFail);
   for (const entry of history) record.add(entry);
   const successes = countSuccessesByPhase(history, confirmedFaults);
-  const stalledTimes = sumStalledTimes(record, plan, endNs);
   const service = {
     successes,
-    stalledNs: Math.max(0, ...stalledTimes.values()),
+    stalledNs: Math.max(...sumStalledTimes(record, plan, endNs).values()),
     prolongedNs: plan.steps === undefined ? Math.round(endNs - plannedEndNs) : 0,
   };
 
-  // A run in steps has no planned length, so its actual length counts.
-  const servedNsMin = SERVED_SHARE_MIN * (plan.steps === undefined ? plannedEndNs : endNs);
-  for (const [activity, stalledNs] of stalledTimes) {
-    if (endNs - stalledNs >= servedNsMin) continue;
-    const times = `${formatDuration(stalledNs / NANOS_PER_MS)} of ${formatDuration(endNs / NANOS_PER_MS)}`;
+  const stall = describeExcessiveStall(record, plan, endNs);
+  if (stall !== undefined) {
     const remedy = hadFaults
       ? 'give the system fewer faults, or more time between them'
       : 'see the errors of those operations';
-    const what = activity?.f ?? 'operation';
-    return {
-      service,
-      unknownReason: `the run tested too little: no ${what} succeeded for ${times}; ${remedy}`,
-    };
+    return { service, unknownReason: `the run tested too little: ${stall}; ${remedy}` };
   }
   const refusals = describeExcessiveRefusals(record);
   if (refusals !== undefined) return { service, unknownReason: refusals };
   if (!hadFaults || successes.during + successes.between + successes.after > 0) return { service };
   const unknownReason = 'no operation succeeded after the first fault began; let the clients run for longer';
   return { service, unknownReason };
+}
+
+/** Names an operation that was stalled for too much of a run that ends at `endNs`. Undefined if none was. */
+export function describeExcessiveStall(
+  record: ServiceRecord,
+  plan: ServiceRequest['plan'],
+  endNs: number,
+): string | undefined {
+  // A run in steps has no planned length, so its actual length counts.
+  const plannedNs = plan.steps === undefined ? plan.timeLimitMs * NANOS_PER_MS : endNs;
+  for (const [activity, stalledNs] of sumStalledTimes(record, plan, endNs)) {
+    if (endNs - stalledNs >= SERVED_SHARE_MIN * plannedNs) continue;
+    const times = `${formatDuration(stalledNs / NANOS_PER_MS)} of ${formatDuration(endNs / NANOS_PER_MS)}`;
+    return `no ${activity?.f ?? 'operation'} succeeded for ${times}`;
+  }
+  return undefined;
 }
 
 /** The time before `endNs` for which each operation was stalled. The first entry is for all operations together. */

@@ -27,6 +27,8 @@ import { followSides } from './sides.ts';
 
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
 const EXTENSION_FACTOR_MAX = 2;
+/** The length of an overtime, as a share of the time limit. A verdict needs service for a smaller share than this. */
+const OVERTIME_SHARE = 0.5;
 /** A first response within this time does not delay the script of an application that starts cold. */
 const COLD_START_GRACE_MS = 500;
 
@@ -79,11 +81,7 @@ export class MainPhase implements Director {
     );
     const endMs = steps || mainPhaseTimeUp?.aborted ? run.time.now() / NANOS_PER_MS : this.#findEndMs();
     await stalls;
-    const needsWait = run.nemesis.records.length > 0 || this.#recovery.listStalls().length > 0;
-    if (!this.#stopped.aborted && this.#recovery.canWait && needsWait) {
-      this.#load.keepTrying?.();
-      await this.#awaitRecovery(() => endMs, { isLast: true });
-    }
+    await this.#awaitLastRecovery(endMs);
     stop();
     run.clients.impatience?.end();
     await run.threads.awaitIdle();
@@ -172,6 +170,22 @@ export class MainPhase implements Director {
           `extending the run until ${formatDuration(this.#findEndMs())}, to make up for the stall`,
           'routine',
         );
+    }
+  }
+
+  /** A run that has served too little for a verdict may get *overtimes*, in which the clients work without faults. */
+  async #awaitLastRecovery(scriptEndMs: number): Promise<void> {
+    const { request, nemesis, time } = this.#run;
+    const { timeLimitMs, overtimes = 0 } = request.plan;
+    const recovery = this.#recovery;
+    const isThin = overtimes > 0 && recovery.isTooThin(scriptEndMs);
+    if (nemesis.records.length === 0 && recovery.listStalls().length === 0 && !isThin) return;
+    this.#load.keepTrying?.();
+    for (let left = overtimes, endMs = scriptEndMs; !this.#stopped.aborted && recovery.canWait; left--) {
+      await this.#awaitRecovery(() => endMs, { isLast: true });
+      if (left === 0 || request.mainPhaseTimeUp?.aborted === true || !recovery.isTooThin(endMs)) return;
+      await time.sleep(OVERTIME_SHARE * timeLimitMs, this.#stopped);
+      endMs = time.now() / NANOS_PER_MS;
     }
   }
 

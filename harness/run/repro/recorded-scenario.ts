@@ -65,6 +65,7 @@ export function withRecordedOperations(scenario: Scenario, history: History): Sc
   const {
     stallMs: _stallMs,
     toleratedMs: _toleratedMs,
+    overtimes: _overtimes,
     recoveryLimitMs: _recoveryLimitMs,
     steps: _steps,
     ...fixed

@@ -91,7 +91,8 @@ describe('a test', () => {
       check(_, store) {
         const { faults, leaders } = readLatest(store, 'results.json');
         const { waitedMs, ...hold } = faults[0].hold;
-        assert.deepEqual(hold, { event: 'failover', isReached: true, leader: 'n3', successor: 'n1' });
+        const outcome = { event: 'failover', isReached: true, isObserved: true };
+        assert.deepEqual(hold, { ...outcome, leader: 'n3', victims: ['n3'], successor: 'n1' });
         assert.ok(waitedMs > 7000 && waitedMs < 12_000, `${waitedMs} simulated ms`);
         assert.deepEqual(
           leaders.map(({ node }) => node),

@@ -285,9 +285,9 @@ describe('simulated cluster: the same seed', () => {
     assert.notEqual(await checksumOf('2'), checksum);
   });
 
-  // This checksum changes if the simulator draws or acts differently. Every recorded seed then gives another run, so
-  // such a change must be worth it.
-  it('should give this checksum for ever', async () => {
-    assert.equal(await checksumOf('1'), '1063d500');
+  // This checksum changes if the simulator draws or acts differently. If it differs from that of the latest release,
+  // raise `ENGINE` in harness/store/migrations.ts, so that stored repros are known to be older.
+  it('should give this checksum under this version of the engine', async () => {
+    assert.equal(await checksumOf('1'), '17ff7db2');
   });
 });

@@ -139,20 +139,6 @@ describe('evidence for a pass', () => {
     });
   });
 
-  it('should begin other faults on time while a probe runs aside, and still confirm each', async () => {
-    const faults = [
-      { id: 0, start: 100, end: 110, plan: { family: 'pause', kind: 'n2', parameters: ['n2'] } },
-      { id: 1, start: 120, end: 130, plan: { family: 'kill', kind: 'n3', parameters: ['n3'] } },
-    ];
-    for (const probesAside of [true, false]) {
-      const { run, valid } = await tested({}, { timeLimit: '1s' }, undefined, { faults, probesAside });
-      const [pause, kill] = faultSpans(run.history);
-      assert.deepEqual([valid, ...run.faults.map(({ confirmed }) => confirmed)], [true, true, true]);
-      assert.ok(pause.stop >= 350e6 && pause.stop < 500e6, 'the pause lasts as long as its probe');
-      assert.equal(kill.start < pause.stop, probesAside);
-    }
-  });
-
   describe('of a system that does not recover', () => {
     it('should fail a cluster that never serves again, and blame no harness', async () => {
       const { failed, problems, told } = await tested({ recoverMs: NEVER });

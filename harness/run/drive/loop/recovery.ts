@@ -10,6 +10,7 @@ import type { Lag, Wait } from '../../../history/recovery.ts';
 import type { ServiceRecord } from '../../../history/service/record.ts';
 import { type Stall, listOpenStalls, stallThresholdMs } from '../../../history/service/stalls.ts';
 import type { Activity } from '../../../history/service/tally.ts';
+import { describeExcessiveStall } from '../../checks/service.ts';
 import { listRepeatable } from '../../target/define-workload.ts';
 import type { LiveRun } from '../live-run.ts';
 
@@ -43,6 +44,14 @@ export class Recovery {
   /** If a fault could not be healed, that fault may be why nothing succeeds, so a wait would prove nothing. */
   get canWait(): boolean {
     return this.#limitMs > 0 && this.#run.nemesis.failures.length === 0;
+  }
+
+  /** Whether a run that ends at this time would get no verdict, and more time may change that. */
+  isTooThin(endMs: number): boolean {
+    const { service, request } = this.#run;
+    if (service.activities.some(({ calls, successes }) => calls > 0 && successes === 0))
+      return !this.#ignoresUnserved;
+    return describeExcessiveStall(service, request.plan, endMs * NANOS_PER_MS) !== undefined;
   }
 
   /** The current stalls of the operations that clients still invoke. */

@@ -30,7 +30,6 @@ async function run(failure: string, removalShare: number) {
     operationTimeoutMs: 1000,
     recoveryLimitMs: 5000,
     progressLimitMs: 0,
-    followsLeader: true,
     final: true,
     settings: parseSettings({ http: 'direct' }),
     faults: FAULTS,
