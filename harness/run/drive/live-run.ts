@@ -189,13 +189,14 @@ export class LiveRun {
   /**
    * Adds an entry to the history, and tells every part that follows the history. Use it instead of `recorder`.
    *
-   * @param isRecorded if false, only the record of service gets the entry
+   * @param isRecorded if false, only the record of service and the watch on the leader get the entry
    */
   record(entry: Omit<Operation, 'index'>, isRecorded = true): Operation {
     if (this.cut !== undefined) return this.#recordAfterCut(entry, this.cut.time);
     if (!isRecorded) {
       const unrecorded = { ...entry, index: UNRECORDED_INDEX };
       this.service.add(unrecorded);
+      this.leaders.add(unrecorded);
       return unrecorded;
     }
     // Some refusals of an application are normal responses, such as "sold out". An `ANSWER` entry tells the checkers

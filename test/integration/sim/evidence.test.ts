@@ -89,7 +89,7 @@ describe('evidence for a pass', () => {
     });
 
     it('should wait for one function while another goes on succeeding', async () => {
-      const ailment = { recoverMs: 4000, keepsReading: true };
+      const ailment = { recoverMs: 5000, keepsReading: true };
       const unaided = await tested(ailment, { nemesis: 'partition', interval: '2s', recoveryLimit: '0' });
       assert.match(unaided.told, /tested too little: no add succeeded/);
       assert.equal((await tested(ailment, { nemesis: 'partition', interval: '2s' })).valid, true);
@@ -109,7 +109,7 @@ describe('evidence for a pass', () => {
       assert.match((await inOvertime(4000, 0)).told, /tested too little/);
       const { valid, told, run } = await inOvertime(4000, 3);
       assert.equal(valid, true, told);
-      assert.equal(waitsIn(run.history).length, 2);
+      assert.equal(waitsIn(run.history).length, 3, 'after the stall, the script and one overtime');
       assert.equal((await inOvertime(0, 3)).service.prolongedNs, 0);
     });
 

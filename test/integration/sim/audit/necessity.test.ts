@@ -10,11 +10,11 @@ import { ROOT } from '../../../support/e2e/cli.ts';
 import { testbedOf } from '../../../support/simulate.ts';
 
 const TARGET = pathToFileURL(join(ROOT, 'test/fixtures/cases/audit/server.ts')).href;
-/** The first pause shows that the server fails over. With this seed, n2 does not lead at the end. */
+/** The first pause shows that the server fails over. n2 is away longest, and with this seed does not lead at the end. */
 const SEED = '1';
 const FAULTS = [
   { id: 0, start: 1000, end: 2500, plan: { family: 'pause', kind: 'one', parameters: ['n1'] } },
-  { id: 1, start: 3000, end: 3900, plan: { family: 'kill', kind: 'one', parameters: ['n2'] } },
+  { id: 1, start: 2700, end: 4400, plan: { family: 'kill', kind: 'one', parameters: ['n2'] } },
 ];
 
 async function run(failure: string, removalShare: number) {
