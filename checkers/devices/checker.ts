@@ -1,6 +1,6 @@
 /**
  * What the checkers of devices share: the history as writes, reads and restarts, and the evidence that a pass needs.
- * The rules that judge the final reads also tell the run when it can stop waiting (harness/run/phases/devices.ts).
+ * The rules that judge the final reads also tell the run when it can stop waiting (run/drive/closing/devices.ts).
  */
 import { type Json, canonical } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';

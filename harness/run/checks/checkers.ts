@@ -50,7 +50,7 @@ export function pickTargetContext(
 
 /**
  * Wraps a checker so that it does not see the recovery audit. At the end of a run, the audit repeats earlier operations
- * to see whether they still work (drive/audit/). Those repeats are not in the history, so the wrapper also removes
+ * to see whether they still work (closing/). Those repeats are not in the history, so the wrapper also removes
  * their entries from the nodes' logs. It removes the audit's own history entry too, because checkers look for the
  * final reads after the last entry of the nemesis.
  */

@@ -47,7 +47,7 @@ export interface Removal {
 }
 
 /**
- * Plays a script of one removal (faults/removal.ts), which lasts until `sendDemands` has ended. Returns its result, or
+ * Plays a script of one removal (removal.ts), which lasts until `sendDemands` has ended. Returns its result, or
  * undefined if the clients were stopped first.
  *
  * @param details for the history's entry; without them, the removal gets none

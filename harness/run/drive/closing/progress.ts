@@ -1,6 +1,6 @@
 /**
  * Tests liveness. Once all faults are healed, the largest minority that the system can lose is taken away
- * (faults/removal.ts). The remaining majority is healthy and connected, and must complete operations within a time
+ * (removal.ts). The remaining majority is healthy and connected, and must complete operations within a time
  * limit. history/progress.ts defines how that is recorded.
  *
  * The workload says which operations prove progress (`Workload.progressGenerator`). A read that any node may serve

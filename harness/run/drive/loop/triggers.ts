@@ -1,5 +1,5 @@
 /**
- * Waits for the *trigger* of a fault (faults/triggers.ts). The harness polls the nodes only while a trigger needs that,
+ * Waits for the *trigger* of a fault (script/triggers.ts). The harness polls the nodes only while a trigger needs that,
  * so an event is noticed up to one poll late. The fault type `crash-point` kills a node exactly at a point.
  */
 import { sum } from '../../../base/collections.ts';
