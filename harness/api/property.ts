@@ -27,7 +27,7 @@ import { createLocalEvaluator } from '../explore/evaluate/local-evaluator.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
-import { hashScenario } from '../explore/shrink/candidate-runner.ts';
+import { hashScenario } from '../explore/shrink/runner.ts';
 import { failsAlike, type OriginalFailure } from '../explore/shrink/same-failure.ts';
 import { buildShrinkRules } from '../explore/shrink/rules.ts';
 import { drawScenario } from '../explore/strategies/swarm.ts';

@@ -16,8 +16,7 @@ import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/death.ts';
 import { type Clock, readRealTime } from '../shrink/clock.ts';
-import type { ShrinkOptions } from '../shrink/session.ts';
-import { shrink, type Shrunk } from '../shrink/shrink.ts';
+import { shrink, type ShrinkOptions, type Shrunk } from '../shrink/shrink.ts';
 import { listUnscheduledTroubles } from '../shrink/troubles.ts';
 import { findDecidingEvent } from './deciding-event.ts';
 

@@ -6,7 +6,7 @@
  * A run must not see the data of earlier runs. On a server, each run therefore gets a new prefix for its keys. An
  * application's invariants read all data, so its data is restored instead (snapshot.ts). Neither is certain to work: a
  * client may ignore the prefix, and an instance keeps its memory. So a search first tests the client
- * (cluster-reuse.ts), and shrinking confirms each failure on a fresh cluster (shrink/real/tries.ts).
+ * (cluster-reuse.ts), and shrinking confirms each failure on a fresh cluster (shrink/runner.ts).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

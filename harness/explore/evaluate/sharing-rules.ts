@@ -1,7 +1,7 @@
 /**
  * The conditions under which several runs may use one real cluster, one after another (kept-cluster.ts). A search
- * (cluster-reuse.ts) and shrinking (shrink/real/tries.ts) both ask them. A run must not see the data of earlier runs.
- * So on a server each run gets a new prefix for its keys, and an application has its data restored from a snapshot.
+ * (cluster-reuse.ts) and shrinking (shrink/cluster-evaluator.ts) both ask them. A run must not see the data of earlier
+ * runs. So on a server each run gets a new prefix for its keys, and an application has its data restored.
  */
 import { type Ability, listAbilities } from '../../cluster/abilities.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';

@@ -1,10 +1,10 @@
 /**
- * A fast-check arbitrary for scenarios (complete descriptions of simulated runs). It generates a scenario from a seed,
- * and shrinks a failing scenario through the candidates of candidates.ts. reduce.ts and `clusterProperty` use it.
+ * A fast-check arbitrary for the scenarios of simulated runs, for `clusterProperty`. It generates a scenario from a
+ * seed, and shrinks a failing scenario through the same rounds as reduce.ts, but without guesses.
  */
 import * as fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type ShrinkPosition, BEGINNING, listCandidates } from './candidates.ts';
+import { BEGINNING, type Position, listRound, reseed } from './candidates.ts';
 import type { ShrinkRules } from './rules.ts';
 
 /** The largest integer that fast-check's random source returns. */
@@ -31,12 +31,20 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
     return typeof value === 'object' && value !== null && 'faults' in value && 'settings' in value;
   }
 
-  *shrink(value: Scenario, context?: unknown): Generator<fc.Value<Scenario>, void> {
+  shrink(value: Scenario, context?: unknown): IteratorObject<fc.Value<Scenario>> {
     // fast-check hands back the context that this class has given to the value.
-    const start = (context as ShrinkPosition | undefined) ?? BEGINNING;
-    for (const { scenario, position } of listCandidates(value, start, this.#rules)) {
-      if (!this.#shouldContinue()) return;
-      yield new fc.Value(scenario, position);
+    const start = (context as Position | undefined) ?? BEGINNING;
+    return this.#listCandidates(value, start);
+  }
+
+  /** Yields the remainder of the round that `start` is in, and then all later rounds. */
+  *#listCandidates(failing: Scenario, start: Position): Generator<fc.Value<Scenario>, void> {
+    for (const roundIndex of this.#rules.effort.rounds.keys().drop(start.roundIndex)) {
+      const from = roundIndex === start.roundIndex ? start : { ...start, roundIndex, cursor: [] };
+      for (const { scenario, index, position } of listRound(failing, from, this.#rules)) {
+        if (!this.#shouldContinue()) return;
+        yield new fc.Value(reseed(scenario, index), position);
+      }
     }
   }
 }

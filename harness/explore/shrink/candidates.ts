@@ -1,127 +1,83 @@
 /**
- * Lists the *candidates* of a failing scenario (the description of a simulated run): the simpler scenarios to try, in
- * order. The caller (arbitrary.ts) stops at the first candidate that fails too, and goes on from there.
- *
- * A *pass* knows one way to simplify (simplify/). A *round* goes through all passes once, and later rounds try harder
- * (rounds.ts). Each candidate carries its position in that order. So after a candidate has failed, shrinking continues
- * from the same place in the same pass, and not from the beginning.
- *
- * A round can begin with *guesses*: small excerpts around the checker's evidence (zoom.ts). A guess that fails is such
- * a large jump that the rounds start over.
+ * Lists the tries of one round (effort.ts) for a failing scenario, in order. The caller stops at the first that fails
+ * too, and goes on from there. Each try carries its position. So shrinking continues from the same place in the same
+ * pass, and not from the beginning.
  */
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Round, EARLY_ROUNDS, ROUNDS, listSeeds } from './rounds.ts';
-import type { FailingRun, ShrinkRules } from './rules.ts';
+import type { ShrinkRules } from './rules.ts';
 import { countPortabilityGain } from './simplify/faults.ts';
-import { PASSES, REMOVING_PASSES } from './simplify/index.ts';
-import type { Cursor, PassRules } from './simplify/pass.ts';
-import { countListed, isSimpler, isSmallGain } from './size.ts';
-import { scheduleTries } from './zoom-schedule.ts';
-import type { ZoomGuesses } from './zoom.ts';
+import { type PassKind, REMOVING_PASSES } from './simplify/index.ts';
+import type { Cursor } from './simplify/pass.ts';
+import { countListed, isSmallGain } from './size.ts';
 
-/**
- * Within a round, guesses are tried again once the scenario's cost has fallen below this share of what it was at the
- * last guesses. After a smaller gain, the new guesses would resemble those that have passed already.
- */
-const GUESS_AGAIN_SHARE = 0.6;
+/** What one candidate may cost over all its tries. So a long candidate gets fewer. */
+const CANDIDATE_BUDGET = { timeMs: 200_000, operations: 2000 };
+/** A simulated server or application gets one more try for this many operations and faults that it lists. */
+const LISTED_PER_TRY = 2;
+/** Every third try also reseeds the steps' own choices, because fewer steps may need other operations between them. */
+const RESEED_STEPS_EVERY = 3;
 
-/** Where shrinking continues if a candidate fails. */
-export interface ShrinkPosition {
+/** One run of a candidate. */
+export interface Try {
+  readonly scenario: Scenario;
+  /** Counts the tries of this candidate, from 0. */
+  readonly index: number;
+  /** Where the candidate comes from. */
+  readonly kind: PassKind | 'guess' | 'proof';
+}
+
+export interface Position {
   readonly roundIndex: number;
   readonly passIndex: number;
   readonly cursor: Cursor;
-  /** The estimated cost (size.ts) of the last scenario whose guesses were tried. Undefined if none were tried. */
-  readonly guessedCost?: number | undefined;
 }
 
-export const BEGINNING: ShrinkPosition = { roundIndex: 0, passIndex: 0, cursor: [] };
+export const BEGINNING: Position = { roundIndex: 0, passIndex: 0, cursor: [] };
 
-/** The rules, with what the passes need to know about the scenario's run. */
-type RunRules = ShrinkRules & Pick<PassRules, 'finalOperations'>;
-
-interface Candidate {
-  readonly scenario: Scenario;
-  readonly position: ShrinkPosition;
+export function listTries(scenario: Scenario, kind: Try['kind'], count = 1): Try[] {
+  return Array.from({ length: count }, (_, index) => ({ scenario, index, kind }));
 }
 
-/** Yields the remainder of the round that `start` is in, and then all later rounds. */
-export function* listCandidates(
-  scenario: Scenario,
-  start: ShrinkPosition,
-  rules: ShrinkRules,
-): Generator<Candidate, void> {
-  const run = rules.describeRun?.();
-  const guesses = run?.guesses;
-  const passRules = { ...rules, finalOperations: countFinalOperations(scenario, run) };
-  let guessedCost = start.guessedCost ?? rules.guessedCost;
-
-  if (guesses !== undefined && areWorthRepeating(guesses, guessedCost)) {
-    yield* listGuessCandidates(scenario, guesses, ROUNDS[0]);
-    guessedCost = guesses.cost;
-  }
-  yield* listRound(scenario, { ...start, guessedCost }, passRules);
-
-  const roundCount = (rules.onlyEarlyRounds === true ? EARLY_ROUNDS : ROUNDS).length;
-  for (let roundIndex = start.roundIndex + 1; roundIndex < roundCount; roundIndex++) {
-    if (guesses !== undefined) {
-      yield* listGuessCandidates(scenario, guesses, ROUNDS[roundIndex]);
-      guessedCost = guesses.cost;
-    }
-    yield* listRound(
-      scenario,
-      { roundIndex, passIndex: start.passIndex, cursor: [], guessedCost },
-      passRules,
-    );
-  }
-}
-
-/** How many operations the run has made after those that its scenario lists. 0 if that is not known. */
-function countFinalOperations({ operations }: Scenario, run: FailingRun | undefined): number {
-  if (run === undefined || operations === undefined) return 0;
-  return Math.max(0, run.operations - operations.length);
-}
-
-function areWorthRepeating({ cost }: ZoomGuesses, guessedCost: number | undefined): boolean {
-  return guessedCost === undefined || cost < GUESS_AGAIN_SHARE * guessedCost;
-}
-
-function* listGuessCandidates(
-  scenario: Scenario,
-  guesses: ZoomGuesses,
-  round: Round,
-): Generator<Candidate, void> {
-  const position = { ...BEGINNING, guessedCost: guesses.cost };
-  for (const guess of scheduleTries(guesses, round.guessEffort))
-    if (isSimpler(guess, scenario)) yield { scenario: guess, position };
+/**
+ * The scenario for a candidate's try with this index, where runs repeat exactly. The seed decides the order of messages
+ * and timeouts, so a bug that does not show under one seed may show under another.
+ */
+export function reseed(scenario: Scenario, index: number): Scenario {
+  if (index === 0) return scenario;
+  const { steps } = scenario;
+  const reseedsSteps = steps !== undefined && index % RESEED_STEPS_EVERY === 0;
+  return { ...scenario, seed: String(index), ...(reseedsSteps && { steps: { ...steps, seed: index } }) };
 }
 
 /** Goes once around all passes. It ends with the pass at which it began, because it may have begun in mid-pass. */
-function* listRound(scenario: Scenario, start: ShrinkPosition, rules: RunRules): Generator<Candidate, void> {
-  yield* listPass(scenario, start, rules);
-  for (let offset = 1; offset <= PASSES.length; offset++) {
-    const passIndex = (start.passIndex + offset) % PASSES.length;
-    yield* listPass(scenario, { ...start, passIndex, cursor: [] }, rules);
-  }
-}
+export function* listRound(
+  scenario: Scenario,
+  start: Position,
+  rules: ShrinkRules,
+  triesMin = 1,
+): Generator<Try & { readonly position: Position }, void> {
+  const { passes, rounds } = rules.effort;
+  const round = rounds[start.roundIndex];
+  for (let offset = 0; offset <= passes.length; offset++) {
+    const passIndex = (start.passIndex + offset) % passes.length;
+    const { pass, kind } = passes[passIndex];
+    if (kind === 'cosmetic' && countListed(scenario) > round.cosmeticMax) continue;
+    if (allowsOnlyRemovals(scenario, rules) && !REMOVING_PASSES.includes(pass)) continue;
 
-/** The offers of one pass from its cursor on, each under the seeds that the round allows. */
-function* listPass(scenario: Scenario, start: ShrinkPosition, rules: RunRules): Generator<Candidate, void> {
-  const round = ROUNDS[start.roundIndex];
-  const { pass, kind } = PASSES[start.passIndex];
-  if (kind === 'cosmetic' && countListed(scenario) > round.cosmeticMax) return;
-  if (allowsOnlyRemovals(scenario, rules) && !REMOVING_PASSES.includes(pass)) return;
-
-  const offers = pass(scenario, start.cursor, { ...rules, partsMax: round.partsMax });
-  for (const { scenario: offer, cursor = [] } of offers) {
-    if (!isProgress(offer, scenario, rules)) continue;
-    // After any accepted candidate, the candidates that have passed are run again. For a server or an application,
-    // saving a little simulated time is not worth that.
-    const onlySavesTime = kind !== 'cosmetic' && countListed(offer) === countListed(scenario);
-    const needsLargeGain =
-      round.skipsSmallGains === true || (rules.costLimits !== undefined && onlySavesTime);
-    if (needsLargeGain && isSmallGain(offer, scenario)) continue;
-    for (const seed of listSeeds(offer, round.otherSeeds[kind], rules))
-      yield { scenario: { ...offer, seed }, position: { ...start, cursor } };
+    const offers = pass(scenario, offset === 0 ? start.cursor : [], { ...rules, partsMax: round.partsMax });
+    for (const { scenario: offer, cursor = [] } of offers) {
+      if (!isProgress(offer, scenario, rules)) continue;
+      // After any accepted candidate, the candidates that have passed are run again. For a server or an application,
+      // saving a little simulated time is not worth that.
+      const onlySavesTime = kind !== 'cosmetic' && countListed(offer) === countListed(scenario);
+      const needsLargeGain =
+        round.skipsSmallGains === true || (rules.costLimits !== undefined && onlySavesTime);
+      if (needsLargeGain && isSmallGain(offer, scenario)) continue;
+      const extraTries = Math.min(round.extraTries[kind] ?? 0, countAffordableTries(offer, rules));
+      // Less load must fail every time (session.ts), so its first pass rules it out.
+      for (const next of listTries(offer, kind, kind === 'load' ? 1 : triesMin + extraTries))
+        yield { ...next, position: { ...start, passIndex, cursor } };
+    }
   }
 }
 
@@ -131,7 +87,22 @@ function allowsOnlyRemovals(scenario: Scenario, { costLimits }: ShrinkRules): bo
 }
 
 /** Having fewer faults that real processes cannot replay counts for more than any other simplification. */
-function isProgress(offer: Scenario, scenario: Scenario, { processes }: ShrinkRules): boolean {
+function isProgress(offer: Scenario, scenario: Scenario, { processes, effort }: ShrinkRules): boolean {
   const portabilityGain = countPortabilityGain(offer, scenario, processes);
-  return portabilityGain === 0 ? isSimpler(offer, scenario) : portabilityGain > 0;
+  return portabilityGain === 0 ? effort.isWorthTrying(offer, scenario) : portabilityGain > 0;
+}
+
+/** The most extra tries for a candidate. Generated operations use up its whole budget. */
+function countAffordableTries(candidate: Scenario, { costLimits }: ShrinkRules): number {
+  const { timeLimitMs, operations } = candidate;
+  if (operations === undefined) return 0;
+  const sharePerTry = Math.max(
+    timeLimitMs / CANDIDATE_BUDGET.timeMs,
+    operations.length / CANDIDATE_BUDGET.operations,
+  );
+  const affordable = Math.max(0, Math.floor(1 / sharePerTry) - 1);
+  if (costLimits === undefined) return affordable;
+  // A seed changes how operations and faults interleave. The fewer a candidate has, the less another seed can change.
+  const useful = operations.length === 0 ? 0 : Math.floor(countListed(candidate) / LISTED_PER_TRY);
+  return Math.min(affordable, useful, costLimits.extraTriesMax);
 }

@@ -1,6 +1,6 @@
 /**
- * The stages of shrinking (shrink.ts) that write into a scenario, the description of a run, what it has left to the
- * run. Shrinking can remove only what a scenario lists, and a repro with lists and fixed times is easier to read.
+ * The stages of shrinking (reduce.ts) that write into a simulated scenario what it has left to the run. Shrinking can
+ * remove only what a scenario lists, and a repro with lists and fixed times is easier to read.
  *
  * The explicit version does not always repeat the run exactly. So each function offers it to the session as a
  * candidate, and the best scenario stays as it is if that candidate does not fail.
@@ -9,18 +9,28 @@ import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { byName } from '../../simulator/late.ts';
+import { listTries } from './candidates.ts';
+import { isImplicit } from './runner.ts';
 import type { ShrinkSession } from './session.ts';
 import { withLateRules } from './simplify/settings.ts';
 
-/** Lists the operations that the workload has generated, and the types of the messages that arrive late. */
-export async function listRandomChoices(session: ShrinkSession): Promise<void> {
-  const { scenario, outcome } = session.state;
-  // The outcome is cached, so this call only goes on to the version with listed operations.
-  await session.acceptIfFailing(scenario);
+/** Lists the generated operations, and gives each fault a time. Returns whether the best scenario has changed. */
+export async function listOperations(session: ShrinkSession): Promise<boolean> {
+  const { scenario, outcome } = session.best;
+  return isImplicit(scenario) && offer(session, outcome.recorded);
+}
+
+/** Names the types of the messages that arrive late. */
+export async function listLateMessages(session: ShrinkSession): Promise<void> {
+  const { scenario, outcome } = session.best;
   const { messageTypes } = outcome;
   if (messageTypes === undefined) return;
   const rulesWithNames = (scenario.settings.late ?? []).map((rule) => byName(rule, messageTypes));
-  await session.acceptIfFailing(withLateRules(session.state.scenario, rulesWithNames));
+  await offer(session, withLateRules(scenario, rulesWithNames));
+}
+
+async function offer(session: ShrinkSession, explicit: Scenario | undefined): Promise<boolean> {
+  return explicit !== undefined && (await session.acceptFirst(listTries(explicit, 'fine'))) !== undefined;
 }
 
 /**
@@ -28,19 +38,20 @@ export async function listRandomChoices(session: ShrinkSession): Promise<void> {
  * the best scenario has changed.
  */
 export async function listFinalOperations(session: ShrinkSession, target: Target): Promise<boolean> {
-  const { scenario, outcome } = session.state;
+  if (!session.rules.isExact || session.isStopped) return false;
+  const { scenario, outcome } = session.best;
   const hasFinalOperations =
     scenario.operations !== undefined && outcome.operations > scenario.operations.length;
   // The phases that take nodes away make operations too, but a list cannot repeat the removal.
   const removesNodesAtEnd = scenario.progressLimitMs > 0 || plansRemoval(scenario);
   if (!hasFinalOperations || removesNodesAtEnd) return false;
-  if (!mayRemoveFinalOperations(scenario, target, session.original.failure.kind)) return false;
-  const rerun = await session.runner.evaluateUncached(scenario, { unrolled: true });
-  return rerun?.unrolled !== undefined && session.acceptIfFailing(rerun.unrolled);
+  if (!mayRemoveFinalOperations(scenario, target, outcome.failure?.kind)) return false;
+  const rerun = await session.runner.rerun(scenario, { unrolled: true });
+  return offer(session, rerun.unrolled);
 }
 
 /** Whether this checker is safe from false violations when final operations are missing. */
-function mayRemoveFinalOperations(scenario: Scenario, target: Target, checkerName: string): boolean {
+function mayRemoveFinalOperations(scenario: Scenario, target: Target, checkerName?: string): boolean {
   const { workloads, checkers = [] } = target;
   const workloadCheckers = workloads.find(({ name }) => name === scenario.workload)?.checkers ?? [];
   const checker = [...checkers, ...workloadCheckers].find(({ name }) => name === checkerName);

@@ -1,49 +1,51 @@
 /**
- * The last stage of shrinking in the simulator (shrink.ts). It proves that the failure needs each remaining fault, by
- * running the scenario without that fault. Other disturbances, such as lost messages, count as faults (troubles.ts).
+ * The last stage of shrinking (shrink.ts). It proves that the failure needs each remaining fault, by running the
+ * scenario without that fault. In the simulator, other disturbances count too, such as lost messages (troubles.ts).
  *
  * The earlier stages have tried to remove each fault too, but that is no proof. They treat an unknown verdict like a
  * pass, and the scenario has changed since.
  */
 import type { Outcome } from '../evaluate/evaluate.ts';
-import { failsAlike } from './same-failure.ts';
-import { type ShrinkSession, canReplaceOriginal } from './session.ts';
-import { listWithoutEachTrouble } from './troubles.ts';
+import { listTries } from './candidates.ts';
+import type { ShrinkSession } from './session.ts';
+import { listWithoutEachFault, listWithoutEachTrouble } from './troubles.ts';
 
-/**
- * Removing a fault shifts the timing of the rest of a run, and that alone can hide a failure. So a fault counts as
- * needed only if the run without it passes under these seeds too.
- */
-const PROOF_SEEDS = ['1', '2', '3'];
+/** Removing a fault shifts the timing of the rest of a simulated run, and that alone can hide a failure. */
+const PROOF_SEEDS = 4;
 
-/**
- * Removes each fault that the failure does not need from the session's best scenario, and returns whether all faults
- * that remain are proven necessary. `limitMs` counts from the start of shrinking.
- */
-export async function proveFaultsNeeded(session: ShrinkSession, limitMs: number): Promise<boolean> {
-  const { runner, original } = session;
+/** Removes each fault that the failure does not need, and returns whether all that remain are proven necessary. */
+export async function proveFaultsNeeded(session: ShrinkSession): Promise<boolean> {
+  const { runner, original, rules } = session;
+  if (!rules.isExact && !canProveByRepetition(session)) return false;
+  const listWithoutEach = rules.isExact ? listWithoutEachTrouble : listWithoutEachFault;
   let isProved = true;
-  for (const withoutFault of listWithoutEachTrouble(session.state.scenario)) {
-    const tries = [withoutFault, ...PROOF_SEEDS.map((seed) => ({ ...withoutFault, seed }))];
-    const result = await runner.findFirst(tries, (run) => canReplaceOriginal(run, original), limitMs);
-    if (result.kind === 'stopped') return false;
-    if (result.kind === 'found') {
+  for (const withoutFault of listWithoutEach(session.best.scenario)) {
+    const tries = listTries(withoutFault, 'proof', rules.isExact ? PROOF_SEEDS : session.triesMin);
+    if (await session.acceptFirst(tries)) {
       // The fault is not needed. The proofs so far were about a scenario with that fault, so all begin again.
-      session.setBest(result.run);
-      return proveFaultsNeeded(session, limitMs);
+      await session.measureResult();
+      return proveFaultsNeeded(session);
     }
-    // These outcomes are cached. A try may have failed, and have been passed over only because its run was too large.
-    const outcomes = await Promise.all(tries.map((scenario) => runner.evaluate(scenario)));
-    const anyFails = outcomes.some((outcome) => outcome !== undefined && failsAlike(outcome, original));
-    const [withOwnSeed] = outcomes;
-    if (anyFails || !passesCheck(withOwnSeed, original.failure.kind)) isProved = false;
+    if (session.isStopped) return false;
+    // These runs are cached. One of them may have failed, and have been passed over because it was too large.
+    const runs = await Promise.all(tries.map((next) => runner.run(next)));
+    const anyFails = runs.some(({ outcome }) => rules.effort.isSameFailure(outcome, original));
+    if (anyFails || !passesCheck(runs[0].outcome, original.outcome.failure?.kind)) isProved = false;
   }
   return isProved;
 }
 
+/** If the scenario itself does not always fail, a few passes without a fault may be chance. */
+function canProveByRepetition({ best: { scenario, fails }, original, isRecipe }: ShrinkSession): boolean {
+  // A guess may add a delay to widen a race. The original run has failed without that fault.
+  const { families } = original.outcome;
+  const hasAddedFault = scenario.faults.some(({ plan }) => families?.includes(plan.family) === false);
+  return !hasAddedFault && fails.times > 0 && (!isRecipe || fails.times === fails.of);
+}
+
 /** Whether the run was made as planned, and this checker has passed it. */
-function passesCheck(outcome: Outcome | undefined, checkerName: string): boolean {
-  if (outcome === undefined || outcome.harnessFailed === true) return false;
+function passesCheck(outcome: Outcome, checkerName = ''): boolean {
+  if (outcome.harnessFailed === true) return false;
   if (outcome.notPassed !== undefined) return !outcome.notPassed.includes(checkerName);
   // A `thin` run has passed all checks. Its verdict is unknown only because little happened in it.
   return outcome.valid === true || outcome.thin === true;

@@ -1,90 +1,97 @@
 /**
- * The main stage of shrinking in the simulator (shrink.ts). fast-check moves from the session's best scenario to ever
- * simpler scenarios that still fail. candidates.ts decides which scenarios it tries, and the session (session.ts)
- * evaluates them and keeps the best.
+ * The main stage of shrinking (shrink.ts). It goes through the rounds (effort.ts), each of which tries the guesses of
+ * the best run, and then the candidates of all passes (candidates.ts). A guess that fails is such a large jump that the
+ * rounds start over.
  */
-import * as fc from 'fast-check';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { STARTUP } from '../../history/external/startup.ts';
 import type { Target } from '../../run/target/target.ts';
-import { ScenarioArbitrary } from './arbitrary.ts';
-import type { CandidateRunner } from './candidate-runner.ts';
-import { listFinalOperations, listRandomChoices } from './make-explicit.ts';
-import type { FailingRun, ShrinkRules } from './rules.ts';
+import { BEGINNING, listRound } from './candidates.ts';
+import { scheduleTries } from './guess/schedule.ts';
+import { listFinalOperations, listLateMessages, listOperations } from './make-explicit.ts';
 import type { ShrinkSession } from './session.ts';
+import { estimateCost } from './size.ts';
 
-/** `finished` means that no simpler scenario fails. `stopped` means that the time was over or the user interrupted. */
-export type ReduceEnd = 'finished' | 'stopped';
+/** The number of rounds that try hardly any other seeds. */
+const EARLY_ROUNDS = 2;
+/**
+ * Within a round, guesses are tried again once the scenario's cost has fallen below this share of what it was at the
+ * last guesses. After a smaller gain, the new guesses would resemble those that have passed already.
+ */
+const GUESS_AGAIN_SHARE = 0.6;
+/**
+ * The share of the budget for the guesses of a real recipe, which all pass if the failure needs load. A cluster can
+ * take ten seconds to start, so the first guesses get at least `firstMs`, up to `firstMax` of the budget.
+ */
+const RECIPE_GUESSES = { first: 0.25, firstMs: 60_000, firstMax: 0.5, later: 0.1 };
 
 /** Shrinks the session's best scenario as far as the time allows. */
-export async function reduce(session: ShrinkSession, rules: ShrinkRules, target: Target): Promise<ReduceEnd> {
-  const end = await listAndSimplify(session, rules, target);
-  await session.runner.awaitPending();
-  if (!session.isOversized) return end;
-  // The run does more than the original run did, so this path was a dead end. Look for another path.
-  session.revertOversized();
-  return end === 'finished' ? reduce(session, rules, target) : end;
-}
-
-/** Only listed operations can be removed. So simplifying starts over whenever the list has gained operations. */
-async function listAndSimplify(
-  session: ShrinkSession,
-  rules: ShrinkRules,
-  target: Target,
-): Promise<ReduceEnd> {
-  await listRandomChoices(session);
+export async function reduce(session: ShrinkSession, target: Target): Promise<void> {
+  await listOperations(session);
+  await listLateMessages(session);
+  // A failed start has no operations and no faults to remove, and each candidate may take a whole `readyTimeoutMs`.
+  if (session.rules.isExact && session.original.outcome.failure?.kind === STARTUP) return;
   // The later rounds try many seeds. They gain most once the final operations can be removed too, so they wait.
-  if ((await simplify(session, { ...rules, onlyEarlyRounds: true })) === 'stopped') return 'stopped';
-  await listFinalOperations(session, target);
-
-  const wasGenerated = session.isGenerated;
-  if ((await simplify(session, rules)) === 'stopped') return 'stopped';
-  const hasEndedForNewList = wasGenerated !== session.isGenerated;
-  if (hasEndedForNewList && (await simplify(session, rules)) === 'stopped') return 'stopped';
-
-  const hasListedFinalOperations = await listFinalOperations(session, target);
-  return hasListedFinalOperations ? simplify(session, rules) : 'finished';
-}
-
-/** One shrinking by fast-check. It also ends, as `finished`, when a list has replaced the generated operations. */
-async function simplify(session: ShrinkSession, rules: ShrinkRules): Promise<ReduceEnd> {
-  const arbitrary = new PrefetchingArbitrary(session, rules);
-  const passes = async (candidate: Scenario): Promise<boolean> => !(await session.acceptIfFailing(candidate));
-  // The only generated value is the session's scenario. It fails, so fast-check begins to shrink it.
-  // Without its default plugins, it does not throw that failure.
-  await fc.assert(fc.property(arbitrary, passes), { numRuns: 1, noDefaultPlugins: true });
-  return session.isOutOfTime ? 'stopped' : 'finished';
-}
-
-/**
- * fast-check asks about one candidate at a time. This arbitrary starts to evaluate the next candidates in advance, so
- * that all processes of the evaluator have work. The order of the candidates stays the same.
- */
-class PrefetchingArbitrary extends ScenarioArbitrary {
-  readonly #runner: CandidateRunner;
-
-  constructor(session: ShrinkSession, rules: ShrinkRules) {
-    const { scenario } = session.state;
-    const wasGenerated = session.isGenerated;
-    const shouldContinue = (): boolean => !session.isOutOfTime && session.isGenerated === wasGenerated;
-    const describeRun = (): FailingRun => {
-      const { outcome } = session.state;
-      return { operations: outcome.operations, guesses: session.runner.getSuggestions(outcome)?.guesses };
-    };
-    super(() => scenario, { ...rules, describeRun }, shouldContinue);
-    this.#runner = session.runner;
+  if (session.rules.isExact) {
+    await applyRounds(session, EARLY_ROUNDS);
+    await listFinalOperations(session, target);
   }
+  await applyRounds(session);
+  if (await listFinalOperations(session, target)) await applyRounds(session);
+  // An oversized result is a dead end. Look for another path.
+  if (session.revertOversized()) await reduce(session, target);
+}
 
-  override *shrink(value: Scenario, context?: unknown): Generator<fc.Value<Scenario>, void> {
-    const started: fc.Value<Scenario>[] = [];
-    for (const candidate of super.shrink(value, context)) {
-      this.#runner.prefetch(candidate.value);
-      started.push(candidate);
-      while (this.#runner.isBusy) {
-        const oldest = started.shift();
-        if (oldest === undefined) break;
-        yield oldest;
-      }
-    }
-    yield* started;
+async function applyRounds(
+  session: ShrinkSession,
+  count = session.rules.effort.rounds.length,
+): Promise<void> {
+  let roundIndex = 0;
+  while (roundIndex < count && !session.isStopped) {
+    const hasJumped = (await tryGuesses(session, roundIndex)) || (await applyPasses(session, roundIndex));
+    roundIndex = hasJumped ? 0 : roundIndex + 1;
+  }
+}
+
+/** Returns whether a guess was accepted. */
+async function tryGuesses(session: ShrinkSession, roundIndex: number): Promise<boolean> {
+  const { rounds, isJump } = session.rules.effort;
+  const { scenario: best, guesses } = session.best;
+  const tries = scheduleTries(guesses, rounds[roundIndex].guessEffort).filter(
+    ({ scenario }) => scenario.steps === undefined && isJump(scenario, best),
+  );
+  if (!(await session.acceptFirst(tries, session.elapsedMs + planGuessesMs(session, roundIndex))))
+    return false;
+  await listOperations(session);
+  return true;
+}
+
+function planGuessesMs(
+  { rules, isRecipe, best, state, budgetMs }: ShrinkSession,
+  roundIndex: number,
+): number {
+  if (rules.isExact || !isRecipe) return Infinity;
+  const { first, firstMs, firstMax, later } = RECIPE_GUESSES;
+  const isFirst = roundIndex === 0 && (state.accepted === 0 || best.scenario.steps !== undefined);
+  return isFirst ? Math.max(first * budgetMs, Math.min(firstMs, firstMax * budgetMs)) : later * budgetMs;
+}
+
+/** Ends when no candidate of the round fails. Returns true if it has ended earlier, after a jump. */
+async function applyPasses(session: ShrinkSession, roundIndex: number): Promise<boolean> {
+  await session.adjustTries();
+  const estimateBestCost = (): number => estimateCost(session.best.scenario, session.best.outcome.operations);
+  let guessedCost = estimateBestCost();
+  let position = { ...BEGINNING, roundIndex };
+  for (;;) {
+    const { scenario, outcome, guesses } = session.best;
+    const run = { operations: outcome.operations, guesses: guesses.map((guess) => guess.scenario) };
+    const accepted = await session.acceptFirst(
+      listRound(scenario, position, { ...session.rules, run }, session.triesMin),
+    );
+    if (accepted === undefined) return false;
+    position = accepted.position;
+    if (await listOperations(session)) return true;
+    if (estimateBestCost() >= GUESS_AGAIN_SHARE * guessedCost) continue;
+    guessedCost = estimateBestCost();
+    if (await tryGuesses(session, 0)) return true;
   }
 }

@@ -1,10 +1,14 @@
 /**
- * Decides whether a simulated run repeats an earlier failure. Shrinking continues only from such runs, so that it does
- * not wander from one bug to another.
+ * Decides whether a run repeats an earlier failure. Shrinking continues only from such runs, so that it does not wander
+ * from one bug to another.
  *
  * A failure has a *kind*, which is the name of the checker that failed. Its *symptoms* name each problem that the
  * checkers found, the most important first. The user can list such names as *known* failures.
  */
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
+import { parseName } from '../../history/findings/key.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 
 /** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */
@@ -18,9 +22,9 @@ const DIVERGING_READ = 'stream-order: diverging read';
 /** Whether a run has the original failure. That takes the same checker, and normally the same name of problem. */
 export function failsAlike(
   { valid, failure, symptoms, isKnown }: Outcome,
-  original: OriginalFailure,
+  original: Pick<Outcome, 'failure' | 'symptoms'>,
 ): boolean {
-  if (valid !== false || failure?.kind !== original.failure.kind) return false;
+  if (valid !== false || failure?.kind !== original.failure?.kind) return false;
   if (original.symptoms === undefined || symptoms === undefined) return true;
   const [originalName] = original.symptoms.names;
   if (symptoms.names[0] === originalName) return true;
@@ -30,5 +34,20 @@ export function failsAlike(
   if (originalName === DIVERGING_READ) return symptoms.names.includes(DIVERGING_READ);
   // One violation of linearizability has several descriptions. A lost write shows as an impossible read among many
   // operations, and as a stale read among few. So any kind of problem that the original run had will do.
-  return failure.kind === LINEARIZABLE && original.symptoms.kinds.includes(symptoms.kinds[0]);
+  return failure?.kind === LINEARIZABLE && original.symptoms.kinds.includes(symptoms.kinds[0]);
+}
+
+/**
+ * A looser rule for real clusters, where there is no time to find a path on which the kind of problem stays the same.
+ * But another assertion, another error message or a known failure is still another bug.
+ */
+export function failsSameCheck(
+  { failure, symptoms }: Outcome,
+  original: { readonly scenario: Scenario; readonly outcome: Outcome },
+): boolean {
+  if (failure === undefined || failure.kind !== original.outcome.failure?.kind) return false;
+  const name = symptoms?.names[0];
+  if (name === undefined || name === original.outcome.symptoms?.names[0]) return true;
+  const nameIdentifiesBug = failure.kind === ASSERTIONS || parseName(name).origin !== undefined;
+  return !nameIdentifiesBug && !isKnownFailure(original.scenario.known ?? [], name);
 }

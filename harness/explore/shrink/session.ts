@@ -1,179 +1,245 @@
 /**
- * Keeps the best result of one shrinking in the simulator. The stages of shrink.ts propose *candidates*: simpler
- * versions of a failing scenario (the description of a run). The session has each candidate evaluated
- * (candidate-runner.ts), and *accepts* it as the new best scenario if it fails like the original.
+ * Keeps the best run of one shrinking, and watches its time. The stages (shrink.ts) propose tries, and the session
+ * *accepts* the first that fails like the original run. It keeps all accepted runs, so that it can go back from two
+ * kinds of dead end:
  *
- * A run stops at its failure. So a simpler scenario can make a larger run, in which the failure comes later. Such a run
- * is *oversized* if it performs more operations or faults than the original run did. Shrinking may pass through an
- * oversized run, but must not end with one. So the session also remembers the last scenario that was not oversized.
+ * - A run stops at its failure, so a simpler scenario can make a larger run, in which the failure comes later. A run is
+ *   *oversized* if it performs more operations or faults than the original did. No result may be oversized.
+ * - Unless runs repeat exactly, a failure can be luck. So the session *measures* the best scenario, by running it again.
  */
+import { countRunsToFail } from '../../run/repro/recipe.ts';
+import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
-import type { Testbed } from '../../run/testbed.ts';
-import type { Symptoms } from '../../store/results.ts';
-import type { BudgetOptions, ShrinkBudget } from './budget.ts';
-import type { CandidateRunner, EvaluatedScenario } from './candidate-runner.ts';
-import { type Performed, exceedsLimit } from './performed.ts';
-import { type OriginalFailure, failsAlike } from './same-failure.ts';
+import type { Try } from './candidates.ts';
+import { type Clock, readRealTime } from './clock.ts';
+import { countPerformed, exceedsLimit } from './performed.ts';
+import type { ShrinkRules } from './rules.ts';
+import { type Run, type Runner, hashScenario } from './runner.ts';
 import { countPortabilityGain } from './simplify/faults.ts';
-import type { ProcessSupport } from './simplify/pass.ts';
+import { measureLengthMs } from './simplify/timeline.ts';
 import { countListed } from './size.ts';
 
 /** If unfinished shrinking has left more faults than this, most of them matter only by shifting the timing. */
 const FEW_FAULTS_MAX = 3;
-/** The share of the budget for `dropSteps`. The later stages get the remainder. */
-const STEPS_BUDGET_SHARE = 0.6;
+/** A measurement makes `runs` reruns. As long as none has failed, it goes on up to `runsWithoutFailure`. */
+const EARLY_MEASUREMENT = { runs: 3, runsWithoutFailure: 6, budgetShare: 0.2 };
+/** Gives the rate that the user sees. Candidates leave up to `budgetShare` of the time for it. */
+const FINAL_MEASUREMENT = { runs: 5, runsWithoutFailure: 10, budgetShare: 0.3 };
+/** A candidate gets so many tries that, if it fails as often as the best scenario, all pass only by `missChance`. */
+const MEASURED_TRIES = { missChance: 0.15, most: 6 };
+/** The replacement of a recipe must fail again: `failures` times, before it has passed `passes` times. */
+const CONFIRMATION = { usual: { failures: 1, passes: 5 }, withLessLoad: { failures: 2, passes: 1 } };
+
+export interface SessionOptions {
+  readonly budgetMs: number;
+  /** After this time, shrinking stops as soon as few faults are left. Default: it uses its whole budget. */
+  readonly enoughMs?: number;
+  /** The clock on which the budget is measured. Default: real time. */
+  readonly now?: Clock | undefined;
+  /** Aborts when the user interrupts. */
+  readonly signal?: AbortSignal;
+  /** Is called after each run. */
+  readonly progress?: (state: ShrinkProgress) => void;
+}
 
 /** The smallest failing scenario so far, with its outcome. */
-export interface ShrinkProgress extends EvaluatedScenario {
-  /** The number of candidates that were evaluated. */
+export interface ShrinkProgress extends Pick<Run, 'scenario' | 'outcome'> {
+  /** The number of runs that were made. */
   readonly tried: number;
   /** The number of candidates that failed in the same way, and were taken. */
   readonly accepted: number;
 }
 
-/** Small excerpts of a stored run. If one of them fails, the long original scenario never has to be repeated. */
-interface InitialGuesses {
-  readonly scenarios: readonly Scenario[];
-  /** How the original run failed. */
-  readonly symptoms: Symptoms;
-  /** How much the original run did. */
-  readonly performed: Performed;
-}
-
-export interface ShrinkOptions extends BudgetOptions {
-  /** The fault families give simpler replacements for faults. The target gives its minimum of nodes and its limits. */
-  readonly testbed: Pick<Testbed, 'families' | 'target'>;
-  /** After this time, shrinking stops as soon as few faults are left. Default: it uses its whole budget. */
-  readonly enoughMs?: number;
-  /** If the budget runs out: the extra time for trying the result without each of its faults. Default: none. */
-  readonly proofMs?: number;
-  readonly guesses?: InitialGuesses | undefined;
-  /** The faults that real processes support. Shrinking prefers them, so that the repro can be replayed there too. */
-  readonly processes?: ProcessSupport | undefined;
-  /** Is called after each evaluation. */
-  readonly progress?: (state: ShrinkProgress) => void;
-}
-
-/** The run that is being shrunk. */
-export interface OriginalRun extends OriginalFailure {
-  readonly performed: Performed;
-}
-
-/** What start-session.ts has found out and created. */
-interface SessionStart {
-  readonly runner: CandidateRunner;
-  readonly budget: ShrinkBudget;
-  readonly original: OriginalRun;
-  /** The first best scenario. It fails like the original, and its run is not oversized. */
-  readonly first: EvaluatedScenario;
-}
-
-/** Whether a run fails like the original run, and is not oversized. */
-export function canReplaceOriginal(run: EvaluatedScenario, original: OriginalRun): boolean {
-  return failsAlike(run.outcome, original) && !exceedsLimit(run, original.performed);
+interface AcceptedRun extends Run {
+  /** How long one run of the scenario takes on a real cluster. */
+  runMs: number;
+  /** How often the reruns have failed. The try that got the scenario accepted would be a bias, and is left out. */
+  fails: MeasuredFailureRate;
 }
 
 export class ShrinkSession {
-  readonly runner: CandidateRunner;
-  readonly budget: ShrinkBudget;
-  readonly original: OriginalRun;
+  readonly runner: Runner;
+  readonly rules: ShrinkRules;
+  readonly budgetMs: number;
+  /** Set when the time is up, when the user interrupts, or when the harness keeps failing. No more tries are made. */
+  isStopped = false;
+  /** Whether shrinking may pass through oversized runs. */
+  acceptsOversized = false;
+  /** The tries that each candidate gets at least. */
+  triesMin: number;
 
-  readonly #options: ShrinkOptions;
-  #best: EvaluatedScenario;
-  #lastNotOversized: EvaluatedScenario;
-  /** False once an oversized run has been a dead end. */
-  #acceptsOversized = true;
-  #acceptedCount = 0;
+  readonly #options: SessionOptions;
+  readonly #readElapsedMs: Clock;
+  readonly #whenAborted: Promise<undefined>;
+  /** The original run, and then each accepted run. The last entry is the best. */
+  readonly #path: AcceptedRun[] = [];
+  /** The hashes of the scenarios that have failed only by luck. */
+  readonly #discarded = new Set<string>();
+  #extendedLimitMs: number | undefined;
 
-  constructor({ runner, budget, original, first }: SessionStart, options: ShrinkOptions) {
+  /** @param startMs the time on the clock of the options at which the budget began */
+  constructor(original: Run, runner: Runner, rules: ShrinkRules, options: SessionOptions, startMs: number) {
+    const { budgetMs, signal, progress, now = readRealTime } = options;
     this.runner = runner;
-    this.budget = budget;
-    this.original = original;
+    this.rules = rules;
+    this.budgetMs = budgetMs;
+    this.triesMin = rules.effort.triesMin;
     this.#options = options;
-    this.#best = first;
-    this.#lastNotOversized = first;
-    runner.onEvaluated = () => options.progress?.(this.state);
+    this.#readElapsedMs = () => now() - startMs;
+    this.#whenAborted = new Promise((resolve) => signal?.addEventListener('abort', () => resolve(undefined)));
+    this.#push(original, measureLengthMs(original.scenario));
+    runner.onTried = () => progress?.(this.state);
+  }
+
+  get original(): Run {
+    return this.#path[0];
+  }
+
+  get best(): AcceptedRun {
+    return this.#path[this.#path.length - 1];
   }
 
   get state(): ShrinkProgress {
-    return { ...this.#best, tried: this.runner.triedCount, accepted: this.#acceptedCount };
+    const { scenario, outcome } = this.best;
+    return { scenario, outcome, tried: this.runner.triedCount, accepted: this.#path.length - 1 };
   }
 
-  /** Whether the workload still generates the operations of the best scenario, which then does not list them. */
-  get isGenerated(): boolean {
-    return this.#best.scenario.operations === undefined;
+  get elapsedMs(): number {
+    return this.#readElapsedMs();
+  }
+
+  /** Whether the workload generates the operations of the best scenario. */
+  get isRecipe(): boolean {
+    return this.best.scenario.operations === undefined;
   }
 
   get hasFewFaults(): boolean {
-    return this.#best.scenario.faults.length <= FEW_FAULTS_MAX;
+    return this.best.scenario.faults.length <= FEW_FAULTS_MAX;
   }
 
-  get isOversized(): boolean {
-    return exceedsLimit(this.#best, this.original.performed);
+  /** Replaces the budget by a later limit, and lets a stopped session go on. */
+  extendTime(limitMs: number): void {
+    this.#extendedLimitMs = limitMs;
+    this.isStopped = false;
   }
 
-  get isOutOfTime(): boolean {
-    const { budgetMs, enoughMs = budgetMs } = this.#options;
-    return this.budget.isPast(this.hasFewFaults ? Math.min(budgetMs, enoughMs) : budgetMs);
+  /** Returns the try that was accepted, if any. No try begins after `limitMs` from the start of shrinking. */
+  async acceptFirst<T extends Try>(tries: Iterable<T>, limitMs = Infinity): Promise<T | undefined> {
+    for (const next of this.runner.prefetch(tries)) {
+      const startMs = this.elapsedMs;
+      this.isStopped ||= this.runner.hasEnded || startMs >= this.#findLatestStartMs(next.scenario);
+      if (this.isStopped || startMs >= limitMs) return undefined;
+      const run = await Promise.race([this.runner.run(next), this.#whenAborted]);
+      this.isStopped = this.runner.hasEnded;
+      if (run === undefined || this.isStopped) return undefined;
+      if (this.#isAcceptable(run, next) && (await this.#accept(run, next, this.elapsedMs - startMs)))
+        return next;
+    }
+    return undefined;
   }
 
-  /** Makes this the best scenario, without any check. */
-  setBest(failing: EvaluatedScenario): void {
-    this.#best = failing;
-    if (!this.isOversized) this.#lastNotOversized = failing;
+  /** Makes an earlier best run the best again. */
+  revertTo(run: AcceptedRun): void {
+    this.#path.length = this.#path.indexOf(run) + 1;
   }
 
-  /** Goes back to the last scenario that was not oversized, and refuses oversized runs from then on. */
-  revertOversized(): void {
-    this.#best = this.#lastNotOversized;
-    this.#acceptsOversized = false;
-  }
-
-  /**
-   * Evaluates the candidate, accepts it if it fails like the original, and returns whether it did so.
-   *
-   * Shrinking can remove only listed operations. So a candidate with generated operations is then also tried with a
-   * list of them. If the list does not fail, the operations stay generated, and a later, smaller run gets a chance.
-   */
-  async acceptIfFailing(scenario: Scenario): Promise<boolean> {
-    const outcome = await this.runner.evaluateUnlessAborted(scenario);
-    if (outcome === undefined || !this.#isAcceptable({ scenario, outcome })) return false;
-    this.#acceptedCount++;
-    this.setBest({ scenario, outcome });
-    this.#options.progress?.(this.state);
-    if (outcome.recorded !== undefined) await this.acceptIfFailing(outcome.recorded);
+  /** Goes back to the last run that was not oversized, and refuses such runs from then on. False if it is the best. */
+  revertOversized(): boolean {
+    if (!this.#isOversized(this.best)) return false;
+    while (this.#isOversized(this.best)) this.#path.pop();
+    this.acceptsOversized = false;
     return true;
   }
 
-  /** For a run in steps (steps.ts): accepts versions with ever fewer steps. Does nothing to any other run. */
-  async dropSteps(): Promise<void> {
-    const limitMs = STEPS_BUDGET_SHARE * this.budget.totalMs;
-    for (;;) {
-      const tries = this.runner.getSuggestions(this.#best.outcome)?.stepTries ?? [];
-      const result = await this.runner.findFirst(
-        tries,
-        (run) => canReplaceOriginal(run, this.original),
-        limitMs,
-      );
-      if (result.kind !== 'found') return;
-      this.setBest(result.run);
-      this.#acceptedCount++;
+  /** Sets `triesMin` by how often the best scenario fails. A recipe is not measured, because its runs are long. */
+  async adjustTries(): Promise<void> {
+    if (this.rules.isExact || this.isRecipe) return;
+    const { runs, runsWithoutFailure, budgetShare } = EARLY_MEASUREMENT;
+    const limitMs = Math.min(this.budgetMs, this.elapsedMs + budgetShare * this.budgetMs);
+    await this.#measure(({ times, of }) => of >= (times > 0 ? runs : runsWithoutFailure), limitMs);
+    const { fails } = this.best;
+    if (fails.of > 0)
+      this.triesMin = Math.min(MEASURED_TRIES.most, countRunsToFail(fails, MEASURED_TRIES.missChance));
+  }
+
+  /** Measures the best scenario. If it never fails again, the previous one takes its place, and is measured too. */
+  async measureResult(): Promise<void> {
+    if (this.rules.isExact) return;
+    const { runs, runsWithoutFailure } = FINAL_MEASUREMENT;
+    // The operations of a recipe vary from run to run, so a recipe always gets the larger number of reruns.
+    await this.#measure(({ times, of }) => of >= (times > 0 && !this.isRecipe ? runs : runsWithoutFailure));
+    const { times, of } = this.best.fails;
+    if (times > 0 || of < runsWithoutFailure || this.best === this.original) return;
+    this.#path.pop();
+    // The previous scenario has candidates that were never tried.
+    this.isStopped = true;
+    await this.measureResult();
+  }
+
+  /** Reruns the best scenario as far as the time allows, and adds the results to its `fails`. */
+  async #measure(isEnough: (fails: MeasuredFailureRate) => boolean, limitMs = this.budgetMs): Promise<void> {
+    const { best } = this;
+    while (!isEnough(best.fails) && !this.runner.hasEnded && this.elapsedMs + best.runMs <= limitMs) {
+      const startMs = this.elapsedMs;
+      const outcome = await this.runner.rerun(best.scenario);
+      if (this.runner.hasEnded) break;
+      const hasFailed = this.rules.effort.isSameFailure(outcome, this.original);
+      best.runMs = this.elapsedMs - startMs;
+      best.fails = { times: best.fails.times + Number(hasFailed), of: best.fails.of + 1 };
     }
   }
 
-  #isAcceptable(candidate: EvaluatedScenario): boolean {
-    const { outcome } = candidate;
-    if (!failsAlike(outcome, this.original) || this.#onlyAddsOperations(candidate)) return false;
+  #findLatestStartMs(candidate: Scenario): number {
+    const { budgetMs, enoughMs = budgetMs } = this.#options;
+    if (this.rules.isExact) return this.#extendedLimitMs ?? (this.hasFewFaults ? enoughMs : budgetMs);
+    const { runs, budgetShare } = FINAL_MEASUREMENT;
+    return budgetMs - Math.min(runs * this.best.runMs, budgetShare * budgetMs) - measureLengthMs(candidate);
+  }
+
+  #push(run: Run, runMs: number): void {
+    this.#path.push({ ...run, runMs, fails: { times: 0, of: 0 } });
+    this.#options.progress?.(this.state);
+  }
+
+  /** Less load makes a race rarer, and one lucky failure must not replace a recipe that fails reliably. */
+  async #accept(run: Run, { kind }: Try, runMs: number): Promise<boolean> {
+    const needsConfirmation = !this.rules.isExact && this.isRecipe && run.scenario.steps === undefined;
+    this.#push(run, runMs);
+    if (!needsConfirmation) return true;
+    const { failures, passes } = kind === 'load' ? CONFIRMATION.withLessLoad : CONFIRMATION.usual;
+    const wasLucky = ({ times, of }: MeasuredFailureRate): boolean => of - times >= passes;
+    await this.#measure((fails) => fails.times >= failures || wasLucky(fails));
+    if (!wasLucky(this.best.fails)) return true;
+    this.#discarded.add(hashScenario(run.scenario));
+    this.#path.pop();
+    return false;
+  }
+
+  #isAcceptable(run: Run, { kind }: Try): boolean {
+    const { outcome } = run;
+    if (!this.rules.effort.isSameFailure(outcome, this.original)) return false;
+    if (this.#discarded.has(hashScenario(run.scenario))) return false;
     // A failure can be listed as known for one kind of fault. Replacing a fault by that kind must not hide a new bug.
-    if (outcome.isKnown === true && this.#best.outcome.isKnown !== true) return false;
-    return this.#acceptsOversized || !exceedsLimit(candidate, this.original.performed);
+    if (outcome.isKnown === true && this.best.outcome.isKnown !== true) return false;
+    if (!this.acceptsOversized && this.#isOversized(run)) return false;
+    // A guess saves most of the time, and so is exempt from the remaining conditions.
+    if (kind === 'guess') return true;
+    // A repro that leaves its check nothing to judge can never show that the bug is fixed.
+    if (this.best.outcome.hasJudged === true && outcome.hasJudged !== true) return false;
+    return kind === 'proof' || !this.#onlyAddsOperations(run);
+  }
+
+  #isOversized(run: Run): boolean {
+    const limit = countPerformed(this.original);
+    const operationsVary = !this.rules.isExact && run.scenario.operations === undefined;
+    return exceedsLimit(run, operationsVary ? { ...limit, operations: Infinity } : limit);
   }
 
   /** Whether the candidate removes nothing, yet its clients do more, as when final reads must wait for an election. */
-  #onlyAddsOperations({ scenario, outcome }: EvaluatedScenario): boolean {
-    const best = this.#best;
-    if (this.isGenerated || outcome.operations <= best.outcome.operations) return false;
-    if (countPortabilityGain(scenario, best.scenario, this.#options.processes) > 0) return false;
+  #onlyAddsOperations({ scenario, outcome }: Run): boolean {
+    const { best, rules } = this;
+    if (!rules.isExact || this.isRecipe || outcome.operations <= best.outcome.operations) return false;
+    if (countPortabilityGain(scenario, best.scenario, rules.processes) > 0) return false;
     // If operations name their nodes, removing an operation is no gain here: a single read at the right node must not
     // give way to many final reads that search for that node.
     if (hasOperationsWithNodes(best.scenario)) return scenario.faults.length >= best.scenario.faults.length;

@@ -1,33 +1,55 @@
 /**
- * Shrinks a failing simulated run. Its *scenario* is the complete description of the run, as data. Shrinking tries
- * simpler scenarios, the *candidates*, and continues from each candidate that fails in the same way. A `ShrinkSession`
- * (session.ts) keeps the best scenario so far. (real.ts shrinks on real clusters.) The stages are:
+ * Shrinks a failing run, on any runtime. README.md defines the terms. The stages are:
  *
- * 1. Start from a small excerpt of the run that fails, or else from the whole run (start-session.ts).
- * 2. If the run is made of steps (a fault, a wait, a few operations), drop steps (steps.ts).
- * 3. List the generated operations, and remove or simplify one thing after another (reduce.ts).
- * 4. If the result has faults that real processes cannot replay, try once more with other faults.
- * 5. Give each fault a fixed time (make-explicit.ts), and prove that the failure needs it (prove-faults.ts).
+ * 1. Start from a guess that fails, or else from the whole run.
+ * 2. If the run is made of steps, drop steps (guess/steps.ts).
+ * 3. Jump to guesses, and remove or simplify one thing after another (reduce.ts).
+ * 4. Unless runs repeat exactly, measure how often the result fails.
+ * 5. If the result has faults that real processes cannot replay, try once more with other faults.
+ * 6. Prove that the failure needs each remaining fault (prove-faults.ts).
+ *
+ * The best scenario so far has always failed on a fresh cluster. So it is a true result whenever the user interrupts.
  */
-import { STARTUP } from '../../history/external/startup.ts';
+import { defined } from '../../base/json.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Target } from '../../run/target/target.ts';
-import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
-import { listRandomChoices } from './make-explicit.ts';
-import { hasDoneLess } from './performed.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
+import type { Failure, Outcome } from '../evaluate/evaluate.ts';
+import { listTries } from './candidates.ts';
+import { readRealTime } from './clock.ts';
+import { scheduleTries } from './guess/schedule.ts';
+import { countPerformed, hasDoneLess } from './performed.ts';
 import { proveFaultsNeeded } from './prove-faults.ts';
-import { type ReduceEnd, reduce } from './reduce.ts';
-import { type ShrinkRules, buildShrinkRules } from './rules.ts';
-import type { ShrinkOptions, ShrinkProgress, ShrinkSession } from './session.ts';
+import { reduce } from './reduce.ts';
+import { buildShrinkRules } from './rules.ts';
+import { type Run, Runner, type TryEvaluator } from './runner.ts';
+import { failsAlike } from './same-failure.ts';
+import { type SessionOptions, type ShrinkProgress, ShrinkSession } from './session.ts';
 import { countPortabilityGain, portableFaults } from './simplify/faults.ts';
-import { estimateCost } from './size.ts';
-import { startSession } from './start-session.ts';
+import type { ProcessSupport } from './simplify/pass.ts';
 
+/** The share of the budget for dropping steps, if later stages can go on from a list of the operations. */
+const STEPS_BUDGET_SHARE = 0.6;
 /** Shrinking starts over only within this share of its budget, because a second result must finish to count. */
 const RETRY_BUDGET_SHARE = 0.6;
 
-/** The result of shrinking, in the simulator or on real clusters. */
+export interface ShrinkOptions extends SessionOptions {
+  /** The fault families give simpler replacements for faults. The target gives its minimum of nodes and its limits. */
+  readonly testbed: Pick<Testbed, 'families' | 'target'>;
+  /** The runtime on which the evaluator makes its runs. Default: the simulator. */
+  readonly runtime?: Runtime;
+  /** The failed run, if it was stored. The long original scenario then may never have to be repeated. */
+  readonly stored?: Run | undefined;
+  /** How often the original scenario may be run until it fails. Default: once. */
+  readonly repeatsMax?: number;
+  /** If the budget runs out: the extra time for trying the result without each of its faults. Default: none. */
+  readonly proofMs?: number;
+  /** The faults that real processes support. Shrinking prefers them, so that the repro can be replayed there too. */
+  readonly processes?: ProcessSupport | undefined;
+}
+
 export interface Shrunk extends ShrinkProgress {
   /** Whether shrinking ended because no simpler scenario fails, and not because the time was over. */
   readonly finished: boolean;
@@ -46,65 +68,104 @@ export interface Shrunk extends ShrinkProgress {
   readonly harnessFailure?: string;
 }
 
+/** The original scenario did not show its failure again. */
+export class NotRepeated extends Error {
+  readonly outcomes: readonly Outcome[];
+
+  constructor({ kind, summary }: Failure, outcomes: readonly Outcome[]) {
+    super(`cannot shrink: repeating the run did not reproduce its failure: ${kind}: ${summary}`);
+    this.outcomes = outcomes;
+  }
+}
+
 /**
  * Resolves with the smallest scenario that was found within the budget and that has the given failure. Rejects like the
- * evaluator if the scenario cannot be run, and with an Error if it does not fail.
+ * evaluator if the scenario cannot be run, and with NotRepeated if it does not fail.
  */
 export async function shrink(
   scenario: Scenario,
   failure: Failure,
-  evaluator: Evaluator,
+  evaluator: TryEvaluator,
   options: ShrinkOptions,
 ): Promise<Shrunk> {
-  const { guesses, processes, testbed, budgetMs, proofMs = 0 } = options;
-  const guessedCost = guesses && estimateCost(scenario, guesses.performed.operations);
-  const rules = { ...buildShrinkRules(testbed), processes, guessedCost };
-  const session = await startSession(scenario, failure, evaluator, options);
+  const session = await start(scenario, failure, evaluator, options);
+  const { isExact } = session.rules;
+  await dropSteps(session);
+  session.acceptsOversized = isExact;
+  await reduce(session, options.testbed.target);
+  await session.measureResult();
+  const finished = !session.isStopped;
+  if (finished && scenario.steps === undefined) await retryWithPortableFaults(session, options);
+  session.revertOversized();
+  session.acceptsOversized = false;
 
-  await session.dropSteps();
-  const finished = (await reduceUnlessStartFailed(session, rules, testbed.target)) === 'finished';
-  if (finished && scenario.steps === undefined)
-    await retryWithPortableFaults(session, scenario, rules, testbed.target);
-  // The result must not perform more operations or faults than the original run did.
-  if (session.isOversized) session.revertOversized();
-
-  // A finished result is small, so its proof needs no time limit.
-  const proofLimitMs = finished ? Infinity : budgetMs + proofMs;
-  const isWorthProving = finished || session.hasFewFaults;
-  const isProved = isWorthProving && (await proveFaultsNeeded(session, proofLimitMs));
-  const shrunk = { ...session.state, finished, needsEachFault: finished && isProved, isProved };
-  return hasDoneLess(shrunk, scenario, session.original.performed) ? shrunk : { ...shrunk, unchanged: true };
+  // In the simulator, the proof of a finished result is quick, and needs no time limit.
+  if (isExact) session.extendTime(finished ? Infinity : options.budgetMs + (options.proofMs ?? 0));
+  const isProved = (finished || session.hasFewFaults) && (await proveFaultsNeeded(session));
+  const { state, original, best, runner } = session;
+  // The counts of a real recipe vary from run to run, so they prove nothing. But only a lighter one is ever accepted.
+  const countsVary = !isExact && session.isRecipe;
+  const hasShrunk = countsVary ? state.accepted > 0 : hasDoneLess(best, scenario, countPerformed(original));
+  return {
+    ...state,
+    finished,
+    needsEachFault: finished && isProved,
+    ...(isExact && { isProved }),
+    ...(!hasShrunk && { unchanged: true }),
+    ...(best.fails.of > 0 && { fails: best.fails }),
+    ...defined({ harnessFailure: runner.reasonForGivingUp }),
+  };
 }
 
-/** A failed start has no operations and no faults to remove, and each candidate may take a whole `readyTimeoutMs`. */
-async function reduceUnlessStartFailed(
-  session: ShrinkSession,
-  rules: ShrinkRules,
-  target: Target,
-): Promise<ReduceEnd> {
-  if (session.original.failure.kind !== STARTUP) return reduce(session, rules, target);
-  await listRandomChoices(session);
-  return 'finished';
+async function start(
+  scenario: Scenario,
+  failure: Failure,
+  evaluator: TryEvaluator,
+  options: ShrinkOptions,
+): Promise<ShrinkSession> {
+  const { testbed, runtime = simRuntime, processes, stored, repeatsMax = 1, now = readRealTime } = options;
+  const startMs = now();
+  const rules = { ...buildShrinkRules(testbed, runtime), processes };
+  const runner = new Runner(evaluator, runtime, failure.kind, options.signal);
+  if (stored !== undefined) {
+    const session = new ShrinkSession(stored, runner, rules, options, startMs);
+    if (!rules.isExact) return session;
+    // A simulated result must come from the evaluator, which adds what the later stages need. A run in steps first
+    // loses steps, which a guess with listed operations would prevent.
+    const guesses = scenario.steps === undefined ? stored.guesses : [];
+    if (await session.acceptFirst(scheduleTries(guesses, rules.effort.rounds[0].guessEffort))) return session;
+  }
+
+  const misses: Outcome[] = [];
+  const wanted = { failure, ...defined({ symptoms: stored?.outcome.symptoms }) };
+  do {
+    const run = await runner.runOriginal(scenario);
+    if (failsAlike(run.outcome, wanted)) return new ShrinkSession(run, runner, rules, options, startMs);
+    misses.push(run.outcome);
+  } while (misses.length < repeatsMax && now() - startMs < options.budgetMs && !runner.hasEnded);
+  throw new NotRepeated(failure, misses);
+}
+
+/** Each run in steps that fails suggests versions with fewer steps. */
+async function dropSteps(session: ShrinkSession): Promise<void> {
+  const limitMs = session.rules.isExact ? STEPS_BUDGET_SHARE * session.budgetMs : Infinity;
+  while (session.best.scenario.steps !== undefined) {
+    const inSteps = session.best.guesses.filter(({ scenario }) => scenario.steps !== undefined);
+    if (!(await session.acceptFirst(scheduleTries(inSteps), limitMs))) return;
+  }
 }
 
 /**
- * A fault is *portable* if real processes support it too, so that the repro can be replayed on them. A replacement for
- * an unportable fault rarely hits the few remaining operations at the right moment, but it often hits some operation of
- * the whole run. So if the result has unportable faults, shrinking starts again from the original with replacements.
+ * A replacement for an unportable fault (simplify/faults.ts) rarely hits the few remaining operations at the right
+ * moment, but it often hits some operation of the whole run. So if the result has unportable faults, shrinking starts
+ * again from the original with replacements.
  */
-async function retryWithPortableFaults(
-  session: ShrinkSession,
-  original: Scenario,
-  rules: ShrinkRules,
-  target: Target,
-): Promise<void> {
-  const { budget } = session;
-  const firstResult = session.state;
-  for (const { scenario } of portableFaults(original, [], { ...rules, partsMax: 1 })) {
-    const gain = countPortabilityGain(scenario, firstResult.scenario, rules.processes);
-    if (gain === 0 || budget.isPast(RETRY_BUDGET_SHARE * budget.totalMs)) return;
-    if (!(await session.acceptIfFailing(scenario))) continue;
-    if ((await reduce(session, rules, target)) === 'stopped') session.setBest(firstResult);
-    return;
-  }
+async function retryWithPortableFaults(session: ShrinkSession, { testbed }: ShrinkOptions): Promise<void> {
+  const { rules, original, best: firstResult } = session;
+  const tries = [...portableFaults(original.scenario, [], { ...rules, partsMax: 1 })]
+    .filter(({ scenario }) => countPortabilityGain(scenario, firstResult.scenario, rules.processes) > 0)
+    .flatMap(({ scenario }) => listTries(scenario, 'fine'));
+  if (await session.acceptFirst(tries, RETRY_BUDGET_SHARE * session.budgetMs))
+    await reduce(session, testbed.target);
+  if (session.isStopped) session.revertTo(firstResult);
 }

@@ -16,6 +16,8 @@ import type { LateRule, SimSettings } from '../../simulator/options.ts';
 
 /** A candidate that keeps more than this share of the operations, and of the time, has gained little. */
 const SMALL_GAIN_KEPT_SHARE = 0.9;
+/** A scenario that lists at most this many operations and faults is short. */
+const SHORT_LISTED_MAX = 12;
 /** Costs are counted in operations. These are the costs of a run's start and end, and of each simulated second. */
 const COST = { perRun: 30, perSecond: 10 };
 /** Sizes are whole numbers. Numbers in a scenario are counted in thousandths, so that a share such as 0.25 counts. */
@@ -100,6 +102,10 @@ export function estimateCost(
 /** The number of operations and faults that a scenario lists. Operations that the workload generates do not count. */
 export function countListed({ operations = [], faults }: Scenario): number {
   return operations.length + faults.length;
+}
+
+export function isLong(scenario: Scenario): boolean {
+  return scenario.operations === undefined || countListed(scenario) > SHORT_LISTED_MAX;
 }
 
 /**

@@ -53,12 +53,15 @@ function describeLateRule({ types }: LateRule): string {
 
 /** One scenario for each trouble, scheduled or not, that lacks just that trouble. */
 export function listWithoutEachTrouble(scenario: Scenario): Scenario[] {
-  const { faults, progressLimitMs } = scenario;
   return [
     // The progress phase and the recovery audit each take a minority of the nodes away.
-    ...(progressLimitMs > 0 ? [{ ...scenario, progressLimitMs: 0 }] : []),
+    ...(scenario.progressLimitMs > 0 ? [{ ...scenario, progressLimitMs: 0 }] : []),
     ...(plansRemoval(scenario) ? [withoutRemoval(scenario)] : []),
     ...listUnscheduledTroubles(scenario).map(({ without }) => without),
-    ...faults.map((_, index) => withFaults(scenario, faults.toSpliced(index, 1))),
+    ...listWithoutEachFault(scenario),
   ];
+}
+
+export function listWithoutEachFault(scenario: Scenario): Scenario[] {
+  return scenario.faults.map((_, index) => withFaults(scenario, scenario.faults.toSpliced(index, 1)));
 }

@@ -111,7 +111,7 @@ async function shrinkInTime(
   // An experiment proves nothing if the result changes on its own.
   if (reruns.some((failed) => !failed.includes(stored.failure.kind)))
     throw new Error('the run did not fail when it was repeated; try --verify-determinism');
-  // Most runs pass, and need not load the shrinkers.
+  // Most runs pass, and need not load the shrinker.
   const { shrinkFailure } = await import('./shrink.ts');
   const runDirectory = stored.record && stored.directory;
   const now = isPatient === true ? createLoadAdjustedClock(context.evaluator) : readRealTime;

@@ -101,7 +101,7 @@ export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: 
   const load = operations === Infinity ? 'generated operations' : plural(operations, 'operation');
   const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${plural(faults, 'fault')}.`;
   if (shrunk?.finished === true) return [`${size} ${STILL_LARGE}`];
-  // Older releases have not recorded whether shrinking stopped early.
+  // Shrinking can also end in time without proving that each fault is needed.
   const why =
     shrunk === undefined
       ? 'It was not shrunk.'

@@ -8,7 +8,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../../run/repro/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
-import { countPerformed } from '../../explore/shrink/performed.ts';
+import { NotRepeated } from '../../explore/shrink/shrink.ts';
 import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
@@ -24,7 +24,7 @@ import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { searchOutdated } from './outdated.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
-import { NotRepeated, type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
+import { type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
 import { type FailureContext, updateReports } from './store.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
@@ -95,7 +95,7 @@ function trySimulator(
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
     const outcome = await evaluator.evaluate(scenario);
-    const { failure, symptoms, valid, unknown } = outcome;
+    const { failure, valid, unknown } = outcome;
     const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)
       return { valid, unknown, message: formatNothingToShrink(outcome, scenario.seed, path) };
@@ -108,12 +108,9 @@ function trySimulator(
     }
     // A run that `test` has shrunk a little goes on from there.
     const begun = path !== file && repro?.shrunk && { ...repro.scenario, target: scenario.target };
-    const guesses =
-      begun && symptoms
-        ? { scenarios: [begun], symptoms, performed: countPerformed({ scenario, outcome }) }
-        : undefined;
+    const run = begun ? { scenario, outcome, guesses: [{ scenario: begun, rank: 0 }] } : undefined;
     const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, guesses, runDirectory };
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, stored: run, runDirectory };
     const found = { ...(path === file ? repro : await loadRepeatedRun(stored, outcome)), scenario, failure };
     const byDefault = options.budget === undefined && {
       isThorough: true,

@@ -4,23 +4,19 @@ import { isDeepStrictEqual } from 'node:util';
 import { UsageError, ignoreErrors, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
-import { pickTimedProblem } from '../../explore/shrink/pick-problem.ts';
-import { listGuesses } from '../../explore/shrink/guesses.ts';
-import { shrinkReal } from '../../explore/shrink/real/real.ts';
+import { ClusterEvaluator } from '../../explore/shrink/cluster-evaluator.ts';
+import { readOutcome } from '../../explore/shrink/read-run.ts';
+import { type Run, toRun } from '../../explore/shrink/runner.ts';
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
+import { shrink } from '../../explore/shrink/shrink.ts';
 import type { ShrinkProgress } from '../../explore/shrink/session.ts';
 import { buildShrunkRepro } from '../../explore/shrink/shrunk-repro.ts';
 import type { ProcessSupport } from '../../explore/shrink/simplify/pass.ts';
-import type { Performed } from '../../explore/shrink/performed.ts';
-import { readTry } from '../../explore/shrink/real/read-try.ts';
-import { ClusterTrier } from '../../explore/shrink/real/tries.ts';
-import { isClient } from '../../history/operation.ts';
-import { PROGRESS } from '../../history/progress.ts';
-import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import { findKind } from '../../run/kind.ts';
 import { listAddedFaults } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
@@ -29,8 +25,7 @@ import { withoutFaultsAfter } from '../../run/repro/recorded-scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
 import { loadRun } from '../../store/load.ts';
-import type { Recipe, RunRecord } from '../../store/reporter.ts';
-import { symptomsOf } from '../../store/results.ts';
+import type { Recipe } from '../../store/reporter.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { formatShrinkProgress } from './messages.ts';
 import { storeRealShrunkRun, storeSimulatedShrunkRun } from './shrunk-run.ts';
@@ -40,7 +35,7 @@ import type { FailureContext, FoundFailure } from './store.ts';
 const RERUNS_MIN = 5;
 
 interface ShrinkContext
-  extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'guesses' | 'isThorough'> {
+  extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'stored' | 'isThorough'> {
   /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
   readonly runDirectory?: string | undefined;
 }
@@ -55,17 +50,7 @@ export interface ShrunkFailure extends Diagnosed {
   readonly recipe?: Recipe;
 }
 
-/** A recorded failure did not show again on real clusters. */
-export class NotRepeated extends Error {
-  readonly outcomes: readonly Outcome[];
-
-  constructor(outcomes: readonly Outcome[]) {
-    super('the run did not fail when it was repeated');
-    this.outcomes = outcomes;
-  }
-}
-
-/** Rejects like `shrink`, or with NotRepeated. */
+/** Rejects like `shrink`. */
 export async function shrinkFailure(found: FoundFailure, context: ShrinkContext): Promise<ShrunkFailure> {
   const { watch, budgetMs } = context;
   const runtime = context.runtime.simulates ? undefined : context.runtime.name;
@@ -106,13 +91,6 @@ export async function loadRepeatedRun(
   return isSame ? { directory: path, record: await loadRun(path) } : {};
 }
 
-function countRecorded({ history, results }: RunRecord): Performed {
-  return {
-    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
-    faults: results.faults.filter(({ family }) => family !== PROGRESS).length,
-  };
-}
-
 function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   if (diagnosis?.certain === undefined) return {};
   const { event, tied, sent } = diagnosis.certain;
@@ -121,8 +99,8 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
-  const { guesses, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = { ...shrinking, guesses: shrinking.guesses ?? guesses, processes };
+  const { stored, processes } = await prepareShrinking(found, shrinking.testbed);
+  const options = { ...shrinking, stored: shrinking.stored ?? stored, processes };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
     await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed).catch(
@@ -132,7 +110,7 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
 }
 
 /** The repro matters more than the files of its run, so a full disk must not cost the result of shrinking. */
-function noteUnstored({ watch }: Pick<Shrinking, 'watch'>): (error: unknown) => undefined {
+function noteUnstored({ watch }: Shrinking): (error: unknown) => undefined {
   return (error) => {
     watch.observer.phase(`the shrunk run could not be stored: ${messageOf(error)}`);
     return undefined;
@@ -142,8 +120,12 @@ function noteUnstored({ watch }: Pick<Shrinking, 'watch'>): (error: unknown) => 
 export async function prepareShrinking(
   found: FoundFailure,
   testbed: Testbed,
-): Promise<Pick<DiagnoseOptions, 'guesses' | 'processes'>> {
-  return { guesses: await findGuesses(found, testbed), processes: await findProcesses(found, testbed) };
+): Promise<Pick<DiagnoseOptions, 'stored' | 'processes'>> {
+  const runtime = await findSimRuntime(testbed, found.scenario.variant);
+  return {
+    stored: await readFailedRun(found, testbed, runtime),
+    processes: await findProcesses(found, testbed),
+  };
 }
 
 /** Undefined if the target cannot run as processes. */
@@ -156,59 +138,37 @@ async function findProcesses(
   return runtime && { families, abilities: runtime.abilities };
 }
 
-/** Small scenarios that the checker's evidence suggests. */
-async function findGuesses(
+/** Undefined unless the failure has a stored run on this runtime. */
+async function readFailedRun(
   { directory, record, scenario, failure }: FoundFailure,
-  testbed: Testbed,
-): Promise<DiagnoseOptions['guesses']> {
-  if (directory === undefined || record === undefined || isFatal(failure.kind)) return undefined;
-  const { results, plan } = record;
-  const { problems = [] } = results.checks.find(({ checker }) => checker === failure.kind) ?? {};
-  const problem = pickTimedProblem(problems, results.startedMs ?? Date.parse(plan.started));
-  const symptoms = symptomsOf(results);
-  if (problem === undefined || symptoms === undefined) return undefined;
-  const accesses = await readAccesses(directory, record);
-  const run = { scenario, history: record.history, checker: failure.kind, problem, accesses };
-  const runtime = await findSimRuntime(testbed, scenario.variant);
-  const scenarios = listGuesses(run, findKind(testbed.target, runtime).name, runtime);
-  return { scenarios, symptoms, performed: countRecorded(record) };
+  { target }: Testbed,
+  runtime: Runtime,
+): Promise<Run | undefined> {
+  if (directory === undefined || record?.plan.runtime !== runtime.name || isFatal(failure.kind))
+    return undefined;
+  const outcome = await readOutcome({ directory, record }, findKind(target, runtime).name);
+  if (!failsAlike(outcome, { failure })) return undefined;
+  const asRun = runtime.simulates ? scenario : withoutFaultsAfter(Infinity, scenario, record.history);
+  return toRun(asRun, outcome, runtime);
 }
 
-/** Without a stored run on this runtime, the scenario is first run until it fails. */
-async function shrinkOnClusters(
-  { scenario, failure, fails, directory, record }: FoundFailure,
-  { testbed, runtime, budgetMs, signal, progress, runDirectory, watch }: Shrinking,
-): Promise<Diagnosed> {
-  const { observer } = watch;
+async function shrinkOnClusters(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
+  const { testbed, runtime, signal, runDirectory, watch } = shrinking;
   // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
-  const { failFast: _failFast, ...given } = scenario;
-  const deadline = performance.now() + budgetMs;
-  const reruns = countRepeats(fails, RERUNS_MIN);
-  const { name } = findKind(testbed.target, runtime);
-  const tries = new ClusterTrier(testbed, runtime, signal);
+  const { failFast: _failFast, ...scenario } = found.scenario;
+  const stored = await readFailedRun({ ...found, scenario }, testbed, runtime);
+  const options = { ...shrinking, stored, repeatsMax: countRepeats(found.fails, RERUNS_MIN) };
+  const evaluator = new ClusterEvaluator(testbed, runtime, signal);
   try {
-    const isStored = directory !== undefined && record?.plan.runtime === runtime.name;
-    let first = isStored
-      ? await readTry(given, { directory, record }, name, runtime)
-      : await tries.attempt(given, true);
-    const misses: Outcome[] = [];
-    while (!failsAlike(first.outcome, { failure })) {
-      misses.push(first.outcome);
-      if (misses.length >= reruns || performance.now() >= deadline || signal.aborted)
-        throw new NotRepeated(misses);
-      first = await tries.attempt(given, true);
-    }
-    const ran = isStored && misses.length === 0 ? withoutFaultsAfter(Infinity, given, record.history) : given;
-    const options = { budgetMs: deadline - performance.now(), signal, progress };
-    const shrunk = await shrinkReal({ ...first, scenario: ran }, tries, options);
+    const shrunk = await shrink(scenario, found.failure, evaluator, options);
     if (shrunk.harnessFailure !== undefined)
-      observer.phase(`stopping, because the harness keeps failing: ${shrunk.harnessFailure}`);
+      watch.observer.phase(`stopping, because the harness keeps failing: ${shrunk.harnessFailure}`);
     if (runDirectory === undefined || shrunk.unchanged) return shrunk;
-    const diagnosis = await storeRealShrunkRun(runDirectory, shrunk, tries).catch(noteUnstored({ watch }));
+    const diagnosis = await storeRealShrunkRun(runDirectory, shrunk).catch(noteUnstored(shrinking));
     return { ...shrunk, ...defined({ diagnosis }) };
   } finally {
-    await tries.close().catch((error: unknown) => {
-      observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);
+    await evaluator.close().catch((error: unknown) => {
+      watch.observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);
     });
   }
 }

@@ -2,7 +2,6 @@
 import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
-import type { ClusterTrier } from '../../explore/shrink/real/tries.ts';
 import { callsAt } from '../../history/operation.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { writeRun } from '../../run/write-run.ts';
@@ -47,10 +46,10 @@ export async function storeSimulatedShrunkRun(
 export async function storeRealShrunkRun(
   home: string,
   { outcome }: Diagnosed,
-  tries: ClusterTrier,
 ): Promise<Diagnosis | undefined> {
   const directory = clearPlace(home);
-  if (!tries.copyFailedRun(outcome, directory)) return undefined;
+  if (outcome.directory === undefined) return undefined;
+  cpSync(outcome.directory, directory, { recursive: true });
   const { plan, results, history } = await loadRun(directory);
   const { checker, problem } = findHeadline(results) ?? {};
   if (checker === undefined || problem === undefined || results.startedMs === undefined) return undefined;

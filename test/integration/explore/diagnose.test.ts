@@ -8,7 +8,7 @@ import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
 import { FUTURE_COUNT, WORST_FUTURE, createProgramFuture } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { listGuesses } from '../../../harness/explore/shrink/guesses.ts';
+import { toRun } from '../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../harness/explore/shrink/shrink.ts';
 import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.ts';
 import { listUnscheduledTroubles } from '../../../harness/explore/shrink/troubles.ts';
@@ -202,18 +202,18 @@ describe('diagnosis of a simulated failure', () => {
     const { operations: _operations, ...long } = { ...scenario, rate: 100 };
     const run = await simulate(long, testbed);
     const judged = await judge(run, testbed, 60_000);
-    const [problem] = judged.checks.find(({ valid }) => valid === false).problems;
-    const { time } = run.history[problem.culprit];
-    const failed = { scenario: long, history: run.history, problem: { ...problem, window: [time, time] } };
-    const scenarios = listGuesses(failed, 'program', simRuntime);
+    const { checker, problems } = judged.checks.find(({ valid }) => valid === false);
+    const evidence = { ...run, checker, problems, kind: 'program' };
     const tried = [];
     const evaluator = { width: 1, evaluate: (one, extras) => tried.push(one) && pool.evaluate(one, extras) };
-    const performed = {
+    const failed = {
+      failure: FAILURE,
+      symptoms: symptomsOf(judged),
       operations: run.history.filter(({ type }) => type === 'invoke').length,
-      faults: run.faults.length,
+      faults: run.faults,
     };
-    const guesses = { scenarios, symptoms: symptomsOf(judged), performed };
-    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, guesses, ...ONLY_PROOF });
+    const stored = toRun(long, { ...failed, evidence }, simRuntime);
+    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, stored, ...ONLY_PROOF });
     assert.deepEqual(outcome.faults, ['n3 killed']);
     assert.ok(tried[0].operations.length < 10);
     assert.ok(tried.every(({ timeLimitMs }) => timeLimitMs < long.timeLimitMs));

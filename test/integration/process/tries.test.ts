@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { resolveRuntime } from '../../../harness/stock/registry.ts';
-import { ClusterTrier } from '../../../harness/explore/shrink/real/tries.ts';
+import { ClusterEvaluator } from '../../../harness/explore/shrink/cluster-evaluator.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { madeUp } from '../../unit/harness/explore/scenarios.ts';
 
@@ -14,7 +14,7 @@ describe('tries on a real service', () => {
     const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {});
     const clusters = [];
     const create = (plan) => clusters[clusters.push(runtime.create(plan)) - 1];
-    const tries = new ClusterTrier(testbed, { ...runtime, create }, new AbortController().signal);
+    const tries = new ClusterEvaluator(testbed, { ...runtime, create }, new AbortController().signal);
     const scenario = {
       ...madeUp('1'),
       ...{
@@ -29,9 +29,9 @@ describe('tries on a real service', () => {
     };
     const seen = [];
     try {
-      for (const needsFresh of [false, false, true]) {
-        const { outcome, isFresh } = await tries.attempt(scenario, needsFresh);
-        seen.push(`${outcome.valid} ${isFresh} ${clusters.length}`);
+      for (const needsFreshCluster of [false, false, true]) {
+        const { valid, isShared } = await tries.evaluate(scenario, { needsFreshCluster });
+        seen.push(`${valid} ${!isShared} ${clusters.length}`);
       }
     } finally {
       await tries.close();

@@ -1,7 +1,7 @@
 /**
  * Makes a recipe smaller: less time, fewer clients, a lower rate. A *recipe* is a scenario for real clusters that does
- * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real/real-recipe.ts shrinks
- * the recipe itself if a failure needs load, so that no short list of operations repeats it.
+ * not list its operations, and lets the workload generate them (run/repro/recipe.ts). The recipe itself is
+ * shrunk if a failure needs load, so that no short list of operations repeats it.
  */
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { Pass } from './pass.ts';
@@ -31,16 +31,15 @@ export const shorterLoad: Pass = function* (scenario) {
   if (faults.length > 0) yield { scenario: sliceRecipe(scenario, middleMs, timeLimitMs) };
 };
 
-/**
- * The recipe at a lower rate, and the recipe with fewer clients.
- *
- * @param actualRate the operations per second that the recipe's run has reached. The recipe itself may have no `rate`.
- */
-export function listLighterLoads(scenario: Scenario, actualRate: number): Scenario[] {
+/** Offers the shorter recipes that the run's evidence suggests. */
+export const guessedRecipes: Pass = (_scenario, _startCursor, { run }) =>
+  (run?.guesses ?? []).filter(({ operations }) => operations === undefined).map((scenario) => ({ scenario }));
+
+/** Offers a lower rate than the recipe's run has reached, and then fewer clients. */
+export const lighterLoad: Pass = function* (scenario, _startCursor, { run }) {
+  const actualRate = (1000 * (run?.operations ?? 0)) / scenario.timeLimitMs;
   const rate = Math.max(LOAD_MIN.ratePerSecond, Math.round(actualRate / LOAD_DIVISOR.rate));
+  if (RATE_DIVISOR_MIN * rate < actualRate) yield { scenario: { ...scenario, rate } };
   const concurrency = Math.max(LOAD_MIN.clients, Math.ceil(scenario.concurrency / LOAD_DIVISOR.clients));
-  const withFewerClients = { ...scenario, concurrency };
-  return RATE_DIVISOR_MIN * rate < actualRate
-    ? [{ ...scenario, rate }, withFewerClients]
-    : [withFewerClients];
-}
+  yield { scenario: { ...scenario, concurrency } };
+};

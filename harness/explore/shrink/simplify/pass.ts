@@ -1,8 +1,8 @@
 /**
  * The contract of a shrinking pass, and the helpers that passes share. A *scenario* describes a run completely, as
  * data. A *pass* knows one way in which a scenario can be simpler, such as having fewer faults. It offers simpler
- * scenarios one after another, the largest simplification first. It runs nothing: the caller (../candidates.ts or
- * ../real/real-pass.ts) tries each offer, and accepts it if it still fails.
+ * scenarios one after another, the largest simplification first. It runs nothing: the caller (../candidates.ts)
+ * tries each offer, and accepts it if it still fails.
  *
  * Most passes leave out ever smaller parts of a list. That is delta debugging (Zeller and Hildebrandt, IEEE TSE 2002).
  */
@@ -48,8 +48,8 @@ export interface PassRules {
   readonly ranges?: RangesByWorkload;
   /** The most parts into which a pass splits a list. It is small at first, while each run is still long. */
   readonly partsMax: number;
-  /** How many operations the scenario's run has made after the listed operations. 0 or absent if unknown. */
-  readonly finalOperations?: number;
+  /** The scenario's run, if it is known: how many operations it has made, and the guesses that it suggests. */
+  readonly run?: { readonly operations: number; readonly guesses: readonly Scenario[] };
   /** The names of the workloads that end by polling devices (an application's instances) until their data agrees. */
   readonly pollingWorkloads?: readonly string[];
 }

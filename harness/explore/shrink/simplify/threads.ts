@@ -35,8 +35,9 @@ export const sharedThreads: Pass = function* (scenario) {
  * In some workloads each client makes its own final operation, so fewer clients make fewer operations. This pass packs
  * the listed operations onto fewer clients, but only if there are at least as many final operations as clients.
  */
-export const fewerFinalClients: Pass = function* (scenario, _startCursor, { finalOperations = 0 }) {
+export const fewerFinalClients: Pass = function* (scenario, _startCursor, { run }) {
   const { operations = [], nodes, concurrency } = scenario;
+  const finalOperations = (run?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
   if (finalOperations < concurrency) return;
   // The threads are in the order of their first operations, so two clients that race get different new numbers.
   const threads = [...new Set(operations.map(({ thread }) => thread))];

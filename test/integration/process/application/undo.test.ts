@@ -1,7 +1,7 @@
 /** The tries of shrinking on an application: when it is undone, and when it is started again. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { ClusterTrier } from '../../../../harness/explore/shrink/real/tries.ts';
+import { ClusterEvaluator } from '../../../../harness/explore/shrink/cluster-evaluator.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
@@ -17,13 +17,15 @@ async function attempt(param, wanted) {
   const { rate: _rate, ...planned } = planTest(subject, options).createScenario('1');
   let starts = 0;
   const create = (plan) => (starts++, runtime.create(plan));
-  const tries = new ClusterTrier(testbed, { ...runtime, create }, new AbortController().signal);
+  const tries = new ClusterEvaluator(testbed, { ...runtime, create }, new AbortController().signal);
   const seen = [];
   try {
     for (const { visits, needsFresh = false } of wanted) {
       const operations = Array(visits).fill({ at: 0, thread: 0, f: 'visit', key: 'a', value: null });
-      const { outcome, isFresh } = await tries.attempt({ ...planned, operations }, needsFresh);
-      seen.push(`${outcome.valid === false ? 'fails' : 'holds'} ${isFresh ? 'fresh' : 'kept'} ${starts}`);
+      const outcome = await tries.evaluate({ ...planned, operations }, { needsFreshCluster: needsFresh });
+      seen.push(
+        `${outcome.valid === false ? 'fails' : 'holds'} ${outcome.isShared ? 'kept' : 'fresh'} ${starts}`,
+      );
     }
   } finally {
     await tries.close();

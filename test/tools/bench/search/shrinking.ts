@@ -118,13 +118,13 @@ export async function measureShrinking(path: string, goal = GOAL): Promise<Measu
       variant &&
       (await runRegression({ ...buildShrunkRepro(shrunk, failure), scenario: correct }, evaluator));
     const met = isMet(size) && metMs !== undefined && metMs <= goal.cpuMs;
-    const { operations, faults } = prepared.guesses?.performed ?? {};
+    const { operations, faults } = prepared.stored?.outcome ?? {};
     return {
       name: `${testbed.target.name} ${variant}, seed ${scenario.seed}`,
       operations: shrunk.tried,
       ms,
       outcome:
-        `from ${operations} operations and ${faults} faults to ${size.operations} and ${size.faults}, ` +
+        `from ${operations} operations and ${faults?.length} faults to ${size.operations} and ${size.faults}, ` +
         (met ? `within the goal after ${(metMs / 1000).toFixed(1)} s` : 'MISSED'),
       values: { ...size, met: Number(met), ...(met && { metMs: Math.round(metMs) }) },
       ...(notFixed && { wrong: `on the correct target: ${notFixed.why}` }),

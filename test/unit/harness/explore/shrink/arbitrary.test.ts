@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import * as fc from '../../../../../harness/api/fast-check.ts';
 import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
+import { CHEAP_RUNS } from '../../../../../harness/explore/shrink/effort.ts';
 import type { ShrinkRules } from '../../../../../harness/explore/shrink/rules.ts';
 import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { isSimpler } from '../../../../../harness/explore/shrink/size.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { madeUp } from '../scenarios.ts';
 
-const RULES = { families: faults, nodesMin: 1 };
+const RULES = { families: faults, nodesMin: 1, effort: CHEAP_RUNS };
 
 function arbitrary(goesOn = (): boolean => true): ScenarioArbitrary {
   return new ScenarioArbitrary((seed) => madeUp(String(seed)), RULES, goesOn);

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { shrinkReal } from '../../../../../harness/explore/shrink/real/real.ts';
-import { hashScenario } from '../../../../../harness/explore/shrink/candidate-runner.ts';
+import { hashScenario } from '../../../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { endedAt } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
 import { shrunkJson } from '../../../../../harness/tasks/failure/messages.ts';
@@ -14,6 +13,7 @@ import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';
 const FAILURE = { kind: 'linearizable', summary: 'made up' };
 const SERVER = { system: { kind: 'service' }, workloads: [] };
 const OPTIONS = { testbed: { families, target: SERVER }, budgetMs: 600_000 };
+const REAL = { ...OPTIONS, runtime: { name: 'process' } };
 const WHOLE = { ...madeUp('1'), progressLimitMs: 0 };
 
 describe('the size of a shrunk run', () => {
@@ -31,17 +31,16 @@ describe('the size of a shrunk run', () => {
     'in the simulator': ({ given, evaluate, signal }) =>
       shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal }),
     'from a guess': ({ given, first, evaluate, signal }) => {
-      const performed = { operations: first.operations, faults: first.faults.length };
-      const guesses = { scenarios: [{ ...given, seed: 'guess' }], performed };
-      return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, guesses });
+      const stored = {
+        scenario: given,
+        outcome: first,
+        guesses: [{ scenario: { ...given, seed: 'guess' }, rank: 0 }],
+      };
+      return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, stored });
     },
     'on real clusters': ({ given, first, evaluate, signal }) => {
-      const attempt = async (scenario) => ({ outcome: await evaluate(scenario), guesses: [], isFresh: true });
-      return shrinkReal(
-        { scenario: given, outcome: first, guesses: [] },
-        { attempt },
-        { ...OPTIONS, signal },
-      );
+      const stored = { scenario: given, outcome: first, guesses: [] };
+      return shrink(given, FAILURE, { width: 1, evaluate }, { ...REAL, signal, stored });
     },
   };
   for (const [where, shrinker] of Object.entries(shrinkers))
@@ -75,13 +74,16 @@ describe('the size of a shrunk run', () => {
     const { operations, faults } = outcomeOf(prefix);
     assert.ok(faults.length < WHOLE.faults.length);
     const isUnchanged = async (more) => {
-      const guesses = {
-        scenarios: [prefix],
-        performed: { operations: operations + more, faults: faults.length },
-      };
+      const outcome = { failure: FAILURE, operations: operations + more, faults };
+      const stored = { scenario: WHOLE, outcome, guesses: [{ scenario: prefix, rank: 0 }] };
       const evaluator = judgedBy((one) => one === prefix);
       const stop = new AbortController();
-      const options = { ...OPTIONS, guesses, signal: stop.signal, progress: () => stop.abort() };
+      const options = {
+        ...OPTIONS,
+        stored,
+        signal: stop.signal,
+        progress: ({ accepted }) => accepted > 0 && stop.abort(),
+      };
       return (await shrink(WHOLE, FAILURE, evaluator, options)).unchanged;
     };
     assert.deepEqual([await isUnchanged(0), await isUnchanged(1)], [true, undefined]);
@@ -89,15 +91,14 @@ describe('the size of a shrunk run', () => {
 
   it('should be unchanged for a recipe unless one with less load fails', async () => {
     const scenario = { ...WHOLE, operations: undefined };
-    const first = { scenario, outcome: outcomeOf(WHOLE, FAILURE.kind), guesses: [] };
+    const first = {
+      scenario,
+      outcome: { ...outcomeOf(WHOLE, FAILURE.kind), recorded: undefined },
+      guesses: [],
+    };
     const isUnchanged = async (fails) => {
-      const attempt = (one) => ({
-        ...first,
-        outcome: fails(one) ? first.outcome : outcomeOf(WHOLE),
-        isFresh: true,
-      });
-      const options = { ...OPTIONS, signal: new AbortController().signal };
-      return (await shrinkReal(first, { attempt }, options)).unchanged;
+      const evaluate = (one) => Promise.resolve(fails(one) ? first.outcome : outcomeOf(WHOLE));
+      return (await shrink(scenario, FAILURE, { width: 1, evaluate }, { ...REAL, stored: first })).unchanged;
     };
     assert.deepEqual(
       [await isUnchanged((one) => one === scenario), await isUnchanged(() => true)],

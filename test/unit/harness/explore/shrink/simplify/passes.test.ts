@@ -279,7 +279,7 @@ describe('the passes for final operations', () => {
 
   it('should offer fewer clients only if each client may make a final operation', () => {
     const offer = (finalOperations) =>
-      [...fewerFinalClients(scenario, [], { finalOperations })].map(
+      [...fewerFinalClients(scenario, [], { run: { operations: operations.length + finalOperations } })].map(
         ({ scenario: one }) =>
           `${one.operations.map(({ thread }) => thread).join(' ')} of ${one.concurrency}`,
       );

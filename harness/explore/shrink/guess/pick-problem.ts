@@ -3,10 +3,10 @@
  * shrinking cuts its excerpts of the run (clues.ts). The closer together a problem's evidence lies, the smaller the
  * excerpt can be.
  */
-import { NANOS_PER_MS } from '../../base/time.ts';
-import type { Problem } from '../../history/checker.ts';
-import { momentsIn } from '../../history/figure.ts';
-import { problemKind } from '../../history/problem-kind.ts';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import type { Problem } from '../../../history/checker.ts';
+import { momentsIn } from '../../../history/figure.ts';
+import { problemKind } from '../../../history/problem-kind.ts';
 
 /** A later problem replaces the first problem only if its evidence spans less than this share of the first's. */
 const CLOSER_EVIDENCE_SHARE = 0.5;

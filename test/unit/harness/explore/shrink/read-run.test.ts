@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { readTry } from '../../../../../../harness/explore/shrink/real/read-try.ts';
-import { madeUp } from '../../scenarios.ts';
+import { readOutcome } from '../../../../../harness/explore/shrink/read-run.ts';
+import { toRun } from '../../../../../harness/explore/shrink/runner.ts';
+import { madeUp } from '../scenarios.ts';
 
 describe('the guesses of a real run that never recovered', () => {
   const wait = { healed: 1e9, limit: 1e9, stuck: ['invite'] };
@@ -16,9 +17,17 @@ describe('the guesses of a real run that never recovered', () => {
   async function findGuesses(checker: string, kind = 'application', runtime = {}): Promise<object[]> {
     const problems = [{ title: 'Wrong', explanation: '', operations: [0, 1] }];
     const checks = [{ checker, valid: false, summary: 'Wrong.', problems }];
-    const results = { valid: false, checks, claims: [], faults: [], harnessProblems: [], durationNs: 9e9 };
+    const results = {
+      valid: false,
+      checks,
+      claims: [],
+      faults: [],
+      harnessProblems: [],
+      durationNs: 9e9,
+      startedMs: 0,
+    };
     const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
-    return (await readTry(planned, run, kind, runtime)).guesses;
+    return toRun(planned, await readOutcome(run, kind), runtime).guesses.map(({ scenario }) => scenario);
   }
 
   it('should list the requests that broke an invariant', async () => {

@@ -1,11 +1,10 @@
 /** Shrinking of failures that do not show every time, on invented clusters with a clock of their own. */
 import assert from 'node:assert/strict';
-import { UsageError } from '../../../../../../harness/base/errors.ts';
-import { createRandom } from '../../../../../../harness/base/random.ts';
-import { shrinkReal } from '../../../../../../harness/explore/shrink/real/real.ts';
-import { countTriesNeeded } from '../../../../../../harness/explore/shrink/real/real-list.ts';
-import { measureLengthMs } from '../../../../../../harness/explore/shrink/simplify/timeline.ts';
-import { madeUp, outcomeOf } from '../../scenarios.ts';
+import { UsageError } from '../../../../../harness/base/errors.ts';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
+import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
+import { madeUp, outcomeOf } from '../scenarios.ts';
 
 const FIRST = { ...madeUp('1'), progressLimitMs: 0 };
 const KIND = 'linearizable';
@@ -31,19 +30,21 @@ async function shrunkBy(
   const random = createRandom(seed);
   const tried = [];
   let now = 0;
-  const trier = {
-    attempt(scenario, needsFresh) {
-      const isFresh = needsFresh || !keeps;
-      now += START_MS + measureLengthMs(scenario);
-      tried.push(scenario);
-      const outcome = outcomeFor(scenario, isFresh, random);
-      return Promise.resolve({ outcome, guesses: [], isFresh, hasJudged: judges?.(scenario) });
-    },
+  const evaluate = async (scenario, { needsFreshCluster }) => {
+    const isFresh = needsFreshCluster || !keeps;
+    now += START_MS + measureLengthMs(scenario);
+    tried.push(scenario);
+    const { recorded: _recorded, ...outcome } = await outcomeFor(scenario, isFresh, random);
+    return { ...outcome, isShared: !isFresh, hasJudged: judges?.(scenario) };
   };
-  const failed = { ...outcomeOf(given, KIND), families: given.faults.map(({ plan }) => plan.family) };
-  const first = { scenario: given, outcome: failed, guesses, hasJudged: judges?.(given) };
-  const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
-  return { ...(await shrinkReal(first, trier, options)), tried, now };
+  const { recorded: _recorded, ...failed } = outcomeOf(given, KIND);
+  const stored = {
+    scenario: given,
+    outcome: { ...failed, families: given.faults.map(({ plan }) => plan.family), hasJudged: judges?.(given) },
+    guesses: guesses.map((scenario) => ({ scenario, rank: 1, tries: 2 })),
+  };
+  const options = { testbed: {}, runtime: { name: 'process' }, stored, budgetMs, signal, now: () => now };
+  return { ...(await shrink(given, failed.failure, { width: 1, evaluate }, options)), tried, now };
 }
 
 const failing = (fails) => (scenario, isFresh, random) =>
@@ -72,14 +73,14 @@ describe('shrinking on real clusters', () => {
     assert.ok(counts.size > 1 && !counts.has(0));
   });
 
-  it('should keep the fewest steps that fail, and drop the steps that never ran without a try', async () => {
+  it('should keep the fewest steps that fail', async () => {
     const withSteps = (count) => ({
       ...FIRST,
       operations: undefined,
       steps: {},
       faults: FIRST.faults.slice(0, count),
     });
-    const given = { scenario: withSteps(Infinity), guesses: [3, 0, 1, 2].map(withSteps) };
+    const given = { scenario: withSteps(3), guesses: [0, 1, 2].map(withSteps) };
     const countLeft = async (needed) =>
       (
         await shrunkBy(
@@ -92,18 +93,24 @@ describe('shrinking on real clusters', () => {
 
   it('should replace steps by a guessed list of operations, if that list fails too', async () => {
     const inSteps = { ...FIRST, operations: undefined, steps: {}, faults: [] };
-    const given = { scenario: inSteps, guesses: [inSteps, { ...FIRST, faults: [] }] };
+    const given = { scenario: inSteps, guesses: [{ ...FIRST, faults: [] }] };
     const isLeftInSteps = async (fails) =>
       (await shrunkBy(failing(fails), given)).scenario.steps !== undefined;
     assert.equal(await isLeftInSteps(() => true), false);
     assert.equal(await isLeftInSteps(({ steps }) => steps !== undefined), true);
   });
 
-  it('should give a rarer failure more tries', () => {
-    assert.deepEqual(
-      [5, 3, 1, 0].map((times) => countTriesNeeded({ times, of: 5 })),
-      [1, 3, 6, 6],
-    );
+  it('should give a rarer failure more tries', async () => {
+    const scenario = { ...FIRST, operations: FIRST.operations.slice(0, 1), faults: [] };
+    const countTries = async (failsEvery) => {
+      let reruns = 0;
+      const { tried } = await shrunkBy(
+        failing((one) => one === scenario && reruns++ % failsEvery === 0),
+        { scenario },
+      );
+      return tried.filter(({ operations }) => operations.length === 0).length;
+    };
+    assert.deepEqual([await countTries(1), await countTries(3)], [2, 6]);
   });
 
   it('should need far fewer runs with a guess', async () => {
@@ -123,12 +130,12 @@ describe('shrinking on real clusters', () => {
     const fault = { id: 0, start: 0, end: 500, plan };
     const guess = { ...FIRST, operations: FIRST.operations.slice(0, 1), faults: [fault] };
     const isSlowOrBusy = failing(({ operations, faults }) => faults.length > 0 || operations.length > 100);
-    const shrink = async (faults) => {
+    const shrinkWith = async (faults) => {
       const shrunk = await shrunkBy(isSlowOrBusy, { scenario: { ...FIRST, faults }, guesses: [guess] });
       return [sizeOf(shrunk.scenario)[1], shrunk.finished, shrunk.needsEachFault];
     };
-    assert.deepEqual(await shrink([]), [1, true, false]);
-    assert.deepEqual(await shrink([fault]), [1, true, true]);
+    assert.deepEqual(await shrinkWith([]), [1, true, false]);
+    assert.deepEqual(await shrinkWith([fault]), [1, true, true]);
   });
 
   it('should not cut short a delay of statements in a short run, as it does other faults', async () => {

@@ -1,36 +1,32 @@
 /**
  * Reads the *clues* of a failed run: the operations that the checker's problem cites, the time that they span, and the
  * operations and faults that came before the violation. For a lost write, for example, the problem cites the write and
- * the read that missed it. guesses.ts, zoom.ts and steps.ts use the clues to decide which part of the run to try alone.
+ * the read that missed it. The guesses are built from the clues.
  *
  * Histories count in nanoseconds. Clues count in milliseconds since the start of the test, as scenarios do.
  */
-import { canonical } from '../../base/json.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
-import type { FaultPlan } from '../../cluster/fault.ts';
-import type { Problem } from '../../history/checker.ts';
-import { faultSpans } from '../../history/faults.ts';
-import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
-import type { Access } from '../../run/checks/evidence/accesses.ts';
-import type { ScheduledFault } from '../../run/script/schedule.ts';
-import type { Kind } from '../../run/kind.ts';
-import type { ScheduledOperation } from '../../run/operations.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { withRecordedOperations } from '../../run/repro/recorded-scenario.ts';
-import { listSetupOperations } from './simplify/operations.ts';
+import { canonical } from '../../../base/json.ts';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import type { FaultPlan } from '../../../cluster/fault.ts';
+import type { Problem } from '../../../history/checker.ts';
+import { faultSpans } from '../../../history/faults.ts';
+import { type Call, type History, callsAt, pairCalls } from '../../../history/operation.ts';
+import type { Access } from '../../../run/checks/evidence/accesses.ts';
+import type { ScheduledFault } from '../../../run/script/schedule.ts';
+import type { ScheduledOperation } from '../../../run/operations.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import { withRecordedOperations } from '../../../run/repro/recorded-scenario.ts';
+import type { Evidence } from '../../evaluate/evaluate.ts';
+import { listSetupOperations } from '../simplify/operations.ts';
+import { pickTimedProblem } from './pick-problem.ts';
 
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */
 export const EVIDENCE_MARGIN_MS = 1000;
 
-export interface FailedRun {
-  /** The scenario as it was planned. Its operations may be left to the workload's generator. */
-  readonly scenario: Scenario;
-  readonly history: History;
-  /** The name of the checker that failed. */
-  readonly checker: string;
-  readonly problem: Problem;
+/** A run that has a directory tells more than a run in memory. */
+export interface RunEvidence extends Evidence {
   /** What the database statements of an application have read and written. Empty for other systems. */
-  readonly accesses: readonly Access[];
+  readonly accesses?: readonly Access[];
   /** The faults in the order of their injection, with the nodes that they actually hit. Default: as planned. */
   readonly injectedPlans?: readonly FaultPlan[];
 }
@@ -44,8 +40,12 @@ export interface RecordedCall extends Call {
   readonly node: string | undefined;
 }
 
-export interface Clues extends FailedRun {
-  readonly kind: Kind['name'];
+export interface Clues extends RunEvidence {
+  /** The scenario as it was planned. Its operations may be left to the workload's generator. */
+  readonly scenario: Scenario;
+  /** The problem around which the guesses are cut. It is empty if the check has named none. */
+  readonly problem: Omit<Problem, 'title' | 'explanation'>;
+  readonly hasTime: boolean;
   /** The scenario with a list of the history's operations. */
   readonly recorded: Scenario;
   /** When the evidence begins. 0 if the problem has no time. */
@@ -60,6 +60,8 @@ export interface Clues extends FailedRun {
   readonly calls: readonly RecordedCall[];
   /** The members of `calls` that the problem cites. */
   readonly citedCalls: readonly RecordedCall[];
+  /** The cited calls. A problem in the nodes' logs cites none, so the calls in flight when it began stand in. */
+  readonly focusCalls: readonly RecordedCall[];
   /** The members of `calls` on the problem's keys. All of them if the problem has neither a key nor operations. */
   readonly sameKeyCalls: readonly RecordedCall[];
   /** The faults that began until `toMs`, with their actual times and nodes. */
@@ -75,8 +77,9 @@ export function getEndMs({ invoke, completion }: Call): number {
   return toMsSinceStart((completion ?? invoke).time);
 }
 
-export function readClues(run: FailedRun, kind: Kind['name']): Clues {
-  const { scenario, history, problem } = run;
+export function readClues(scenario: Scenario, run: RunEvidence): Clues {
+  const { history, kind } = run;
+  const problem: Clues['problem'] = pickTimedProblem(run.problems, run.startedMs) ?? {};
   const recorded = withRecordedOperations(scenario, history);
   const { evidence, span } = locateEvidence(problem, history);
   const { fromMs, toMs } = span ?? { fromMs: 0, toMs: scenario.timeLimitMs };
@@ -86,19 +89,24 @@ export function readClues(run: FailedRun, kind: Kind['name']): Clues {
   const setupCount = kind === 'application' ? 0 : listSetupOperations(recorded.operations).length;
   const calls = span === undefined ? [] : allCalls.slice(setupCount).filter(({ at }) => at <= toMs);
   const citedIndexes = new Set(evidence.map(({ invoke }) => invoke.index));
+  const citedCalls = calls.filter(({ invoke }) => citedIndexes.has(invoke.index));
+  const isInFlight = (call: RecordedCall): boolean => call.at <= fromMs && getEndMs(call) >= fromMs;
   const keys = new Set(
     problem.key === undefined ? evidence.map(({ invoke }) => formatKey(invoke)) : [formatKey(problem)],
   );
   return {
     ...run,
-    kind,
+    scenario,
+    problem,
+    hasTime: span !== undefined,
     recorded,
     fromMs,
     toMs,
     allCalls,
     setupCalls: allCalls.slice(0, setupCount),
     calls,
-    citedCalls: calls.filter(({ invoke }) => citedIndexes.has(invoke.index)),
+    citedCalls,
+    focusCalls: citedCalls.length > 0 ? citedCalls : calls.filter(isInFlight),
     sameKeyCalls: calls.filter(({ operation }) => keys.size === 0 || keys.has(formatKey(operation))),
     faults: listActualFaults(run, recorded).filter(({ start }) => start <= toMs),
   };
@@ -109,7 +117,7 @@ export function readClues(run: FailedRun, kind: Kind['name']): Clues {
  * *culprit*, the operation that went wrong, ends. `span` is undefined if the problem has neither calls nor a time.
  */
 function locateEvidence(
-  problem: Problem,
+  problem: Clues['problem'],
   history: History,
 ): { evidence: Call[]; span: Pick<Clues, 'fromMs' | 'toMs'> | undefined } {
   const culprit = problem.culprit === undefined ? undefined : callsAt([problem.culprit], history).at(0);
@@ -121,11 +129,6 @@ function locateEvidence(
   if (timesMs.length === 0) return { evidence, span: undefined };
   const toMs = culprit === undefined ? timesMs[timesMs.length - 1] : getEndMs(culprit);
   return { evidence, span: { fromMs: timesMs[0], toMs } };
-}
-
-/** The calls on the problem's keys that ended shortly before the evidence begins, or later. */
-export function listRecentCalls({ sameKeyCalls, fromMs }: Clues): RecordedCall[] {
-  return sameKeyCalls.filter((call) => getEndMs(call) >= fromMs - EVIDENCE_MARGIN_MS);
 }
 
 /** A recorded scenario lists its operations in the order of their invocations, so the two lists match by index. */
@@ -145,7 +148,10 @@ function formatKey({ key = null }: Pick<Problem, 'key'>): string {
  * The faults with the times and nodes that they really had. A guess sends the failure's operations to the same nodes as
  * before. So its faults must name their nodes too: on a fresh cluster, "the leader" may be another node.
  */
-function listActualFaults({ history, injectedPlans = [] }: FailedRun, scenario: Scenario): ScheduledFault[] {
+function listActualFaults(
+  { history, injectedPlans = [] }: RunEvidence,
+  scenario: Scenario,
+): ScheduledFault[] {
   const plansById = new Map(scenario.faults.map(({ id, plan }) => [id, plan]));
   return faultSpans(history).flatMap(({ id, start: startNs, stop: healingNs, end: healedNs }, index) => {
     const planned = plansById.get(id);

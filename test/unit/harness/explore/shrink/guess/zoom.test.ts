@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { readClues } from '../../../../../harness/explore/shrink/clues.ts';
-import { pickTimedProblem } from '../../../../../harness/explore/shrink/pick-problem.ts';
-import { estimateCost } from '../../../../../harness/explore/shrink/size.ts';
-import { scheduleTries } from '../../../../../harness/explore/shrink/zoom-schedule.ts';
-import { zoomIn } from '../../../../../harness/explore/shrink/zoom.ts';
-import { madeUp } from '../scenarios.ts';
+import { readClues } from '../../../../../../harness/explore/shrink/guess/clues.ts';
+import { scheduleTries } from '../../../../../../harness/explore/shrink/guess/schedule.ts';
+import { zoomIn } from '../../../../../../harness/explore/shrink/guess/zoom.ts';
+import { madeUp } from '../../scenarios.ts';
 
 const STARTED_MS = 1_000_000;
 const plan = { family: 'kill', kind: 'one', parameters: ['n1'] };
@@ -23,8 +21,13 @@ const history = [...operations, { at: 21_000, thread: 0, f: 'read', value: 'fina
 const indexOf = (wanted): number => history.findIndex(({ value }) => value === wanted);
 
 function findGuesses(evidence) {
-  const problem = pickTimedProblem([{ title: 'Wrong', explanation: '', ...evidence }], STARTED_MS);
-  return zoomIn(readClues({ scenario, history, problem, accesses: [] }, 'program'));
+  const problems = [{ title: 'Wrong', explanation: '', ...evidence }];
+  const guesses = zoomIn(
+    readClues(scenario, { history, problems, startedMs: STARTED_MS, kind: 'program' }),
+    [],
+  );
+  const withTries = (count) => guesses.filter(({ tries }) => tries === count).map((guess) => guess.scenario);
+  return { inPlace: withTries(1), moved: withTries(Infinity) };
 }
 
 const format = (guess): string =>
@@ -51,12 +54,11 @@ describe('the guesses of a simulated failure', () => {
 
   it('should look for the fault after a write that only a final read shows to be lost', () => {
     const { inPlace } = findGuesses({ operations: [indexOf(100)], culprit: indexOf('final') });
-    assert.deepEqual(inPlace.filter((guess) => guess.operations.length === 1).map(format), [
-      '100 | 2000 9800',
-      '100 | 2000 9800 11500',
-      '100 | 2000 9800 11500 18000',
-      '100 | 2000 9800 11500 18000',
-    ]);
+    const withOneCall = inPlace.filter((guess) => guess.operations.length === 1);
+    assert.deepEqual(
+      [...new Set(withOneCall.map(format))],
+      ['100 | 2000 9800', '100 | 2000 9800 11500', '100 | 2000 9800 11500 18000'],
+    );
   });
 
   it('should start from the operation in flight if the evidence is a log entry', () => {
@@ -71,23 +73,29 @@ describe('the guesses of a simulated failure', () => {
 });
 
 describe('the tries of guesses', () => {
-  const guess = (workload, count) => ({ ...scenario, workload, timeLimitMs: 0, operations: Array(count) });
-  const guesses = {
-    inPlace: [guess('in place', 170)],
-    moved: [guess('costly', 110), guess('cheap', 10)],
-    cost: 250,
-  };
+  const guess = (workload, rank, cost, tries) => ({ scenario: { workload }, rank, cost, tries });
+  const guesses = [
+    guess('last', Infinity),
+    guess('in place', 2, 20, 1),
+    guess('costly', 14, 14, Infinity),
+    guess('cheap', 4, 4, Infinity),
+  ];
+  const list = (some, effort) =>
+    [...scheduleTries(some, effort)].map((one) => `${one.scenario.workload} ${one.index}`);
 
-  it('should give each moved guess the same effort, and a guess in place one early try', () => {
-    assert.deepEqual(
-      [...scheduleTries(guesses, 2)].map(({ workload, seed }) => `${workload} ${seed}`),
-      ['in place 7', 'cheap 7', 'cheap 1', 'cheap 2', 'costly 7', 'cheap 3'],
-    );
+  it('should give each guess the same effort, and try a guess without a cost even after that is spent', () => {
+    assert.deepEqual(list(guesses, 50), [
+      'in place 0',
+      'cheap 0',
+      'cheap 1',
+      'cheap 2',
+      'costly 0',
+      'cheap 3',
+      'last 0',
+    ]);
   });
 
-  it('should end when the effort is spent, or when no guess is left', () => {
-    const spent = [...scheduleTries(guesses, 40)].reduce((sum, one) => sum + estimateCost(one), 0);
-    assert.ok(spent >= 10_000 && spent < 10_140, String(spent));
-    assert.equal([...scheduleTries({ ...guesses, moved: [] }, 40)].length, 1);
+  it('should let guesses of equal rank take turns, until each has had its tries', () => {
+    assert.deepEqual(list([guess('a', 1, 1, 2), guess('b', 1, 1, 2)]), ['a 0', 'b 0', 'a 1', 'b 1']);
   });
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
-import { attributeStatements } from '../../../../../harness/run/checks/evidence/attribute.ts';
-import { listAccesses } from '../../../../../harness/run/checks/evidence/accesses.ts';
-import { madeUp } from '../scenarios.ts';
+import { attributeStatements } from '../../../../../../harness/run/checks/evidence/attribute.ts';
+import { listAccesses } from '../../../../../../harness/run/checks/evidence/accesses.ts';
+import { madeUp } from '../../scenarios.ts';
+import { listGuessed } from './guessing.ts';
 
 const BREAK = { family: 'statements', kind: 'reply', parameters: null };
 
@@ -37,9 +37,13 @@ function findGuesses(requests, problem, { faults = [], log = {}, simulates = tru
     scenario: planned,
     history,
     accesses,
-    problem: { ...problem, operations: problem.at?.map(indexAt) },
+    problem: { title: 'Wrong', ...problem, operations: problem.at?.map(indexAt) },
   };
-  return listGuesses(run, 'application', { simulates }).filter(({ operations }) => operations);
+  // In the simulator, the guesses for any system follow with higher ranks.
+  const guesses = listGuessed(run, 'application', { simulates }).filter(
+    ({ rank }) => !simulates || rank === 0,
+  );
+  return guesses.map(({ scenario }) => scenario).filter(({ operations }) => operations);
 }
 
 function format({ operations, faults }) {

@@ -6,8 +6,8 @@
  * So routing means renumbering the threads. A scenario's *habits* make some threads behave unusually, such as waiting
  * longer for a response (`patienceMs`), giving up early (`impatience`), or starting at one node (`crowd`).
  */
-import { getOrInsert } from '../../base/collections.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { getOrInsert } from '../../../base/collections.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
 import { type RecordedCall, getEndMs } from './clues.ts';
 
 /**

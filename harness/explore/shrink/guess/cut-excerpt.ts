@@ -1,20 +1,17 @@
 /**
  * Cuts an *excerpt* from a failed run: a new scenario with only some of the run's calls and faults, moved to the
  * beginning of the test. Shrinking tries excerpts first, because an excerpt that fails saves most of its work.
- * guess-application.ts, guess-real.ts and zoom.ts choose the calls, from the *clues* that clues.ts has read around the
- * checker's evidence. route-calls.ts makes each call reach the same node as in the failed run.
+ * application.ts and excerpts.ts choose the calls. route-calls.ts makes each reach the same node as in the failed run.
  */
-import type { FaultPlan } from '../../cluster/fault.ts';
-import type { ScheduledFault } from '../../run/script/schedule.ts';
-import { LISTED_OPERATIONS_MAX } from '../../run/repro/recipe.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { FaultPlan } from '../../../cluster/fault.ts';
+import type { ScheduledFault } from '../../../run/script/schedule.ts';
+import { LISTED_OPERATIONS_MAX } from '../../../run/repro/recipe.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
 import { type Clues, type RecordedCall, getEndMs } from './clues.ts';
 import { routeToInstances, routeToNodes } from './route-calls.ts';
-import { withFaults } from './simplify/faults.ts';
-import { MARGIN_MS, mapTimes, measureLengthMs, withShortGaps } from './simplify/timeline.ts';
+import { withFaults } from '../simplify/faults.ts';
+import { MARGIN_MS, mapTimes, measureLengthMs, withShortGaps } from '../simplify/timeline.ts';
 
-/** A `gapMaxMs` that removes most idle time. Such an excerpt is cheap, but may leave no time for an election. */
-export const SHORT_GAP_MS = 1000;
 /** The idle time before the first call or fault, in which a cluster elects its leader. An application needs none. */
 const WARM_UP_MS = 1000;
 const MICROS_PER_MS = 1000;

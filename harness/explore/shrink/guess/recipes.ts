@@ -1,12 +1,15 @@
 /**
- * The guesses of zoom.ts in which the workload still generates the operations. A *guess* is a small scenario that may
- * fail like a long run. Most guesses list their operations, but a listed operation is sent whatever the earlier
- * operations returned. Only a generator can follow a protocol such as "release the lock that you have acquired".
+ * The guesses in which the workload still generates the operations.
+ *
+ * Most guesses list their operations, but a listed operation is sent whatever the earlier operations returned. Only a
+ * generator can follow a protocol such as "release the lock that you have acquired".
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Clues } from './clues.ts';
-import { withFaults } from './simplify/faults.ts';
-import { endedAt, startedAt } from './simplify/timeline.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import { type Clues, EVIDENCE_MARGIN_MS } from './clues.ts';
+import { findFaultsAround } from './cut-excerpt.ts';
+import { sliceRecipe } from '../simplify/load.ts';
+import { withFaults } from '../simplify/faults.ts';
+import { endedAt, startedAt } from '../simplify/timeline.ts';
 
 /** A guess with generated operations begins this long before the evidence. */
 const GENERATED_MARGIN_MS = 2500;
@@ -15,12 +18,32 @@ const SERVER_LENGTHS_MS = [4000, 8000, 16_000];
 /** The number of operations in a generated guess: a share of the failed run's operations, within limits. */
 const GENERATED_OPERATIONS = { share: 0.05, least: 50, most: 300 };
 
-/** @param untilViolation the failed run's scenario, cut off just after its violation */
-export function guessGenerated(clues: Clues, untilViolation: Scenario): Scenario[] {
+/** Under the same load: the time around the cited calls and their faults, and the time until the violation. */
+export function listShorterRecipes({ scenario, fromMs, toMs, citedCalls, faults }: Clues): Scenario[] {
+  const nearFaults = findFaultsAround(citedCalls, faults);
+  const timesMs = [
+    fromMs,
+    citedCalls.at(-1)?.at ?? toMs,
+    ...nearFaults.flatMap(({ start, end }) => [start, end]),
+  ];
+  const startMs = Math.max(0, Math.min(...timesMs) - EVIDENCE_MARGIN_MS);
+  const endMs = Math.max(...timesMs) + EVIDENCE_MARGIN_MS;
+  return [
+    sliceRecipe(withFaults(scenario, nearFaults), startMs, endMs),
+    sliceRecipe(scenario, 0, toMs + EVIDENCE_MARGIN_MS),
+  ];
+}
+
+/**
+ * Recipes with so few operations that the simulator can try them under many seeds.
+ *
+ * @param untilViolation the failed run's scenario, cut off just after its violation
+ */
+export function listThinnerRecipes(clues: Clues, untilViolation: Scenario): Scenario[] {
   const { operations = [] } = clues.recorded;
   const { share, least, most } = GENERATED_OPERATIONS;
   const operationCount = Math.min(most, Math.max(least, Math.ceil(share * operations.length)));
-  // These two settings would extend a run in which few operations succeed.
+  // This setting would extend a run in which few operations succeed.
   const { stallMs: _stallMs, ...scenario } = untilViolation;
   const endMs = scenario.timeLimitMs;
 

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
-import { pickProblem } from '../../../../../harness/explore/shrink/pick-problem.ts';
-import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
-import { withRecordedOperations } from '../../../../../harness/run/repro/recorded-scenario.ts';
-import { madeUp } from '../scenarios.ts';
+import { pickProblem } from '../../../../../../harness/explore/shrink/guess/pick-problem.ts';
+import { toRun } from '../../../../../../harness/explore/shrink/runner.ts';
+import { withRecordedOperations } from '../../../../../../harness/run/repro/recorded-scenario.ts';
+import { madeUp } from '../../scenarios.ts';
+import { listGuessed } from './guessing.ts';
 
-const listReal = (run, ...abilities) => listGuesses(run, 'server', { abilities: new Set(abilities) });
+const listReal = (run, ...abilities) =>
+  listGuessed(run, 'server', { abilities: new Set(abilities) }).map(({ scenario }) => scenario);
 const kill = (kind) => ({ family: 'kill', kind, parameters: [] });
 const call = (ms, process, f, key, node) => [
   { ms, process, type: 'invoke', f, key, value: null },
@@ -75,6 +77,15 @@ describe('the guesses of a failed run', () => {
     assert.ok(guesses.length > 0 && guesses.every(({ operations }) => operations === undefined));
   });
 
+  it('should drop the steps that a real run never took, without a try', () => {
+    const { scenario, history, problem } = failedRun();
+    const faults = [...scenario.faults, { id: 3, start: 19_900, end: 19_950, plan: kill('leader') }];
+    const inSteps = { ...scenario, operations: undefined, steps: {}, faults };
+    const evidence = { history, problems: [problem], kind: 'server' };
+    const asRun = toRun(inSteps, { evidence }, {}).scenario;
+    assert.deepEqual([asRun.faults.length, asRun.steps.stepsMin], [3, 3]);
+  });
+
   it('should keep the threads of clients that do not take the nodes in turn', () => {
     assert.equal(listReal(failedRun('n3'))[0].operations[0].thread, 0);
   });
@@ -95,8 +106,9 @@ describe('the guesses of a failed run', () => {
     );
   });
 
-  it('should be missing if the problem has no time', () => {
-    assert.deepEqual(listReal({ ...failedRun(), problem: { title: 'Wrong', explanation: '' } }), []);
+  it('should only be the whole run if the problem has no time', () => {
+    const run = failedRun();
+    assert.deepEqual(listReal({ ...run, problem: { title: 'Wrong', explanation: '' } }), [run.scenario]);
   });
 });
 

@@ -1,20 +1,19 @@
 /**
- * The guesses for a failure of an application. A *guess* is a small scenario that may fail like a long run
- * (guesses.ts). It is cut from the run's *clues*: the calls and faults around the checker's evidence (clues.ts).
+ * The guesses for a failure of an application.
  *
  * An application's bug needs few requests: the *culprits*, to which the problem points, and the requests that wrote the
  * rows that the culprits read. Without all other requests, the connection pools and the delays differ, and the failure
  * does not simply repeat. So each set of requests is tried with several timings.
  */
-import type { Runtime } from '../../cluster/cluster.ts';
-import type { FaultPlan } from '../../cluster/fault.ts';
-import { wasBroken } from '../../history/external/statement.ts';
-import { findSourceRequests } from '../../run/checks/evidence/sources.ts';
-import type { ScheduledFault } from '../../run/script/schedule.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Runtime } from '../../../cluster/cluster.ts';
+import type { FaultPlan } from '../../../cluster/fault.ts';
+import { wasBroken } from '../../../history/external/statement.ts';
+import { findSourceRequests } from '../../../run/checks/evidence/sources.ts';
+import type { ScheduledFault } from '../../../run/script/schedule.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
 import { type Clues, type RecordedCall, getEndMs, toMsSinceStart } from './clues.ts';
 import { type ExcerptPlan, arrangeInSequence, cutExcerpt } from './cut-excerpt.ts';
-import { MARGIN_MS } from './simplify/timeline.ts';
+import { MARGIN_MS } from '../simplify/timeline.ts';
 
 /** If a problem points to more requests of an application than this, a guess keeps only the last of them. */
 const CULPRITS_MAX = 8;
@@ -53,7 +52,10 @@ function findCulprits({ calls, citedCalls, problem, fromMs }: Clues): RecordedCa
 }
 
 /** The culprits with different sets of earlier requests. The first set has the requests that they certainly need. */
-function listRequestSets({ calls, accesses }: Clues, culprits: readonly RecordedCall[]): RecordedCall[][] {
+function listRequestSets(
+  { calls, accesses = [] }: Clues,
+  culprits: readonly RecordedCall[],
+): RecordedCall[][] {
   const culpritIndexes = culprits.map(({ invoke }) => invoke.index);
   const sources = findSourceRequests(accesses, culpritIndexes);
   // No statement shows what instances keep in memory. The last request of each function may have put it there.
@@ -126,7 +128,7 @@ function listTouchingFaults(
  * fault must begin just then. Empty if no statement of a culprit was broken.
  */
 function aimAtBrokenStatement(
-  { accesses }: Clues,
+  { accesses = [] }: Clues,
   culprits: readonly RecordedCall[],
   faults: readonly ScheduledFault[],
 ): ScheduledFault[] {

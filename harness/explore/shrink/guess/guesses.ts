@@ -1,0 +1,55 @@
+/**
+ * The guesses of a failed run. A single repetition of a long run can use up the budget, so shrinking jumps to the first
+ * guess that fails in the same way. For a lost write, the first guess is just the write, the kill that followed it, and
+ * the read that missed it. This file picks the sources of guesses that suit the system and the runtime.
+ */
+import type { Runtime } from '../../../cluster/cluster.ts';
+import { RECOVERY } from '../../../history/recovery.ts';
+import { hasShortOperationList } from '../../../run/repro/recipe.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import { endedAt } from '../simplify/timeline.ts';
+import { isLong } from '../size.ts';
+import { guessForApplication } from './application.ts';
+import { type Clues, EVIDENCE_MARGIN_MS } from './clues.ts';
+import { listExcerpts } from './excerpts.ts';
+import { listShorterRecipes } from './recipes.ts';
+import type { Guess } from './schedule.ts';
+import { guessFewerSteps } from './steps.ts';
+import { zoomIn } from './zoom.ts';
+
+export function listGuesses(clues: Clues, runtime: Runtime): Guess[] {
+  const guesses = runtime.simulates ? guessForExactRuns(clues, runtime) : guessForRealRuns(clues, runtime);
+  const all = [...guessFewerSteps(clues, runtime), ...guesses];
+  const bySameScenario = Map.groupBy(all, ({ scenario }) => JSON.stringify(scenario));
+  return [...bySameScenario.values()].map(([first]) => first);
+}
+
+function guessForExactRuns(clues: Clues, runtime: Runtime): Guess[] {
+  const requests = guessRequests(clues, runtime).map((scenario) => ({ scenario, rank: 0 }));
+  return [...requests, ...zoomIn(clues, listExcerpts(clues, runtime))];
+}
+
+/** A real cluster has no time to remove operations one by one, so the guesses go from the smallest to the whole run. */
+function guessForRealRuns(clues: Clues, runtime: Runtime): Guess[] {
+  const { scenario, recorded, checker, calls, faults, toMs } = clues;
+  // Steps attack whichever node leads, but a list names its nodes. So steps become a list only if no fault came first.
+  if (checker === RECOVERY || (scenario.steps !== undefined && faults.length > 0)) return [];
+  const endMs = Math.min(recorded.timeLimitMs, Math.ceil(toMs + EVIDENCE_MARGIN_MS));
+  const lists = [...guessRequests(clues, runtime), ...listExcerpts(clues, runtime), endedAt(recorded, endMs)];
+  const isRecipe = scenario.operations === undefined;
+  const recipes =
+    isRecipe && scenario.steps === undefined && calls.length > 0 ? listShorterRecipes(clues) : [];
+  // The guesses of a short list resemble those that have passed already.
+  const tries = isLong(scenario) ? 2 : 1;
+  return [...(isRecipe ? lists.filter(hasShortOperationList) : lists), ...recipes].map((guess) => ({
+    scenario: guess,
+    rank: 1,
+    tries,
+  }));
+}
+
+/** Only continued load shows that a system does not recover, so a few listed requests cannot repeat that failure. */
+function guessRequests(clues: Clues, runtime: Runtime): Scenario[] {
+  const isUseful = clues.kind === 'application' && clues.accesses !== undefined && clues.checker !== RECOVERY;
+  return isUseful ? guessForApplication(clues, runtime) : [];
+}

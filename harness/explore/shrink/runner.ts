@@ -1,0 +1,187 @@
+/**
+ * Makes the tries of one shrinking, on any runtime. It judges nothing; session.ts decides which candidate to keep.
+ *
+ * Different stages often propose the same try, so each is run only once. The cache also lets the next tries start in
+ * idle processes, while the session still looks at the results one by one, in a fixed order.
+ */
+import { createHash } from 'node:crypto';
+import { getOrInsert } from '../../base/collections.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { EvaluateOptions, Outcome } from '../evaluate/evaluate.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
+import { type Try, reseed } from './candidates.ts';
+import { type RunEvidence, readClues } from './guess/clues.ts';
+import { listGuesses } from './guess/guesses.ts';
+import type { Guess } from './guess/schedule.ts';
+import { withStepsAsRun } from './guess/steps.ts';
+import { isLong } from './size.ts';
+
+/** Shrinking gives up after the harness has failed in this many runs in a row. */
+const HARNESS_FAILURES_MAX = 3;
+
+export interface TryOutcome extends Outcome {
+  readonly evidence?: RunEvidence;
+  /** Whether the check that failed had operations to judge, and so could have passed on a fixed system. */
+  readonly hasJudged?: boolean;
+  /** Whether the cluster may have had data of earlier tries, which can cause a failure or hide it. */
+  readonly isShared?: boolean;
+}
+
+export interface TryOptions extends EvaluateOptions {
+  readonly needsFreshCluster?: boolean;
+}
+
+/** Any evaluator will do. That of real clusters (cluster-evaluator.ts) also knows the additional fields. */
+export interface TryEvaluator {
+  readonly width: number;
+  evaluate(scenario: Scenario, options?: TryOptions): Promise<TryOutcome>;
+}
+
+export interface Run {
+  readonly scenario: Scenario;
+  readonly outcome: TryOutcome;
+  /** The smaller scenarios that the run's failure suggests. */
+  readonly guesses: readonly Guess[];
+}
+
+/** A short key for a scenario. The full texts of long scenarios would fill the memory. */
+export function hashScenario(scenario: Scenario): string {
+  return createHash('sha1').update(JSON.stringify(scenario)).digest('base64');
+}
+
+/** Whether the scenario leaves its operations, or the time of a fault, to the run. */
+export function isImplicit({ operations, faults }: Scenario): boolean {
+  return operations === undefined || faults.some(({ trigger }) => trigger !== undefined);
+}
+
+/** Replaces the evidence by the guesses that it suggests. Runs are kept, and their histories would fill the memory. */
+export function toRun(scenario: Scenario, { evidence, ...outcome }: TryOutcome, runtime: Runtime): Run {
+  if (evidence === undefined) return { scenario, outcome, guesses: [] };
+  const clues = readClues(scenario, evidence);
+  // A real repetition may be faster, and must not go on to steps that this run has never taken.
+  const isRestated = scenario.steps !== undefined && !runtime.simulates;
+  return {
+    scenario: isRestated ? withStepsAsRun(clues) : scenario,
+    outcome,
+    guesses: listGuesses(clues, runtime),
+  };
+}
+
+export class Runner {
+  /** The number of runs that have ended, without those of the original scenario. */
+  triedCount = 0;
+  /** Is called whenever a run has ended. */
+  onTried: (() => void) | undefined;
+
+  readonly #evaluator: TryEvaluator;
+  readonly #runtime: Runtime;
+  readonly #failedChecker: string;
+  readonly #signal: AbortSignal | undefined;
+  /** By the hash of a scenario: its runs. A simulated scenario has only one. */
+  readonly #runs = new Map<string, Promise<Run>[]>();
+  #runningCount = 0;
+  /** The reason for each failure of the harness since the last usable run. */
+  #harnessFailures: string[] = [];
+
+  constructor(evaluator: TryEvaluator, runtime: Runtime, failedChecker: string, signal?: AbortSignal) {
+    this.#evaluator = evaluator;
+    this.#runtime = runtime;
+    this.#failedChecker = failedChecker;
+    this.#signal = signal;
+  }
+
+  /** Whether the user has interrupted, or the harness keeps failing. The latest run then does not count. */
+  get hasEnded(): boolean {
+    return this.#signal?.aborted === true || this.reasonForGivingUp !== undefined;
+  }
+
+  /** The latest failure of the harness, if it has failed so often that no more runs should be made. */
+  get reasonForGivingUp(): string | undefined {
+    return this.#harnessFailures.length >= HARNESS_FAILURES_MAX ? this.#harnessFailures.at(-1) : undefined;
+  }
+
+  /** Unlike a candidate, the original scenario must be able to run. So this method rejects if the evaluator does. */
+  async runOriginal(scenario: Scenario): Promise<Run> {
+    const options = { ...this.#chooseOptions(scenario), needsFreshCluster: true };
+    const run = toRun(scenario, await this.#evaluator.evaluate(scenario, options), this.#runtime);
+    this.#runs.set(hashScenario(scenario), [Promise.resolve(run)]);
+    return run;
+  }
+
+  /** A simulated run repeats exactly, so there a further try needs another seed. Elsewhere it is a repetition. */
+  run({ scenario: candidate, index }: Try): Promise<Run> {
+    const { simulates } = this.#runtime;
+    const scenario = simulates ? reseed(candidate, index) : candidate;
+    const runs = getOrInsert(this.#runs, hashScenario(scenario), () => []);
+    return (runs[simulates ? 0 : index] ??= this.#runCandidate(scenario));
+  }
+
+  /** Yields the same tries, but starts the next ones in advance, so that all processes of the evaluator have work. */
+  *prefetch<T extends Try>(tries: Iterable<T>): Generator<T, void> {
+    const { width } = this.#evaluator;
+    if (width === 1) return yield* tries;
+    const started: T[] = [];
+    for (const next of tries) {
+      void this.run(next);
+      started.push(next);
+      while (started.length > 0 && this.#runningCount >= width) yield* started.splice(0, 1);
+    }
+    yield* started;
+  }
+
+  /** Runs a scenario that has failed once more, without the cache. It has run before, so any error is the harness's. */
+  rerun(scenario: Scenario, options: TryOptions = {}): Promise<TryOutcome> {
+    return this.#evaluate(scenario, { ...options, needsFreshCluster: true }, () => true);
+  }
+
+  async #runCandidate(scenario: Scenario): Promise<Run> {
+    // In a small run, a wrong response of the system can look like a bug in the user's target, because no correct
+    // response comes before it. The harness is not to blame for such a UsageError.
+    const blamesHarness = (error: unknown): boolean => !(error instanceof UsageError);
+    const options = this.#chooseOptions(scenario);
+    let outcome = await this.#evaluate(scenario, options, blamesHarness);
+    if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker && !this.hasEnded)
+      outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, blamesHarness);
+    return toRun(scenario, outcome, this.#runtime);
+  }
+
+  /** Never rejects. On a real cluster, a failure of the harness says nothing about the scenario, so it is run again. */
+  async #evaluate(
+    scenario: Scenario,
+    options: TryOptions,
+    blamesHarness: (error: unknown) => boolean,
+  ): Promise<TryOutcome> {
+    this.#runningCount++;
+    const outcome: TryOutcome = await this.#evaluator.evaluate(scenario, options).catch((error: unknown) => ({
+      ...HARNESS_FAILURE_OUTCOME,
+      unknown: messageOf(error),
+      harnessFailed: blamesHarness(error),
+    }));
+    this.#runningCount--;
+    if (this.hasEnded) return outcome;
+    this.triedCount++;
+    this.onTried?.();
+    // A violation counts even if the harness had trouble too.
+    if (this.#runtime.simulates || outcome.harnessFailed !== true || outcome.valid === false) {
+      this.#harnessFailures = [];
+      return outcome;
+    }
+    this.#harnessFailures.push(outcome.unknown ?? '');
+    return this.reasonForGivingUp === undefined ? this.#evaluate(scenario, options, blamesHarness) : outcome;
+  }
+
+  /** Asks for the results besides the verdict that shrinking needs if it continues from this scenario. */
+  #chooseOptions(scenario: Scenario): TryOptions {
+    return {
+      recorded: isImplicit(scenario),
+      // A rule for late messages either lists its types of messages, or picks some of the types that occur.
+      messageTypes: (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types)),
+      // A short scenario shrinks quickly enough without guesses.
+      evidence: isLong(scenario) ? this.#failedChecker : undefined,
+      // Old data changes how a system takes load, and could hide the failure of a recipe.
+      needsFreshCluster: scenario.operations === undefined,
+    };
+  }
+}
