@@ -9,7 +9,6 @@ import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { byName } from '../../simulator/late.ts';
-import { listTries } from './candidates.ts';
 import { isImplicit } from './runner.ts';
 import type { ShrinkSession } from './session.ts';
 import { withLateRules } from './simplify/settings.ts';
@@ -29,8 +28,9 @@ export async function listLateMessages(session: ShrinkSession): Promise<void> {
   await offer(session, withLateRules(scenario, rulesWithNames));
 }
 
+/** The explicit version is worth a run even if the time is up. */
 async function offer(session: ShrinkSession, explicit: Scenario | undefined): Promise<boolean> {
-  return explicit !== undefined && (await session.acceptFirst(listTries(explicit, 'fine'))) !== undefined;
+  return explicit !== undefined && session.acceptIfFailing({ scenario: explicit, index: 0, kind: 'fine' });
 }
 
 /**
@@ -47,7 +47,7 @@ export async function listFinalOperations(session: ShrinkSession, target: Target
   if (!hasFinalOperations || removesNodesAtEnd) return false;
   if (!mayRemoveFinalOperations(scenario, target, outcome.failure?.kind)) return false;
   const rerun = await session.runner.rerun(scenario, { unrolled: true });
-  return offer(session, rerun.unrolled);
+  return offer(session, rerun?.unrolled);
 }
 
 /** Whether this checker is safe from false violations when final operations are missing. */

@@ -121,19 +121,20 @@ export class Runner {
   /** Yields the same tries, but starts the next ones in advance, so that all processes of the evaluator have work. */
   *prefetch<T extends Try>(tries: Iterable<T>): Generator<T, void> {
     const { width } = this.#evaluator;
-    if (width === 1) return yield* tries;
     const started: T[] = [];
     for (const next of tries) {
-      void this.run(next);
+      if (width > 1) void this.run(next);
       started.push(next);
-      while (started.length > 0 && this.#runningCount >= width) yield* started.splice(0, 1);
+      while (started.length > 0 && (width === 1 || this.#runningCount >= width)) yield* started.splice(0, 1);
     }
     yield* started;
   }
 
-  /** Runs a scenario that has failed once more, without the cache. It has run before, so any error is the harness's. */
-  rerun(scenario: Scenario, options: TryOptions = {}): Promise<TryOutcome> {
-    return this.#evaluate(scenario, { ...options, needsFreshCluster: true }, () => true);
+  /** Runs a scenario that has failed once more, without the cache. Undefined if the runs have ended. */
+  async rerun(scenario: Scenario, options: TryOptions = {}): Promise<TryOutcome | undefined> {
+    // The scenario has run before, so the harness is to blame for any error.
+    const outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, () => true);
+    return this.hasEnded ? undefined : outcome;
   }
 
   async #runCandidate(scenario: Scenario): Promise<Run> {
@@ -142,7 +143,7 @@ export class Runner {
     const blamesHarness = (error: unknown): boolean => !(error instanceof UsageError);
     const options = this.#chooseOptions(scenario);
     let outcome = await this.#evaluate(scenario, options, blamesHarness);
-    if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker && !this.hasEnded)
+    if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker)
       outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, blamesHarness);
     return toRun(scenario, outcome, this.#runtime);
   }
@@ -153,6 +154,7 @@ export class Runner {
     options: TryOptions,
     blamesHarness: (error: unknown) => boolean,
   ): Promise<TryOutcome> {
+    if (this.hasEnded) return HARNESS_FAILURE_OUTCOME;
     this.#runningCount++;
     const outcome: TryOutcome = await this.#evaluator.evaluate(scenario, options).catch((error: unknown) => ({
       ...HARNESS_FAILURE_OUTCOME,
@@ -160,7 +162,7 @@ export class Runner {
       harnessFailed: blamesHarness(error),
     }));
     this.#runningCount--;
-    if (this.hasEnded) return outcome;
+    if (this.#signal?.aborted === true) return outcome;
     this.triedCount++;
     this.onTried?.();
     // A violation counts even if the harness had trouble too.
@@ -169,7 +171,7 @@ export class Runner {
       return outcome;
     }
     this.#harnessFailures.push(outcome.unknown ?? '');
-    return this.reasonForGivingUp === undefined ? this.#evaluate(scenario, options, blamesHarness) : outcome;
+    return this.#evaluate(scenario, options, blamesHarness);
   }
 
   /** Asks for the results besides the verdict that shrinking needs if it continues from this scenario. */

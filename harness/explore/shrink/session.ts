@@ -5,7 +5,7 @@
  *
  * - A run stops at its failure, so a simpler scenario can make a larger run, in which the failure comes later. A run is
  *   *oversized* if it performs more operations or faults than the original did. No result may be oversized.
- * - Unless runs repeat exactly, a failure can be luck. So the session *measures* the best scenario, by running it again.
+ * - Unless runs repeat exactly, a failure can be luck. So the session *measures* the best scenario by reruns.
  */
 import { countRunsToFail } from '../../run/repro/recipe.ts';
 import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
@@ -126,16 +126,20 @@ export class ShrinkSession {
   /** Returns the try that was accepted, if any. No try begins after `limitMs` from the start of shrinking. */
   async acceptFirst<T extends Try>(tries: Iterable<T>, limitMs = Infinity): Promise<T | undefined> {
     for (const next of this.runner.prefetch(tries)) {
-      const startMs = this.elapsedMs;
-      this.isStopped ||= this.runner.hasEnded || startMs >= this.#findLatestStartMs(next.scenario);
-      if (this.isStopped || startMs >= limitMs) return undefined;
-      const run = await Promise.race([this.runner.run(next), this.#whenAborted]);
-      this.isStopped = this.runner.hasEnded;
-      if (run === undefined || this.isStopped) return undefined;
-      if (this.#isAcceptable(run, next) && (await this.#accept(run, next, this.elapsedMs - startMs)))
-        return next;
+      this.isStopped ||= this.runner.hasEnded || this.elapsedMs >= this.#findLatestStartMs(next.scenario);
+      if (this.isStopped || this.elapsedMs >= limitMs) return undefined;
+      if (await this.acceptIfFailing(next)) return next;
     }
+    this.isStopped ||= this.runner.hasEnded;
     return undefined;
+  }
+
+  /** Makes the try even if the time is up, and returns whether it was accepted. */
+  async acceptIfFailing(next: Try): Promise<boolean> {
+    const startMs = this.elapsedMs;
+    const run = await Promise.race([this.runner.run(next), this.#whenAborted]);
+    if (run === undefined || this.runner.hasEnded || !this.#isAcceptable(run, next)) return false;
+    return this.#accept(run, next, this.elapsedMs - startMs);
   }
 
   /** Makes an earlier best run the best again. */
@@ -179,10 +183,10 @@ export class ShrinkSession {
   /** Reruns the best scenario as far as the time allows, and adds the results to its `fails`. */
   async #measure(isEnough: (fails: MeasuredFailureRate) => boolean, limitMs = this.budgetMs): Promise<void> {
     const { best } = this;
-    while (!isEnough(best.fails) && !this.runner.hasEnded && this.elapsedMs + best.runMs <= limitMs) {
+    while (!isEnough(best.fails) && this.elapsedMs + best.runMs <= limitMs) {
       const startMs = this.elapsedMs;
       const outcome = await this.runner.rerun(best.scenario);
-      if (this.runner.hasEnded) break;
+      if (outcome === undefined) return;
       const hasFailed = this.rules.effort.isSameFailure(outcome, this.original);
       best.runMs = this.elapsedMs - startMs;
       best.fails = { times: best.fails.times + Number(hasFailed), of: best.fails.of + 1 };

@@ -213,7 +213,10 @@ describe('diagnosis of a simulated failure', () => {
       faults: run.faults,
     };
     const stored = toRun(long, { ...failed, evidence }, simRuntime);
-    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, stored, ...ONLY_PROOF });
+    // The clock starts when a guess has been accepted, so that only the proof follows.
+    let accepted = 0;
+    const clock = { enoughMs: 1, now: () => accepted, progress: (state) => ({ accepted } = state) };
+    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, stored, ...ONLY_PROOF, ...clock });
     assert.deepEqual(outcome.faults, ['n3 killed']);
     assert.ok(tried[0].operations.length < 10);
     assert.ok(tried.every(({ timeLimitMs }) => timeLimitMs < long.timeLimitMs));
