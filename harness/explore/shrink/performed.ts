@@ -12,7 +12,7 @@ interface FinishedRun {
 }
 
 /** The numbers of client operations and of faults that a run has performed. */
-export interface Performed {
+interface Performed {
   readonly operations: number;
   readonly faults: number;
 }

@@ -24,7 +24,7 @@ export type Pass = (scenario: Scenario, startCursor: Cursor, rules: PassRules) =
  */
 export type Cursor = readonly number[];
 
-export interface Simplification {
+interface Simplification {
   readonly scenario: Scenario;
   /** Where the pass continues if this scenario is accepted. Default: at its beginning. */
   readonly cursor?: Cursor;
