@@ -85,6 +85,8 @@ export class MainPhase implements Director {
     stop();
     run.clients.impatience?.end();
     await run.threads.awaitIdle();
+    // A list of this run's operations ends an instant earlier, and its closing phase must begin at the same time.
+    await run.time.sleep(1 - ((run.time.now() / NANOS_PER_MS) % 1));
     run.hasGivenUp ||= run.earlyStopper.tooManyCrashes.aborted;
     if (steps !== undefined) this.#chooseAuditRemoval();
   }

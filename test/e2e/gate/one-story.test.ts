@@ -104,7 +104,7 @@ describe('the reports of one failure', () => {
       it('should agree in a suite, after a merge, and on the page of the results directory', async () => {
         const listFiles = (store) =>
           readFiles(join(project.path, store), 'index.html', 'summary.md', 'junit.xml');
-        const suite = await run('suite --jobs 1 --seed 1');
+        const suite = await run('suite --jobs 1 --seed 2');
         await assertOneStory('store', { terminal: suite.stdout, ...listFiles('store') }, suite.stderr);
         const merge = await run('merge store --out merged');
         await run('report store', 0);

@@ -24,7 +24,7 @@ const KEPT = {
     settings: { latencyMs: { constant: 1 }, syncMs: { constant: 2 }, bootMs: { constant: 30 } },
     final: true,
     progressLimitMs: 0,
-    faults: [{ id: 0, start: 0, end: 0, plan: { family: 'kill', kind: 'leader', parameters: [] } }],
+    faults: [{ id: 0, start: 0, end: 20, plan: { family: 'kill', kind: 'leader', parameters: [] } }],
     operations: [
       { at: 0, thread: 0, f: 'add', value: 1 },
       { at: 34, thread: 0, f: 'read', value: null },
