@@ -45,6 +45,12 @@ export class Bell implements Interruption {
   }
 }
 
+/** Calls the listener at once if the signal has aborted already. */
+export function whenAborted(signal: Interruption, listener: () => void): void {
+  if (signal.aborted) listener();
+  else signal.addEventListener('abort', listener);
+}
+
 /** A clock that callers can wait on. */
 export interface Time {
   /** The whole nanoseconds since this clock was created. */

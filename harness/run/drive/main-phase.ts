@@ -4,7 +4,7 @@
  */
 import { type Json, isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
-import { Bell, NANOS_PER_MS, formatDuration } from '../../base/time.ts';
+import { Bell, NANOS_PER_MS, formatDuration, whenAborted } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { isSteppable } from '../../generator/steppable.ts';
 import { RECOVERY } from '../../history/recovery.ts';
@@ -59,9 +59,9 @@ export class MainPhase implements Director {
     const { clock } = this.#loop;
     const stop = (): void => this.#stopped.ring();
     this.#stopped.addEventListener('abort', () => clock.ended.ring());
-    AbortSignal.any([run.clientsStopped, run.earlyStopper.tooManyCrashes]).addEventListener('abort', stop);
+    for (const signal of [run.clientsStopped, run.earlyStopper.tooManyCrashes]) whenAborted(signal, stop);
     // A search ends the script early if its budget runs out.
-    mainPhaseTimeUp?.addEventListener('abort', () => clock.ended.ring());
+    if (mainPhaseTimeUp !== undefined) whenAborted(mainPhaseTimeUp, () => clock.ended.ring());
     // A fixed list of operations, as in a shrunk repro, replaces the steps that once chose them.
     const steps = operations === undefined ? plan.steps : undefined;
     if (steps === undefined) run.findLimitMs = () => this.#findEndMs();

@@ -2,6 +2,7 @@
  * The loop plays a script (script/script.ts): each fault awaits its start, is aimed and injected, awaits its end, and
  * is healed. It knows only the conditions on the script itself, and its caller supplies the others.
  */
+import { whenAborted } from '../../../base/time.ts';
 import type { FaultPlan } from '../../../cluster/fault.ts';
 import type { Condition, Script, ScriptedFault, SystemCondition } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
@@ -32,12 +33,10 @@ export class Loop {
     const run = this.#run;
     const { ended } = this.clock;
     const stop = (): void => ended.ring();
-    const stopped = new Promise<void>((resolve) => ended.addEventListener('abort', resolve));
-    run.clientsStopped.addEventListener('abort', stop);
-    if (run.clientsStopped.aborted) stop();
+    whenAborted(run.clientsStopped, stop);
     for (const fault of faults) run.spawn(this.#perform(fault, director));
     run.spawn(this.#awaitAll(end, director).then(stop));
-    await stopped;
+    await new Promise<void>((resolve) => whenAborted(ended, resolve));
     run.clientsStopped.removeEventListener('abort', stop);
     await run.faults.awaitIdle();
   }

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../harness/base/errors.ts';
+import { waitsIn } from '../../../../harness/history/recovery.ts';
 import { sized } from '../../../support/size.ts';
 import { DEPOT, assertPassed, planSteps } from './search.ts';
 
 const nemesis = 'power,pause';
-const namesNodes = ({ history }) => history.some(({ type, node }) => type === 'invoke' && node !== undefined);
+/** The closing phase chooses the nodes of its reads in any run. */
+const namesNodes = ({ history }) =>
+  history
+    .slice(0, waitsIn(history).at(-1).index)
+    .some(({ type, node }) => type === 'invoke' && node !== undefined);
 
 describe('the workloads of a run in steps', () => {
   for (const [workload, checkers] of Object.entries({
