@@ -10,7 +10,7 @@
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import type { Evaluator, EvaluateOptions, Outcome } from './evaluate/evaluate.ts';
+import { type Evaluator, type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate/evaluate.ts';
 import { type Exploration, ExplorationTally, type FailurePolicy } from './exploration.ts';
 import type { Triage } from './findings/triage.ts';
 import { type RunLimit, findRunLimit } from './run-limit.ts';
@@ -44,15 +44,7 @@ const OBSERVE_EVERY_RUNS = 16;
 const HARNESS_FAILURES_TO_GIVE_UP = 10;
 
 /** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
-export const HARNESS_FAILURE_OUTCOME = {
-  valid: 'unknown',
-  harnessFailed: true,
-  operations: 0,
-  faults: [],
-  simulatedMs: 0,
-  checksum: '',
-  features: [],
-} as const;
+export const HARNESS_FAILURE_OUTCOME = { ...NO_MEASUREMENTS, valid: 'unknown', harnessFailed: true } as const;
 
 interface RunOptions {
   readonly observesBehaviours: boolean;

@@ -15,20 +15,14 @@ import { RUN_FILES } from '../store/directory.ts';
 import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
 import type { ExchangeSink } from '../external/exchanges/watch.ts';
 import { assertHealthy } from './cluster-health.ts';
-import { planClusterNodes } from './cluster-nodes.ts';
 import type { DriveOutcome } from './drive/request.ts';
-import { type Follower, followInThisThread } from './checks/follow.ts';
-import { followInOtherProcess } from './checks/follow-in-process.ts';
-import { type NemesisPart, collectAbilities } from './script/nemesis-spec.ts';
-import { selectStoppingCheckers } from './checks/stop-rules.ts';
-import { isPrefixClosed } from './checks/online-checks.ts';
 import { findKind } from './kind.ts';
 import type { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
 import { formatSchedule } from './script/schedule-file.ts';
 import { collectWithDisks } from '../store/stored-disks.ts';
-import { defined } from '../base/json.ts';
 import { type TestRequest, type StartedRun, CLIENTS_AND_NEMESIS } from './test-request.ts';
+import { planCluster, startFollower } from './setup.ts';
 
 /** What is known of a run when its cluster has stopped. */
 export interface Recording extends Pick<
@@ -56,7 +50,11 @@ export async function recordHistory(
   const { directory } = request;
   const recorder = openRecorder(join(directory, RUN_FILES.history), request.runtime.simulates);
   const history = recorder.packed;
-  const follower = await startFollower(request, history);
+  // Searches and the demo stop early without `--fail-fast`, and their users would be puzzled by notes on its limits.
+  const showsNotes = request.plan.invocation?.failFast === true;
+  const follower = await startFollower(request, recorder, (note) => {
+    if (showsNotes) request.observer.phase(note, 'routine');
+  });
   reserveDiskSpace(directory);
   try {
     // The reserved space is freed when the nodes are gone, so that the history can be completed even on a full disk.
@@ -68,7 +66,7 @@ export async function recordHistory(
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
-    const followerNotes = hasFailFastFlag(request) ? (follower?.notes ?? []) : [];
+    const followerNotes = showsNotes ? (follower?.notes ?? []) : [];
     return { ...outcome, history, notes: [...outcome.notes, ...followerNotes] };
   } catch (error) {
     await follower?.close();
@@ -86,35 +84,6 @@ export async function recordHistory(
   }
 }
 
-/**
- * Whether the user has given `--fail-fast`. Searches and the demo stop early without that flag, and their users would
- * be puzzled by notes on its limits.
- */
-function hasFailFastFlag({ plan }: TestRequest): boolean {
-  return plan.invocation?.failFast === true;
-}
-
-/** Starts the checks that stop a run at its first violation (checks/follow.ts). Undefined if the run must not stop. */
-async function startFollower(request: TestRequest, history: PackedHistory): Promise<Follower | undefined> {
-  const { plan, target, targetModule, workload, runtime, observer } = request;
-  // A run with known failures goes on, because a new failure may follow a known one.
-  const stopsAtViolation = plan.failFast === true && plan.known === undefined;
-  if (!stopsAtViolation || workload === undefined) return undefined;
-  const checkers = selectStoppingCheckers(target, workload, plan);
-  const showNote = (note: string): void => {
-    if (hasFailFastFlag(request)) observer.phase(note, 'routine');
-  };
-  // If no checker can judge an unfinished history, the follower only says so in a note, and needs no process.
-  const hasNothingToCheck = !checkers.some(isPrefixClosed);
-  if (runtime.simulates === true || hasNothingToCheck) return followInThisThread(checkers, showNote);
-  const checkerNames = checkers.map(({ name }) => name);
-  return followInOtherProcess(
-    { targetModule, workload: workload.name, checkers: checkerNames },
-    history,
-    showNote,
-  );
-}
-
 /** Starts the cluster, lets the driver work on it, and stops the cluster whatever happens. */
 async function driveCluster(
   request: TestRequest,
@@ -123,9 +92,16 @@ async function driveCluster(
 ): Promise<DriveOutcome> {
   const { log } = helpers;
   const { plan, runtime, trace, signal, driver = CLIENTS_AND_NEMESIS } = request;
-  const clusterPlan = planCluster(request, log);
+  const { showsStartProgress } = findKind(request.target);
+  const clusterPlan: ClusterPlan = {
+    ...planCluster(request),
+    ...driver.planCluster?.(plan),
+    directory: request.directory,
+    progress: (line) => log.phase(line, showsStartProgress ? undefined : 'routine'),
+  };
   await runtime.prepare?.({ progress: (line) => log.phase(line), signal });
   const cluster = runtime.create(clusterPlan);
+  trace?.observe(cluster);
   // `startCluster` may take the cluster down early, so the second call must do nothing.
   let isDown = false;
   const takeDown = async (): Promise<void> => {
@@ -157,29 +133,4 @@ async function driveCluster(
   } finally {
     await takeDown();
   }
-}
-
-function planCluster(request: TestRequest, log: RunLog): ClusterPlan {
-  const { plan, target, directory, driver = CLIENTS_AND_NEMESIS } = request;
-  const neededAbilities = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
-  return {
-    runId: plan.runId,
-    ...planClusterNodes(plan, target, neededAbilities),
-    seed: plan.seed,
-    ...defined({ settings: plan.settings }),
-    ...driver.planCluster?.(plan),
-    directory,
-    progress: (line) => log.phase(line, findKind(target).showsStartProgress ? undefined : 'routine'),
-  };
-}
-
-/**
- * With `--progress-limit`, a run ends by taking a minority of the nodes away, to see whether the others make progress.
- * Returns the fault families that can do that. The runtime must prepare for them although they are not in the schedule.
- */
-function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisPart[] {
-  const checksProgress = (plan.progressLimitMs ?? 0) > 0;
-  return families
-    .filter((family) => checksProgress && 'takeAway' in family)
-    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 }

@@ -13,7 +13,6 @@
  * A failure of the harness never discards a verdict. If a report cannot be written or logs cannot be collected, the
  * results list that as a problem. A run that cannot go on is still checked as far as it got, and has reports.
  */
-import type { History } from '../history/operation.ts';
 import { ownMark } from '../platform/owner.ts';
 import { HarnessError } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
@@ -80,7 +79,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   writeRunJson(directory, RUN_FILES.plan, plan);
 
   const recording = await recordHistory(request, log, exchangeSpool);
-  const { faults, startedMs, passNotes, caveats, misreports, error } = recording;
+  const { error } = recording;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = [];
   if (error !== undefined || signal.aborted) gaps.push('history');
@@ -93,18 +92,13 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   // The history is unpacked only now, so that this process and the checkers' do not both hold all of its entries.
   const history = recording.history.operations;
   releaseMemory(history);
-  const { checks, exchanges } = await addEvidence(plainChecks, request, {
-    history,
-    startedMs,
-    exchangeSpool,
-    log,
-  });
+  const { checks, exchanges } = await addEvidence(plainChecks, request, recording, exchangeSpool, log);
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recording.stopped;
   const problems = [...recording.problems, ...log.problems];
   const judged = buildResults(
-    { plan, target, history, logs, checks, faults, stopped, problems, passNotes, caveats, misreports },
+    { ...recording, plan, target, history, logs, checks, stopped, problems },
     { ...recording, gaps },
   );
 
@@ -136,11 +130,11 @@ async function runCheckers(
   gaps: readonly Gap[],
 ): Promise<readonly CheckResult[]> {
   const logs = downgradeExpectedErrors(nodeLogs, faults, problems);
-  const input = { history, logs, faults, startedMs, watched, misreports, gaps };
+  const input = { plan, history, logs, faults, startedMs, watched, misreports };
   const isRecordComplete = startedMs !== undefined && gaps.length === 0;
   const quickCheckers = driver?.checkers ?? (isRecordComplete ? inThreadCheckers : undefined);
   if (quickCheckers !== undefined) {
-    const run = { ...input, plan, history: history.operations };
+    const run = { ...input, history: history.operations };
     return (await checkInThisThread(run, target, quickCheckers, CHECK_LIMIT_MS)).map(toStorableResult);
   }
   if (signal.aborted) {
@@ -149,16 +143,9 @@ async function runCheckers(
   }
   const { variant, workload, known, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
   return checkRun(
-    { ...input, plan, targetModule, standardModule, variant, workload, known, timeoutMs },
+    { ...input, gaps, targetModule, standardModule, variant, workload, known, timeoutMs },
     signal,
   );
-}
-
-interface EvidenceSources {
-  readonly history: History;
-  readonly startedMs: number | undefined;
-  readonly exchangeSpool: ExchangeSpool;
-  readonly log: RunLog;
 }
 
 /**
@@ -169,14 +156,17 @@ interface EvidenceSources {
 async function addEvidence(
   plainChecks: readonly CheckResult[],
   request: TestRequest,
-  { history, startedMs, exchangeSpool, log }: EvidenceSources,
+  recording: Recording,
+  exchangeSpool: ExchangeSpool,
+  log: RunLog,
 ): Promise<{ checks: readonly CheckResult[]; exchanges: readonly OperationExchanges[] }> {
   const { plan, directory } = request;
+  const history = recording.history.operations;
   const withLocations = await addCodeLocations(addTimeoutAdvice(plainChecks, plan.invocation?.name), request);
   const exchanges = exchangeSpool.select(withLocations, history);
   await log.attempt('The exchanges could not be written', () => writeExchanges(directory, exchanges));
   const withHints = addClientHints(withLocations, history, exchanges, findClientCode(request));
-  return { checks: await addStatements(withHints, directory, { history, startedMs }), exchanges };
+  return { checks: await addStatements(withHints, directory, { ...recording, history }), exchanges };
 }
 
 /** Clears the run's files of all secrets that are known by now. Returns the results with what that has to report. */

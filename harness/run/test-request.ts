@@ -5,7 +5,7 @@
  * ordinary test has the driver `CLIENTS_AND_NEMESIS`. A search for races has its own (races/kind/drive.ts).
  */
 import assert from 'node:assert/strict';
-import type { ClusterPlan, Runtime, Cluster } from '../cluster/cluster.ts';
+import type { ClusterPlan, Cluster } from '../cluster/cluster.ts';
 import type { History } from '../history/operation.ts';
 import type { Checker } from '../history/checker.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -15,26 +15,17 @@ import type { DriveOutcome, RunSetup } from './drive/request.ts';
 import type { Follower } from './checks/follow.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import { RunLog } from './run-log.ts';
-import type { Workload } from './target/workload.ts';
 import type { TraceWriter } from './trace-writer.ts';
+import type { PreparedRun } from './setup.ts';
 
-export interface TestRequest extends Omit<RunSetup, 'workload'> {
-  /** Undefined if the run has no clients. */
-  readonly workload: Workload | undefined;
+export interface TestRequest extends PreparedRun, Pick<RunSetup, 'signal' | 'observer'> {
   /** Default: `CLIENTS_AND_NEMESIS`. */
   readonly driver?: Driver | undefined;
   /** The run's directory, from `createRun`. */
   readonly directory: string;
-  /** The URL of the module whose default export is the target. The checkers' process loads the target from it. */
-  readonly targetModule: string;
-  readonly runtime: Runtime;
-  /** Whether the workload's final operations, such as a read of each key, run after the faults are healed. */
-  readonly final: boolean;
-  /** The URL of the module that exports `standardCheckers`. */
-  readonly standardModule: string;
   readonly reporters: readonly Reporter[];
   /** Present if the simulator's events are written to `trace.jsonl`. */
-  readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
+  readonly trace?: Pick<TraceWriter, 'observe' | 'begin' | 'close'> | undefined;
   /**
    * The run's checkers, if they are known not to hang on this run. If the run is recorded completely, they work in this
    * thread, which saves the start of a process.

@@ -1,6 +1,6 @@
 /**
- * Writes `trace.jsonl`, the list of all events of a simulated run, such as messages and timers. write-run.ts installs
- * the writer as the simulator's observer if the user asks for a trace.
+ * Writes `trace.jsonl`, the list of all events of a simulated run, such as messages and timers. A run has such a
+ * writer if the user asks for a trace.
  *
  * Each entry is serialised or copied at once, because the run may later mutate the messages in it. A write error is
  * reported only by `close`, because an observer must not throw into the run that it observes.
@@ -9,6 +9,8 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { hideInJson } from '../base/secrets/hide.ts';
 import type { SimEntry, SimObserver } from '../simulator/observer.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { assertSimulated } from '../simulator/cluster.ts';
 
 /** Text is buffered up to this length, so that a run with millions of events makes few system calls. */
 const BUFFER_LENGTH_MAX = 64 * 1024;
@@ -34,6 +36,12 @@ export class TraceWriter implements SimObserver {
     } catch (error) {
       throw new HarnessError(`cannot write ${path}: ${messageOf(error)}`, { cause: error });
     }
+  }
+
+  /** Call this before the cluster starts. */
+  observe(cluster: Cluster): void {
+    assertSimulated(cluster);
+    cluster.world.observer = this;
   }
 
   note(entry: SimEntry): void {

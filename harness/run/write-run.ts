@@ -8,21 +8,16 @@
 import { join } from 'node:path';
 import { readEnvironment, withVariables } from '../base/environment.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { findRunTraits } from '../history/external/run-traits.ts';
-import { assertSimulated } from '../simulator/cluster.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
 import { abortAfter } from './drive/cut.ts';
 import { type RunObserver, SILENT_OBSERVER } from './drive/request.ts';
-import { findWorkload } from './target/load-target.ts';
-import { listUsableFamilies, listFamilyNames } from './script/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import { ENGINE } from '../store/migrations.ts';
 import type { TestPlan } from '../store/results.ts';
 import { createRun, type NewRun } from './new-run.ts';
 import { runTest } from './run.ts';
 import type { Driver } from './test-request.ts';
-import { listScheduledFamilies } from './script/schedule.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { type Testbed, findSimRuntime, listCheckers } from './testbed.ts';
@@ -31,6 +26,7 @@ import { toTestPlan } from './repro/stored-plan.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../base/json.ts';
 import { version as ownVersion } from '../base/version.ts';
+import { prepareRun } from './setup.ts';
 
 export interface WriteRunOptions {
   /** The directory in which the run's own directory is created. */
@@ -84,29 +80,16 @@ export async function writeRun(
   const run = options.run ?? createRun(options.store, testbed.target.name, scenario.seed);
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
-  const { faults: schedule, operations, final } = scenario;
   const plan = buildStoredPlan(scenario, testbed, options, run, runtime.name);
-  const { hasClients } = findRunTraits(scenario);
-  const workload = hasClients ? findWorkload(testbed.target, scenario.workload) : undefined;
+  const prepared = prepareRun(scenario, testbed, plan, runtime);
+  const { workload } = prepared;
   const record = await runTest({
-    plan,
+    ...prepared,
     directory,
-    target: testbed.target,
-    targetModule: testbed.modules.targetModule,
-    workload,
-    runtime: trace === undefined ? runtime : withTracing(runtime, trace),
-    // A requested fault family is listed even if the schedule has no fault of it, because the target makes a claim
-    // only if that claim covers all requested families.
-    nemesis: listScheduledFamilies(schedule, testbed.families, listFamilyNames(plan.nemesis)),
-    families: listUsableFamilies(testbed.families, runtime, testbed.target),
-    schedule,
-    final,
-    standardModule: testbed.modules.standardModule,
     reporters: options.reporters,
     signal,
     timeUp: abortAfter(options.realLimitMs),
     observer,
-    operations,
     trace,
     driver: options.driver,
     inThreadCheckers: workload && options.wasChecked ? listCheckers(testbed, workload) : undefined,
@@ -152,19 +135,5 @@ function buildStoredPlan(
     ...requested,
     ...defined({ checkLimitMs, environment, originalEnvironment, replaysOutdated }),
     ...readOrigin(scenario.target),
-  };
-}
-
-/** Returns a copy of the simulator runtime whose cluster reports its events to `trace`. */
-function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
-  return {
-    ...simulator,
-    create(plan) {
-      const cluster = simulator.create(plan);
-      assertSimulated(cluster);
-      // The extra clusters that diagnose a failed start (start.ts) are not part of the run.
-      if (plan.startAttempt === undefined) cluster.world.observer = trace;
-      return cluster;
-    },
   };
 }

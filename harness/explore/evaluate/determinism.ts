@@ -6,7 +6,6 @@
  * the others, above all state that outlives a run, such as a module-level counter in a workload.
  */
 import { UsageError } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -14,18 +13,6 @@ import type { Testbed } from '../../run/testbed.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { Journal } from './journal.ts';
 import { simulate, type SimulateOptions } from './simulate.ts';
-
-export type Determinism =
-  | {
-      readonly repeatable: true;
-      /** The number of the simulator's events in each run. */
-      readonly events: number;
-      /** The number of entries in each history. */
-      readonly operations: number;
-      readonly checksum: string;
-    }
-  /** The runs differ. `report` has several lines, which show the first difference and its likely causes. */
-  | { readonly repeatable: false; readonly report: string };
 
 /** The report lists this many events before the first difference, because the cause is usually among them. */
 const EVENTS_SHOWN_BEFORE = 19;
@@ -38,51 +25,32 @@ interface JournaledRun {
   readonly checksum: string;
 }
 
-/** Runs the scenario twice and compares. Both runs end early when the signal aborts. Rejects as `simulate` does. */
-export async function verifyDeterminism(
-  scenario: Scenario,
-  testbed: Testbed,
-  signal?: AbortSignal,
-  onStart?: SimulateOptions['onStart'],
-): Promise<Determinism> {
-  const first = await runWithJournal(scenario, testbed, defined({ signal, onStart }));
-  const second = await runWithJournal(scenario, testbed, defined({ signal, onStart }));
-  const difference = describeFirstDifference(first, second);
-  const { nondeterminismAdvice } = await findDiagnostics(testbed, scenario);
-  if (difference !== undefined)
-    return { repeatable: false, report: [...difference, '', ...nondeterminismAdvice].join('\n') };
-  return {
-    repeatable: true,
-    events: first.journal.length,
-    operations: first.history.length,
-    checksum: first.checksum,
-  };
-}
-
-/** `verifyDeterminism` for commands: returns a line to print, and rejects with a UsageError when the runs differ. */
+/**
+ * Runs the scenario twice, and returns a line to print. Both runs end early when the signal aborts. Rejects with a
+ * UsageError that shows the first difference and its likely causes, or as `simulate` does.
+ */
 export async function requireDeterminism(
   scenario: Scenario,
   testbed: Testbed,
   signal?: AbortSignal,
   onStart?: SimulateOptions['onStart'],
 ): Promise<string> {
-  const result = await verifyDeterminism(scenario, testbed, signal, onStart);
+  const runWithJournal = async (): Promise<JournaledRun> => {
+    const journal = new Journal();
+    const { history, checksum } = await simulate(scenario, testbed, { signal, onStart, journal });
+    return { journal, history, checksum };
+  };
+  const first = await runWithJournal();
+  const second = await runWithJournal();
   // Interrupted runs end at different moments, so a difference between them means nothing.
   if (signal?.aborted === true) return 'interrupted before two runs could be compared';
-  if (!result.repeatable)
-    throw new UsageError(`two runs of the same scenario, seed ${scenario.seed}, differ.\n${result.report}`);
-  const { events, operations, checksum } = result;
-  return `repeatable: two runs had the same ${events} events and ${operations} history entries (checksum ${checksum})`;
-}
-
-async function runWithJournal(
-  scenario: Scenario,
-  testbed: Testbed,
-  options: SimulateOptions,
-): Promise<JournaledRun> {
-  const journal = new Journal();
-  const { history, checksum } = await simulate(scenario, testbed, { ...options, journal });
-  return { journal, history, checksum };
+  const difference = describeFirstDifference(first, second);
+  if (difference !== undefined) {
+    const report = [...difference, '', ...findDiagnostics(testbed).nondeterminismAdvice].join('\n');
+    throw new UsageError(`two runs of the same scenario, seed ${scenario.seed}, differ.\n${report}`);
+  }
+  const sizes = `${first.journal.length} events and ${first.history.length} history entries`;
+  return `repeatable: two runs had the same ${sizes} (checksum ${first.checksum})`;
 }
 
 /** The lines of the report. Undefined if the runs are equal. */

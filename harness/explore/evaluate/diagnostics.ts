@@ -3,8 +3,7 @@
  * splitbrain's API. An external system is an unchanged server or application. local-evaluator.ts and witness.ts use
  * these tools to find the cause of a failure, and determinism.ts to explain why two runs of one scenario differ.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { EventLog } from './events.ts';
 import { type EventLogOptions, ExternalEventLog } from './external-events.ts';
 import { createExternalFuture, createProgramFuture } from './future.ts';
@@ -47,10 +46,6 @@ const FOR_EXTERNAL_SYSTEMS: Diagnostics = {
   ],
 };
 
-export function findDiagnostics(testbed: Testbed, { variant }: Scenario): Promise<Diagnostics> {
-  return pickForSimulation(testbed, variant, {
-    program: FOR_NODE_PROGRAMS,
-    server: FOR_EXTERNAL_SYSTEMS,
-    application: FOR_EXTERNAL_SYSTEMS,
-  });
+export function findDiagnostics({ target }: Testbed): Diagnostics {
+  return target.system === undefined ? FOR_NODE_PROGRAMS : FOR_EXTERNAL_SYSTEMS;
 }

@@ -106,6 +106,15 @@ export interface Outcome {
   readonly covered?: string;
 }
 
+/** The mandatory fields of an outcome besides its verdict, for a run that has not reported them. */
+export const NO_MEASUREMENTS = {
+  operations: 0,
+  faults: [],
+  simulatedMs: 0,
+  checksum: '',
+  features: [],
+} as const;
+
 /** The problems that a failed check has found, with the history to which they refer. */
 export interface Evidence
   extends Pick<SimulatedRun, 'history' | 'startedMs'>, Pick<CheckResult, 'checker' | 'problems'> {

@@ -27,12 +27,6 @@ import { type SimulateOptions, type SimulatedRun, judge, simulate } from './simu
 /** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
 const CHECKER_LIMIT_MIN_MS = 2000;
 
-interface EvaluatorContext {
-  readonly testbed: Testbed;
-  readonly onChecking: (() => void) | undefined;
-  readonly onStart: SimulateOptions['onStart'];
-}
-
 /**
  * @param onChecking is called between a run and its checks
  * @param onStart is called with the virtual clock of each run, before its cluster starts
@@ -42,49 +36,41 @@ export function createLocalEvaluator(
   onChecking?: () => void,
   onStart?: SimulateOptions['onStart'],
 ): Evaluator {
-  const context = { testbed, onChecking, onStart };
-  return {
-    width: 1,
-    async evaluate(scenario, options = {}) {
-      if (options.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, onStart);
-      return options.witness === undefined
-        ? runAndCheck(scenario, options, context)
-        : runAndDescribe(scenario, options.witness, options.realLimitMs, context);
-    },
-    close: () => Promise.resolve(),
-  };
-}
+  async function evaluate(scenario: Scenario, options: EvaluateOptions = {}): Promise<Outcome> {
+    const { realLimitMs, witness, checkMs = CHECKER_LIMIT_MS } = options;
+    if (options.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, onStart);
+    if (witness !== undefined)
+      return runAndDescribe(scenario, testbed, witness, { onStart, timeUp: abortAfter(realLimitMs) });
 
-async function runAndCheck(
-  scenario: Scenario,
-  options: EvaluateOptions,
-  { testbed, onChecking, onStart }: EvaluatorContext,
-): Promise<Outcome> {
-  const deadlineMs = performance.now() + (options.realLimitMs ?? Infinity);
-  const timeUp = abortAfter(options.realLimitMs);
-  const future =
-    options.future && (await findDiagnostics(testbed, scenario)).createFuture(options.future, scenario);
-  const behaviours = options.features === true ? new Behaviours() : undefined;
-  const typesSent = options.messageTypes === true ? new TypesSent() : undefined;
-  const observer = behaviours ?? typesSent;
-  const run = await simulate(scenario, testbed, defined({ observer, future, onStart, timeUp }));
+    const deadlineMs = performance.now() + (realLimitMs ?? Infinity);
+    const timeUp = abortAfter(realLimitMs);
+    const future = options.future && findDiagnostics(testbed).createFuture(options.future, scenario);
+    const behaviours = options.features === true ? new Behaviours() : undefined;
+    const typesSent = options.messageTypes === true ? new TypesSent() : undefined;
+    const run = await simulate(scenario, testbed, {
+      observer: behaviours ?? typesSent,
+      future,
+      onStart,
+      timeUp,
+    });
 
-  onChecking?.();
-  const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
-  const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECKER_LIMIT_MS, remainingMs));
-
-  const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
-  const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
-  const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
-  const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : undefined;
-  const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
-  const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
-  const evidence = wantsEvidence ? await collectEvidence(run, failedCheck, testbed) : undefined;
-  return {
-    ...outcome,
-    ...(checksRanOutOfTime && { wasCutShort: true }),
-    ...defined({ cut, messageTypes: typesSent && [...typesSent.types], evidence }),
-  };
+    onChecking?.();
+    const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
+    const judgement = await judge(run, testbed, Math.min(checkMs, remainingMs));
+    const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
+    const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
+    const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
+    const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : undefined;
+    const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
+    const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
+    const evidence = wantsEvidence ? await collectEvidence(run, failedCheck, testbed) : undefined;
+    return {
+      ...outcome,
+      ...(checksRanOutOfTime && { wasCutShort: true }),
+      ...defined({ cut, messageTypes: typesSent && [...typesSent.types], evidence }),
+    };
+  }
+  return { width: 1, evaluate, close: () => Promise.resolve() };
 }
 
 async function collectEvidence(
@@ -99,20 +85,19 @@ async function collectEvidence(
 /** For a report: runs the scenario with a log of its events, and describes the whole run or the event of one number. */
 async function runAndDescribe(
   scenario: Scenario,
+  testbed: Testbed,
   witness: NonNullable<EvaluateOptions['witness']>,
-  realLimitMs: number | undefined,
-  { testbed, onStart }: EvaluatorContext,
+  options: SimulateOptions,
 ): Promise<Outcome> {
-  const timeUp = abortAfter(realLimitMs);
   // Only a failure needs these modules, so a search does not load them.
   const { witnessRun } = await import('./witness.ts');
   const { witnessEvent } = await import('./witness-event.ts');
   const isWholeRun = witness === true;
-  const log = (await findDiagnostics(testbed, scenario)).createLog({ readsStacks: !isWholeRun });
-  const run = await simulate(scenario, testbed, { observer: log, journal: log, onStart, timeUp });
+  const log = findDiagnostics(testbed).createLog({ readsStacks: !isWholeRun });
+  const run = await simulate(scenario, testbed, { ...options, observer: log, journal: log });
   const judgement = await judge(run, testbed, CHECKER_LIMIT_MS);
   const outcome = toOutcome(run, judgement, {});
   return isWholeRun
     ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
-    : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, onStart) };
+    : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, options.onStart) };
 }

@@ -25,7 +25,7 @@ import {
 } from '../../store/results.ts';
 import { findReachedAssertions } from '../coverage/tally.ts';
 import { measure } from '../measurement.ts';
-import type { EvaluateOptions, Outcome } from './evaluate.ts';
+import { type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate.ts';
 import { withListedFinalOperations, withListedOperations } from './recorded.ts';
 import type { Judgement, SimulatedRun } from './simulate.ts';
 
@@ -50,16 +50,6 @@ export function toOutcome(
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,
-    ...buildRequestedResults(run, judgement, options),
-  };
-}
-
-function buildRequestedResults(
-  run: SimulatedRun,
-  judgement: Judgement,
-  options: EvaluateOptions,
-): Pick<Outcome, 'recorded' | 'unrolled' | 'availability'> {
-  return {
     ...(options.recorded && { recorded: withListedOperations(run) }),
     ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
     ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
@@ -84,10 +74,7 @@ function explainUnknown({
  * Sets `isKnown` if the user has listed the run's failure as known. The symptoms list new failures before known
  * failures, so it is enough to look at the first symptom.
  */
-export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'faultKinds'>>(
-  outcome: Run,
-  knownFailures: readonly string[] = [],
-): Run {
+export function markKnown(outcome: Outcome, knownFailures: readonly string[] = []): Outcome {
   return outcome.symptoms && isKnownFailure(knownFailures, outcome.symptoms.names[0], outcome.faultKinds)
     ? { ...outcome, isKnown: true }
     : outcome;
@@ -100,12 +87,13 @@ type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
   };
 
 /** The part of an outcome that is computed in the same way for simulated and real runs. */
-export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
+export function summarizeRun(run: JudgedRun): Outcome {
   const { valid, shown, history, logs, notes = [] } = run;
   // The removal of nodes at the end of a run is recorded as a fault of this family. `hasRemoval` reports it instead.
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
   const failure = findDecidingCheck(run, false);
   return {
+    ...NO_MEASUREMENTS,
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: findReachedAssertions(logs) }),
     ...defined({ leaderChanges: countLeaderChanges(run) }),

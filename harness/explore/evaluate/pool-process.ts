@@ -5,7 +5,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { HarnessError, UsageError } from '../../base/errors.ts';
-import { isOutOfMemory } from '../../base/threads/memory.ts';
+import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { PoolWorker } from '../../base/threads/pool.ts';
 import type { Channel } from '../../base/threads/thread.ts';
 import { formatDuration } from '../../base/time.ts';
@@ -13,11 +13,12 @@ import { findMigrated, nameMigration } from '../../external/app/migration.ts';
 import { processorMsOf } from '../../platform/process-table.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
-import { type Death, CRASH, RUN_AWAY, toOutcomeAfterDeath } from './death.ts';
-import type { EvaluateOptions, Outcome } from './evaluate.ts';
+import { CRASH, RUN_AWAY } from './death.ts';
+import { type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate.ts';
 import { type ForkOptions, endProcess, forkWorker } from './pool-fork.ts';
 import type { EvaluateRequest, WorkerRequest, WorkerResponse } from './pool-protocol.ts';
-import { type Timeout, Watchdog } from './pool-watchdog.ts';
+import { Watchdog } from './pool-watchdog.ts';
+import { describeCut } from '../../run/drive/cut.ts';
 
 /** The report of a crash quotes this many characters from the end of the process's stderr. */
 const STDERR_CHARACTERS_MAX = 4000;
@@ -28,7 +29,12 @@ interface ProcessSettings extends ForkOptions {
   readonly stallMs: number;
 }
 
-type RunEnd = { readonly kind: 'outcome'; readonly outcome: Outcome } | Death;
+interface RunEnd {
+  /** If the process has died, the history has died with it, and this is only a verdict with its reason. */
+  readonly outcome: Pick<Outcome, 'valid'> & Partial<Outcome>;
+  /** Whether the process has died by itself, perhaps for a reason outside the scenario. */
+  readonly hasCrashed?: boolean;
+}
 
 /** What the pool knows about the scenario that a process is evaluating. */
 export interface CurrentRun {
@@ -71,11 +77,11 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
     const migrated = migrating && (await migrating);
     const request = { kind: 'evaluate', modules, scenario, options, migrated } as const;
     const firstEnd = await this.#runOnce(request);
-    // The process may have died for a reason outside the scenario, so such a death counts only when it happens twice.
-    // But a directory holds one run, so a run that is written gets no second try.
-    const hasDiedByItself = firstEnd.kind === CRASH || firstEnd.kind === 'checker-out-of-memory';
-    const end = hasDiedByItself && options.written === undefined ? await this.#runOnce(request) : firstEnd;
-    return end.kind === 'outcome' ? end.outcome : toOutcomeAfterDeath(scenario, end);
+    // A crash counts only when it happens twice. But a directory holds one run, so a written run gets no second try.
+    const end =
+      firstEnd.hasCrashed && options.written === undefined ? await this.#runOnce(request) : firstEnd;
+    const plannedFaults = scenario.faults.map(({ plan }) => `${plan.family} ${plan.kind}`);
+    return { ...NO_MEASUREMENTS, faults: plannedFaults, ...end.outcome };
   }
 
   async #runOnce(request: EvaluateRequest): Promise<RunEnd> {
@@ -84,7 +90,7 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
       silenceLimitMs: this.#settings.stallMs + scenario.timeLimitMs,
       realLimitMs: options.realLimitMs,
       readCpuMs: () => (this.pid === undefined ? 0 : processorMsOf(this.pid)),
-      onTimeout: (timeout) => this.#handleTimeout(timeout),
+      onTimeout: (kind, limitMs) => this.#handleTimeout(kind, limitMs),
     });
     this.currentRun = { seed: scenario.seed, begunMs: performance.now(), watchdog, isChecking: false };
     try {
@@ -153,8 +159,9 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
   }
 
   #handleClose({ exitMessage, stderrTail }: ProcessState, status: string): void {
-    if (exitMessage === undefined) this.abandon(this.#explainCrash(status, stderrTail.trim()));
-    else if (exitMessage.kind === RUN_AWAY) this.abandon(exitMessage);
+    if (exitMessage === undefined)
+      this.abandon({ outcome: this.#explainCrash(status, stderrTail.trim()), hasCrashed: true });
+    else if (exitMessage.kind === RUN_AWAY) this.abandon({ outcome: { valid: false, failure: exitMessage } });
     else {
       // A call of `process.exit()` is a bug in the user's test, and not a failure of the system under test.
       this.pending?.reject(new UsageError(exitMessage.why));
@@ -162,23 +169,23 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
     }
   }
 
-  #explainCrash(status: string, stderr: string): Death {
+  #explainCrash(status: string, stderr: string): RunEnd['outcome'] {
     // Linux sends SIGKILL when the machine's or container's memory is exhausted.
     const ranOutOfMemory = status === 'SIGKILL' || isOutOfMemory(stderr);
-    if (ranOutOfMemory && this.currentRun?.isChecking === true) return { kind: 'checker-out-of-memory' };
-    return {
-      kind: CRASH,
-      summary: `the process that ran the simulation died (${status})${stderr && `: ${stderr}`}`,
-    };
+    if (ranOutOfMemory && this.currentRun?.isChecking === true)
+      return { valid: 'unknown', unknown: `the check ended early: ${OUT_OF_MEMORY}`, harnessFailed: true };
+    const summary = `the process that ran the simulation died (${status})${stderr && `: ${stderr}`}`;
+    return { valid: false, failure: { kind: CRASH, summary } };
   }
 
-  #handleTimeout(timeout: Timeout): void {
+  #handleTimeout(kind: 'silent' | 'overdue', limitMs: number): void {
     this.#child?.kill('SIGKILL');
-    if (timeout.kind === 'overdue') {
-      this.abandon({ kind: 'overdue', wasChecking: this.currentRun?.isChecking === true });
-      return;
+    if (kind === 'overdue') {
+      const phase = this.currentRun?.isChecking ? 'it was being checked' : 'the simulation did not respond';
+      this.abandon({ outcome: { valid: 'unknown', unknown: describeCut(phase), wasCutShort: true } });
+    } else {
+      const summary = `the simulation did not respond within ${formatDuration(limitMs)} of real time`;
+      this.abandon({ outcome: { valid: false, failure: { kind: RUN_AWAY, summary } } });
     }
-    const summary = `the simulation did not respond within ${formatDuration(timeout.limitMs)} of real time`;
-    this.abandon({ kind: RUN_AWAY, summary });
   }
 }

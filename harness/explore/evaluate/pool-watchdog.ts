@@ -22,8 +22,6 @@ const BUSY = { cpuMs: 20, withinMs: 2000 } as const;
  */
 const OVERTIME_MS = 8000;
 
-export type Timeout = { readonly kind: 'silent'; readonly limitMs: number } | { readonly kind: 'overdue' };
-
 interface WatchdogOptions {
   /** How long a loaded process may be silent. */
   readonly silenceLimitMs: number;
@@ -31,8 +29,8 @@ interface WatchdogOptions {
   readonly realLimitMs: number | undefined;
   /** Returns the CPU time that the process has used since its start. */
   readonly readCpuMs: () => number;
-  /** Must end the process. */
-  readonly onTimeout: (timeout: Timeout) => void;
+  /** Must end the process. `limitMs` is the limit that has run out. */
+  readonly onTimeout: (kind: 'silent' | 'overdue', limitMs: number) => void;
 }
 
 export class Watchdog {
@@ -76,7 +74,7 @@ export class Watchdog {
       const hasCpuTimeLeft = cpuMs - startCpuMs < limitMs;
       if (isComputing && hasCpuTimeLeft)
         this.#timeoutTimer = setTimeout(timeOutUnlessBusy, BUSY.withinMs, cpuMs);
-      else onTimeout(this.#isOverdue ? { kind: 'overdue' } : { kind: 'silent', limitMs });
+      else onTimeout(this.#isOverdue ? 'overdue' : 'silent', limitMs);
     };
     clearTimeout(this.#timeoutTimer);
     this.#timeoutTimer = setTimeout(timeOutUnlessBusy, timerMs(limitMs), startCpuMs);

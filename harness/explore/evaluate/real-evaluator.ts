@@ -42,8 +42,6 @@ export function summarizeRecord({ results, history, logs }: Omit<RunRecord, 'pla
     ...(harnessProblems.length > 0 && { harnessFailed: true }),
     ...(valid === false && { faultsBefore: listFaultsBefore(results, history) }),
     simulatedMs: results.durationNs / NANOS_PER_MS,
-    checksum: '',
-    features: [],
   };
 }
 

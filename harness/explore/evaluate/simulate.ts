@@ -8,18 +8,14 @@
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Time } from '../../base/time.ts';
-import type { ClusterPlan } from '../../cluster/cluster.ts';
-import type { Checker, LogEntry } from '../../history/checker.ts';
+import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { type Recorder, memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
 import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
-import { followInThisThread } from '../../run/checks/follow.ts';
 import { ENGINE } from '../../store/migrations.ts';
-import { selectStoppingCheckers } from '../../run/checks/stop-rules.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
-import { planClusterNodes } from '../../run/cluster-nodes.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 import { drive } from '../../run/drive/drive.ts';
 import {
@@ -28,8 +24,6 @@ import {
   SILENT_OBSERVER,
   createEmptyOutcome,
 } from '../../run/drive/request.ts';
-import { collectAbilities } from '../../run/script/nemesis-spec.ts';
-import { listScheduledFamilies } from '../../run/script/schedule.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { toTestPlan } from '../../run/repro/stored-plan.ts';
@@ -42,6 +36,7 @@ import type { SimObserver } from '../../simulator/observer.ts';
 import type { SimFuture, SimJournal, World } from '../../simulator/world.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
+import { planCluster, prepareRun, startFollower } from '../../run/setup.ts';
 
 export interface SimulatedRun extends DriveOutcome {
   /** The scenario that repeats the run. If the run was cut short, its `eventLimit` stops at the same event. */
@@ -68,11 +63,11 @@ export interface SimulatedRun extends DriveOutcome {
 /** Only `future`, `signal` and `timeUp` can change the run. The other options just watch it. */
 export interface SimulateOptions {
   /** Makes the run take another course from one of its events on (future.ts). */
-  readonly future?: SimFuture;
-  readonly observer?: SimObserver;
-  readonly journal?: SimJournal;
+  readonly future?: SimFuture | undefined;
+  readonly observer?: SimObserver | undefined;
+  readonly journal?: SimJournal | undefined;
   /** Aborts when the user interrupts the run. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Aborts when the real time for the run is over. The history then ends with an entry that marks the cut. */
   readonly timeUp?: AbortSignal | undefined;
   /** Is called with the run's virtual clock, before the cluster starts. */
@@ -87,10 +82,10 @@ export async function simulate(
 ): Promise<SimulatedRun> {
   const { observer, journal, future, timeUp } = options;
   const isExternalSystem = findKind(testbed.target).isSlowToSimulate === true;
-  const planned = planRun(scenario, testbed);
-  const { plan } = planned;
   const runtime = await findSimRuntime(testbed, scenario.variant);
-  const clusterPlan = planCluster(scenario, planned);
+  const plan = planInMemory(scenario, testbed);
+  const prepared = prepareRun(scenario, testbed, plan, runtime);
+  const clusterPlan = { ...planCluster(prepared), directory: '', progress: () => undefined };
   await runtime.prepare?.(clusterPlan);
   const cluster = runtime.create(clusterPlan);
   assertSimulated(cluster);
@@ -98,17 +93,15 @@ export async function simulate(
   options.onStart?.(cluster.time);
 
   const recorder = memoryRecorder();
-  const stoppingCheckers = listStoppingCheckers(scenario, planned);
-  const follower = stoppingCheckers.length === 0 ? undefined : await followInThisThread(stoppingCheckers);
   const eventCounts: number[] = [];
   const facts: RunFacts[] = [];
   const countsEvents = timeUp !== undefined && isExternalSystem;
   const request: DriveRequest = {
-    ...planned,
-    runtime,
+    ...prepared,
+    workload: findWorkload(testbed.target, scenario.workload),
     onMainPhaseEnded: () => future?.calmDown(),
     onFacts: (noted) => void facts.push(noted),
-    follower,
+    follower: await startFollower(prepared, recorder),
     signal: options.signal ?? new AbortController().signal,
     timeUp,
     onEntryRecorded: countsEvents ? () => void eventCounts.push(cluster.world.events) : undefined,
@@ -161,15 +154,9 @@ function recordCutStart(world: World, recorder: Recorder, time: Time): DriveOutc
   return createEmptyOutcome(time.wall());
 }
 
-/** The part of the request to `drive` that follows from the scenario and the target alone. */
-type PlannedRun = Pick<
-  DriveRequest,
-  'target' | 'workload' | 'nemesis' | 'schedule' | 'families' | 'operations' | 'final'
-> & { readonly plan: TestPlan };
-
-function planRun(scenario: Scenario, { target, families }: Testbed): PlannedRun {
-  // A run in memory has no directory and no report, so the fields that only describe a stored run stay empty.
-  const plan = toTestPlan(scenario, {
+/** A run in memory has no directory and no report, so the fields that only describe a stored run stay empty. */
+function planInMemory(scenario: Scenario, { target }: Testbed): TestPlan {
+  return toTestPlan(scenario, {
     runId: 'simulation',
     targetName: target.name,
     runtime: 'sim',
@@ -177,35 +164,6 @@ function planRun(scenario: Scenario, { target, families }: Testbed): PlannedRun 
     command: '',
     versions: { splitbrain: '', node: process.versions.node, engine: ENGINE },
   });
-  return {
-    plan,
-    target,
-    workload: findWorkload(target, scenario.workload),
-    nemesis: listScheduledFamilies(scenario.faults, families),
-    schedule: scenario.faults,
-    families,
-    operations: scenario.operations,
-    final: scenario.final,
-  };
-}
-
-function planCluster({ seed, settings }: Scenario, { plan, target, nemesis }: PlannedRun): ClusterPlan {
-  return {
-    runId: plan.runId,
-    ...planClusterNodes(plan, target, collectAbilities(nemesis)),
-    seed,
-    settings,
-    directory: '',
-    progress: () => undefined,
-  };
-}
-
-/** The checkers that stop the run at its first violation. A known failure must not stop it, as a new one may follow. */
-function listStoppingCheckers(
-  { failFast, known }: Scenario,
-  { target, workload, plan }: PlannedRun,
-): readonly Checker[] {
-  return failFast === true && known === undefined ? selectStoppingCheckers(target, workload, plan) : [];
 }
 
 export interface Judgement extends Omit<RunJudgement, 'problems'> {

@@ -80,7 +80,7 @@ export async function witnessRun(
       .filter(([, { time }]) => time > startedNs)
       .map(([number, { what }]) => ({ number, what })),
     wrongRead: isCulpritRead ? { f: culprit.f, time: startedNs + culprit.time } : undefined,
-    hasOnlyStalls: (await findDiagnostics(testbed, scenario)).hasOnlyStalls,
+    hasOnlyStalls: findDiagnostics(testbed).hasOnlyStalls,
   };
 }
 

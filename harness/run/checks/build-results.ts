@@ -5,10 +5,11 @@
 import { defined } from '../../base/json.ts';
 import { withoutFalseSuccesses } from '../../history/external/misreports.ts';
 import { countOutcomes } from '../../history/operation.ts';
-import type { RunResults, TestPlan } from '../../store/results.ts';
+import type { RunResults } from '../../store/results.ts';
 import { summarize } from './summary.ts';
 import { findKind } from '../kind.ts';
-import { type Evidence, judgeRun } from './verdicts.ts';
+import { judgeRun } from './verdicts.ts';
+import type { Evidence } from './recorded-run.ts';
 
 /** The facts about a run that its results only pass on. */
 type RunDetails = Pick<
@@ -17,10 +18,7 @@ type RunDetails = Pick<
 >;
 
 /** Judges the run, and returns the content of its `results.json`. */
-export function buildResults(
-  evidence: Evidence & { readonly plan: TestPlan },
-  details: RunDetails,
-): RunResults {
+export function buildResults(evidence: Evidence, details: RunDetails): RunResults {
   const { plan, target, history, faults, caveats } = evidence;
   const judgement = judgeRun(evidence);
   const { valid, checks, claims, service, shown } = judgement;

@@ -1,20 +1,30 @@
 /**
- * Runs a run's checkers in the calling thread. That is cheaper than `checkRun` (check-run.ts), which starts a process,
- * but nothing can stop a checker that hangs. Simulations in memory check this way, and so does a stored run whose
- * checkers are known to be quick.
+ * Checks a run in the calling thread, where nothing can stop a checker that hangs. Simulations in memory check this
+ * way, and so does the process of `checkRun` (check-run.ts), which can be ended from outside.
+ *
+ * Each checker passes through four layers, from the outside in: the parts of the run that its claims cover
+ * (early-violations.ts), the gaps in the record, the known failures (known-failures.ts), and the guards against a bad
+ * checker or client (run-checker.ts).
  */
+import { capitalized } from '../../base/words.ts';
 import type { Checker } from '../../history/checker.ts';
-import { pickTargetContext } from './checkers.ts';
-import type { Target } from '../target/target.ts';
-import type { RunRecord } from '../../store/reporter.ts';
-import type { CheckResult } from '../../store/results.ts';
-import type { CheckRequest } from './check-run.ts';
-import { filterApplicable, runChecker } from './run-checker.ts';
-import { type RunPart, checkUnderClaims } from './early-violations.ts';
+import { findAudit } from '../../history/recovery.ts';
+import { describeUnreadLogs } from '../../store/node-logs.ts';
+import type { CheckResult, TestPlan } from '../../store/results.ts';
+import { type Target, listNodesWithoutClients } from '../target/target.ts';
+import { checkUnderClaims } from './early-violations.ts';
 import { checkBeyondKnownFailures } from './known-failures.ts';
+import { isPrefixClosed } from './online-checks.ts';
+import type { RecordedRun } from './recorded-run.ts';
+import { filterApplicable, runChecker } from './run-checker.ts';
 
-type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
-  Pick<CheckRequest, 'faults' | 'startedMs' | 'watched' | 'misreports'>;
+interface CheckSettings {
+  readonly target: Target;
+  /** Returns the time that a check which begins now is asked to keep to. */
+  readonly findTimeoutMs: () => number;
+  /** Whether a gap in the history may have swallowed final operations. */
+  readonly hasFinalOperations?: boolean;
+}
 
 /**
  * Returns the result of every checker that applies, in order.
@@ -23,23 +33,63 @@ type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
  * @param timeoutMs the time that each checker is asked to keep to
  */
 export async function checkInThisThread(
-  run: RunToCheck,
+  run: RecordedRun & { readonly plan: TestPlan },
   target: Target,
   checkers: readonly Checker[],
   timeoutMs: number,
 ): Promise<CheckResult[]> {
-  const { plan, history, logs, faults, startedMs, watched, misreports } = run;
-  const context = { startedMs, watched, misreports, timeoutMs, ...pickTargetContext(target, plan.variant) };
+  const recorded = { ...run, variant: run.plan.variant, known: run.plan.known };
   const checks: CheckResult[] = [];
-  for (const checker of filterApplicable(checkers, history, logs, watched)) {
-    const checkPart = (part: RunPart): Promise<CheckResult> =>
-      checkBeyondKnownFailures(
-        checker,
-        { history: part.history, faults, known: plan.known },
-        timeoutMs,
-        (entries) => runChecker(checker, entries, { ...context, logs: part.logs }),
-      );
-    checks.push(await checkUnderClaims(checker, target.claims, run, checkPart));
-  }
+  for (const checker of filterApplicable(checkers, run.history, run.logs, run.watched))
+    checks.push(await applyChecker(checker, recorded, { target, findTimeoutMs: () => timeoutMs }));
   return checks;
+}
+
+/** Returns the result of a checker that applies to the run. */
+export function applyChecker(
+  checker: Checker,
+  run: RecordedRun,
+  settings: CheckSettings,
+): Promise<CheckResult> {
+  const { target, findTimeoutMs, hasFinalOperations = false } = settings;
+  const { startedMs, watched, misreports, gaps = [] } = run;
+  const context = {
+    startedMs,
+    watched,
+    misreports,
+    isExternal: target.system !== undefined,
+    allowedErrors: target.allowedErrors,
+    nodesWithoutClients: listNodesWithoutClients(target, run.variant),
+  };
+  return checkUnderClaims(checker, target.claims, run, async (part) => {
+    // Incomplete logs matter only to a checker that reads them.
+    const incompleteLogsRead = new Set<string>();
+    const logs = gaps.includes('logs') ? watchReads(part.logs, incompleteLogsRead) : part.logs;
+    const timeoutMs = findTimeoutMs();
+    const result = await checkBeyondKnownFailures(checker, part, timeoutMs, (history) =>
+      runChecker(checker, history, { ...context, logs, timeoutMs }),
+    );
+    const hasFailed = result.valid === false;
+    // A prefix-closed checker reports only violations that no missing entry could undo.
+    if (result.valid === 'unknown' || (hasFailed && isPrefixClosed(checker))) return result;
+    if (incompleteLogsRead.size > 0)
+      return markUnknown(result, describeUnreadLogs(run.logs) ?? "the nodes' logs are incomplete");
+    if (hasFailed && hasFinalOperations && gaps.includes('history') && findAudit(part.history) === undefined)
+      return markUnknown(result, "the workload's final operations are missing");
+    return result;
+  });
+}
+
+/** Returns a view of the logs that adds a node to `readNodes` when its log is read. */
+function watchReads(logs: RecordedRun['logs'], readNodes: Set<string>): RecordedRun['logs'] {
+  return new Proxy(logs, {
+    get(_logs, node: string) {
+      readNodes.add(node);
+      return logs[node];
+    },
+  });
+}
+
+function markUnknown(result: CheckResult, why: string): CheckResult {
+  return { ...result, valid: 'unknown', summary: `${capitalized(why)}. ${result.summary}` };
 }

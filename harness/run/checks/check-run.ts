@@ -12,41 +12,24 @@
  * later checkers. The slow checker keeps running in its old thread until the deadline.
  */
 import { serialize } from 'node:v8';
-import type { CheckContext } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
 import { releaseMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
-import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
+import type { CheckResult } from '../../store/results.ts';
 import { TIMED_OUT } from '../../history/time-up.ts';
-import { type CheckThread, startCheck } from './check-thread.ts';
-import type { ClaimedPlan } from './early-violations.ts';
+import { type CheckMessage, CheckThread } from './check-thread.ts';
+import type { RecordedRun } from './recorded-run.ts';
 import { unfinishedResult } from './run-checker.ts';
 
-export interface CheckRequest {
+export interface CheckRequest extends Omit<RecordedRun, 'history'> {
+  readonly history: History | PackedHistory;
   /** The URL of the module whose default export is the target. A thread cannot receive functions, so it loads them. */
   readonly targetModule: string;
-  /** The name of the target's variant, if any. */
-  readonly variant?: string | undefined;
   /** The name of the workload, whose checkers run. */
   readonly workload: string;
   /** The URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
-  /** With the plan, a violation counts if it precedes the faults that a claim does not cover (early-violations.ts). */
-  readonly plan?: ClaimedPlan;
-  readonly history: History | PackedHistory;
-  readonly logs: CheckContext['logs'];
-  /** Milliseconds since the epoch at time 0 of the history, if the test began. */
-  readonly startedMs?: number | undefined;
-  /** The names of the target's invariants that were tested during the run. */
-  readonly watched?: CheckContext['watched'];
-  /** The outcomes in the history that contradict what the client has really sent and received. */
-  readonly misreports?: CheckContext['misreports'];
-  readonly faults?: readonly FaultRecord[];
-  /** The names of the failures that the user has listed as known (known-failures.ts). */
-  readonly known?: readonly string[] | undefined;
-  /** The parts of the run's record that are incomplete. A verdict that may be due to a gap becomes `unknown`. */
-  readonly gaps?: readonly Gap[];
   /** The time limit for all checks together. */
   readonly timeoutMs: number;
 }
@@ -73,137 +56,90 @@ const HANDOVER_MS_MAX = 30_000;
  * the unfinished checks are `unknown`.
  */
 export async function checkRun(request: CheckRequest, signal?: AbortSignal): Promise<CheckResult[]> {
-  const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   releaseMemory(request.history);
-  const session = new CheckSession(request, end);
+  const session = new CheckSession(request);
   const { timeoutMs } = request;
-  const deadline = setTimeout(end, timerMs(timeoutMs), `${TIMED_OUT} after ${timeoutMs / 1000} s`);
+  const deadline = setTimeout(session.end, timerMs(timeoutMs), `${TIMED_OUT} after ${timeoutMs / 1000} s`);
   const interrupt = (): void =>
-    end('interrupted before the check finished; `splitbrain check` can check what was recorded');
+    session.end('interrupted before the check finished; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);
-  const whyEnded = await ended;
+  const results = await session.checkFrom(0, [ALL_CHECKERS]);
   clearTimeout(deadline);
   signal?.removeEventListener('abort', interrupt);
-  return session.close(whyEnded);
+  return results;
 }
 
-/** The threads that check one run, and their results so far. */
+/** What the threads that check one run have in common. */
 class CheckSession {
-  readonly #targetModule: string;
+  readonly #request: CheckRequest;
   readonly #serializedRequest: Uint8Array;
   readonly #historyBlocks: readonly Uint8Array[];
-  readonly #timeoutMs: number;
-  readonly #onEnd: (why: string) => void;
   readonly #beganMs = performance.now();
-  readonly #threads = new Set<CheckThread>();
-  /** The outcome of each finished checker, by its name. */
-  readonly #outcomes = new Map<string, CheckResult | 'does not apply'>();
-  /** The names of all checkers, in order. It has only a placeholder until a thread has loaded the target. */
-  #checkerNames: readonly string[] = [ALL_CHECKERS];
-  /** The index in `#checkerNames` of the first checker that has not begun. */
-  #nextCheckerIndex = 0;
-  /** The only thread that may begin further checkers. An older thread only finishes its slow checker. */
-  #newestThread: CheckThread | undefined;
-  #handoverTimer: NodeJS.Timeout | undefined;
+  readonly #ended = Promise.withResolvers<undefined>();
+  #whyEnded: string | undefined;
 
-  /** Starts the first thread. Calls `onEnd` with the reason when no further result can come. */
-  constructor({ history, ...request }: CheckRequest, onEnd: (why: string) => void) {
+  constructor(request: CheckRequest) {
+    const { history, ...rest } = request;
     const blocks = history instanceof PackedHistory ? history.pack() : pack(history);
     this.#historyBlocks = blocks.map(({ bytes }) => bytes);
     const blockSizes = this.#historyBlocks.map(({ length }) => length);
-    const packedRequest: PackedRequest = { ...request, blockSizes, entryCount: history.length };
+    const packedRequest: PackedRequest = { ...rest, blockSizes, entryCount: history.length };
     this.#serializedRequest = serialize(packedRequest);
-    this.#targetModule = request.targetModule;
-    this.#timeoutMs = request.timeoutMs;
-    this.#onEnd = onEnd;
-    this.#startThread();
+    this.#request = request;
   }
 
-  /** Releases all threads, and returns the results. A checker that has not finished is `unknown` because of `why`. */
-  close(why: string): CheckResult[] {
-    clearTimeout(this.#handoverTimer);
-    for (const thread of this.#threads) thread.release();
-    return this.#checkerNames.flatMap((name) => {
-      const outcome = this.#outcomes.get(name);
-      if (outcome === 'does not apply') return [];
-      return outcome ?? unfinishedResult(name, why, this.#elapsedMs);
-    });
-  }
+  /** Gives up on all checks that have not finished. */
+  readonly end = (why: string): void => {
+    this.#whyEnded ??= why;
+    this.#ended.resolve(undefined);
+  };
 
-  get #elapsedMs(): number {
-    return performance.now() - this.#beganMs;
+  /**
+   * Starts a thread, and returns the results of all checkers from this index on.
+   *
+   * @param names the names of those checkers, or a placeholder as long as no thread has loaded the target
+   */
+  async checkFrom(firstCheckerIndex: number, names: readonly string[]): Promise<CheckResult[]> {
+    if (names.length === 0 || this.#whyEnded !== undefined) return names.map((name) => this.#giveUp(name));
+    const timeoutMs = this.#remainingMs * CHECKER_TIME_SHARE;
+    const work = { request: this.#serializedRequest, firstCheckerIndex, timeoutMs };
+    const thread = new CheckThread(this.#request.targetModule, work, this.#historyBlocks);
+    const receive = (): Promise<CheckMessage | undefined> =>
+      Promise.race([thread.receive(), this.#ended.promise]);
+
+    const plan = await receive();
+    if (plan?.kind !== 'plan') {
+      // The thread is not replaced, because the next thread would fail in the same way.
+      thread.release();
+      return names.map((name) => this.#giveUp(name, plan));
+    }
+    const results: CheckResult[] = [];
+    let handover: Promise<CheckResult[]> | undefined;
+    for (const [offset, name] of plan.checkers.entries()) {
+      const handOver = (): void => {
+        handover ??= this.checkFrom(firstCheckerIndex + offset + 1, plan.checkers.slice(offset + 1));
+      };
+      const timer = setTimeout(handOver, Math.min(HANDOVER_MS_MAX, this.#remainingMs * HANDOVER_TIME_SHARE));
+      const message = await receive();
+      clearTimeout(timer);
+      if (message?.kind !== 'result') {
+        results.push(this.#giveUp(name, message));
+        handOver();
+      } else if (message.result !== undefined) results.push(message.result);
+      if (handover !== undefined) break;
+    }
+    thread.release();
+    return [...results, ...((await handover) ?? [])];
   }
 
   /** At least 1, so that a thread which starts at the deadline still gets a valid time limit. */
   get #remainingMs(): number {
-    return Math.max(1, this.#timeoutMs - this.#elapsedMs);
+    return Math.max(1, this.#request.timeoutMs - (performance.now() - this.#beganMs));
   }
 
-  /** Starts a thread for the checkers that have not begun, if there are any. */
-  #startThread(): void {
-    clearTimeout(this.#handoverTimer);
-    if (this.#nextCheckerIndex >= this.#checkerNames.length) return;
-    let currentChecker: string | undefined;
-    const thread = startCheck({
-      targetModule: this.#targetModule,
-      work: {
-        request: this.#serializedRequest,
-        firstCheckerIndex: this.#nextCheckerIndex,
-        timeoutMs: this.#remainingMs * CHECKER_TIME_SHARE,
-      },
-      historyBlocks: this.#historyBlocks,
-      onMessage: (message) => {
-        switch (message.kind) {
-          case 'plan':
-            this.#checkerNames = message.checkers;
-            break;
-          case 'begun':
-            if (thread === this.#newestThread) {
-              currentChecker = message.checker;
-              this.#nextCheckerIndex++;
-              this.#scheduleHandover();
-            } else {
-              // The thread has finished its slow checker, and has begun one that a newer thread has taken over.
-              this.#dropThread(thread, { why: 'the check could not begin' });
-            }
-            break;
-          case 'result':
-            this.#addOutcome(message.checker, message.result ?? 'does not apply');
-        }
-      },
-      onEnded: (why) => this.#dropThread(thread, { why: `the check ended early: ${why}`, currentChecker }),
-    });
-    this.#threads.add(thread);
-    this.#newestThread = thread;
-  }
-
-  #scheduleHandover(): void {
-    clearTimeout(this.#handoverTimer);
-    const delayMs = Math.min(HANDOVER_MS_MAX, this.#remainingMs * HANDOVER_TIME_SHARE);
-    this.#handoverTimer = setTimeout(() => this.#startThread(), delayMs);
-  }
-
-  /** Keeps only a checker's first outcome, because its thread may still die after it has sent the result. */
-  #addOutcome(checker: string, outcome: CheckResult | 'does not apply'): void {
-    if (!this.#outcomes.has(checker)) this.#outcomes.set(checker, outcome);
-    if (this.#outcomes.size === this.#checkerNames.length) this.#onEnd('all checkers have finished');
-  }
-
-  /**
-   * Releases a thread that has died or is not needed any more. If the thread has died in `currentChecker`, that checker
-   * is `unknown`, and a new thread takes over. A thread that died before its first checker is not replaced, because
-   * the next thread would fail in the same way.
-   */
-  #dropThread(
-    thread: CheckThread,
-    { why, currentChecker }: { readonly why: string; readonly currentChecker?: string | undefined },
-  ): void {
-    thread.release();
-    this.#threads.delete(thread);
-    if (currentChecker !== undefined) {
-      this.#addOutcome(currentChecker, unfinishedResult(currentChecker, why, this.#elapsedMs));
-      if (thread === this.#newestThread) this.#startThread();
-    }
-    if (this.#threads.size === 0) this.#onEnd(why);
+  /** The `unknown` result of a checker whose thread has crashed, or that has not finished when the session ends. */
+  #giveUp(checker: string, message?: CheckMessage): CheckResult {
+    const why = message?.kind === 'crashed' ? `the check ended early: ${message.why}` : this.#whyEnded;
+    return unfinishedResult(checker, why ?? 'the check could not begin', performance.now() - this.#beganMs);
   }
 }

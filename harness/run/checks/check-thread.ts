@@ -6,12 +6,13 @@
  * *spare*, and checks the next run of the same target. It loads the user's files again for each run, so their variables
  * do not carry over.
  */
+import { sum } from '../../base/collections.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, memoryLeft } from '../../base/threads/memory.ts';
-import { type ThreadApart, startThreadApart } from '../../base/threads/thread.ts';
 import type { CheckResult } from '../../store/results.ts';
+import { type Crash, type WorkerProcess, startWorkerProcess } from './worker-process.ts';
 
-/** The message that tells a thread to check a run. */
+/** The message that tells a thread to check a run. The packed history follows as the thread's input. */
 export interface CheckWork {
   /** The serialized PackedRequest. The process around the thread passes it on without decoding it. */
   readonly request: Uint8Array;
@@ -21,38 +22,21 @@ export interface CheckWork {
 }
 
 /**
- * A thread first sends `plan` with the names of all checkers, and then `begun` and `result` for each checker. Each
- * result is sent at once, so that it is not lost if the thread is ended at the deadline.
+ * A thread first sends `plan` with the names of its checkers, and then a `result` for each of them. Each result is sent
+ * at once, so that it is not lost if the thread is ended at the deadline.
  */
-type ProgressMessage =
+export type CheckMessage =
   | { readonly kind: 'plan'; readonly checkers: readonly string[] }
-  | { readonly kind: 'begun'; readonly checker: string }
   | {
       readonly kind: 'result';
-      readonly checker: string;
       /** Undefined if the checker does not apply. */
       readonly result: CheckResult | undefined;
       /** Whether this was the last checker, and the thread can take another run. */
       readonly isReusable: boolean;
-    };
+    }
+  | Crash;
 
-export type CheckMessage = ProgressMessage | { readonly kind: 'crashed'; readonly why: string };
-
-interface StartCheckOptions {
-  /** The URL of the target's module. A process is reused only for the same target. */
-  readonly targetModule: string;
-  readonly work: CheckWork;
-  /** The packed history, which is written to the thread's input. */
-  readonly historyBlocks: readonly Uint8Array[];
-  readonly onMessage: (message: ProgressMessage) => void;
-  /** Called if the thread dies. */
-  readonly onEnded: (why: string) => void;
-}
-
-export interface CheckThread {
-  /** Ends the check, whatever it is doing. No callback is called afterwards. */
-  release(): void;
-}
+type CheckProcess = WorkerProcess<CheckWork, CheckMessage>;
 
 /** The limit of the thread's heap. A checker that needs more kills the thread, and its verdict is `unknown`. */
 const HEAP_MIB = 4096;
@@ -67,95 +51,71 @@ const FREE_BYTES_MIN = 1024 * MIB;
 const LONG_HISTORY_BYTES = MIB;
 
 /** The idle process that waits for the next run, if any. */
-let spare: CheckProcess | undefined;
-
-/** A process with a checker thread. It outlives a single check, so its listener can be replaced. */
-class CheckProcess {
-  /** The result of `currentReuseKey` when the process was started. */
-  readonly reuseKey: string;
-  readonly thread: ThreadApart<CheckWork>;
-  onMessage: (message: CheckMessage) => void = () => undefined;
-
-  constructor(reuseKey: string) {
-    this.reuseKey = reuseKey;
-    this.thread = startThreadApart<CheckWork, CheckMessage>(moduleBeside(import.meta.url, './check-worker'), {
-      data: undefined,
-      hasInput: true,
-      heapMib: HEAP_MIB,
-      youngMib: YOUNG_GENERATION_MIB,
-      onMessage: (message) => this.onMessage(message),
-      onEnded: (why) => this.onMessage({ kind: 'crashed', why }),
-    });
-  }
-}
-
-/** A spare is used only if a new process would have the same target, working directory and environment variables. */
-function currentReuseKey(targetModule: string): string {
-  return JSON.stringify([targetModule, process.cwd(), process.env]);
-}
+let spare: { readonly worker: CheckProcess; readonly reuseKey: string } | undefined;
 
 /** Begins to check a run, in the spare process if that fits, and otherwise in a new process. */
-export function startCheck(options: StartCheckOptions): CheckThread {
-  const { targetModule, work, historyBlocks, onMessage, onEnded } = options;
-  const reuseKey = currentReuseKey(targetModule);
-  const historyBytes = historyBlocks.reduce((sum, { length }) => sum + length, 0);
-  const doesSpareFit = spare?.reuseKey === reuseKey && historyBytes <= LONG_HISTORY_BYTES;
-  if (!doesSpareFit || !hasFreeMemory()) endSpare();
-  const reusedProcess = takeSpare();
-  let checkProcess = reusedProcess ?? new CheckProcess(reuseKey);
-  let lastMessage: CheckMessage | undefined;
+export class CheckThread {
+  /** A spare is used only if a new process would have the same target, working directory and environment variables. */
+  readonly #reuseKey: string;
+  readonly #work: CheckWork;
+  readonly #historyBlocks: readonly Uint8Array[];
+  #worker: CheckProcess;
+  /** Whether the worker was the spare, and has not responded yet. */
+  #isOnTrial: boolean;
+  #isReusable = false;
 
-  function sendWork(): void {
-    checkProcess.onMessage = handleMessage;
-    checkProcess.thread.post(work);
-    for (const bytes of historyBlocks) checkProcess.thread.write(bytes);
+  constructor(targetModule: string, work: CheckWork, historyBlocks: readonly Uint8Array[]) {
+    this.#reuseKey = JSON.stringify([targetModule, process.cwd(), process.env]);
+    this.#work = work;
+    this.#historyBlocks = historyBlocks;
+    const isShort = sum(historyBlocks.map(({ length }) => length)) <= LONG_HISTORY_BYTES;
+    if (spare?.reuseKey !== this.#reuseKey || !isShort || memoryLeft() <= FREE_BYTES_MIN) endSpare();
+    this.#isOnTrial = spare !== undefined;
+    this.#worker = this.#sendWork(takeSpare() ?? startProcess());
   }
 
-  function handleMessage(message: CheckMessage): void {
-    // Some files cannot be loaded twice, such as one that registers a model with a package. So if a reused process
-    // crashes before its first message, a new process gets the work.
-    const isFirstFromReused = checkProcess === reusedProcess && lastMessage === undefined;
-    if (message.kind === 'crashed' && isFirstFromReused) {
-      void checkProcess.thread.end();
-      checkProcess = new CheckProcess(reuseKey);
-      sendWork();
-      return;
+  async receive(): Promise<CheckMessage> {
+    let message = await this.#worker.receive();
+    // Some files cannot be loaded twice, such as one that registers a model with a package.
+    if (message.kind === 'crashed' && this.#isOnTrial) {
+      void this.#worker.end();
+      this.#worker = this.#sendWork(startProcess());
+      message = await this.#worker.receive();
     }
-    lastMessage = message;
-    if (message.kind === 'crashed') onEnded(message.why);
-    else onMessage(message);
+    this.#isOnTrial = false;
+    this.#isReusable = message.kind === 'result' && message.isReusable;
+    return message;
   }
 
-  sendWork();
-  return {
-    release() {
-      const isReusable = lastMessage?.kind === 'result' && lastMessage.isReusable;
-      if (isReusable && hasFreeMemory()) keepAsSpare(checkProcess);
-      else void checkProcess.thread.end();
-    },
-  };
+  /** Ends the check, whatever it is doing. */
+  release(): void {
+    if (this.#isReusable && memoryLeft() > FREE_BYTES_MIN) {
+      endSpare();
+      spare = { worker: this.#worker, reuseKey: this.#reuseKey };
+      this.#worker.idle();
+      process.on('beforeExit', endSpare);
+    } else void this.#worker.end();
+  }
+
+  #sendWork(worker: CheckProcess): CheckProcess {
+    worker.post(this.#work);
+    for (const bytes of this.#historyBlocks) worker.write(bytes);
+    return worker;
+  }
 }
 
-function hasFreeMemory(): boolean {
-  return memoryLeft() > FREE_BYTES_MIN;
-}
-
-function keepAsSpare(finished: CheckProcess): void {
-  endSpare();
-  spare = finished;
-  // The only message that an idle thread can send is its crash.
-  finished.onMessage = endSpare;
-  finished.thread.idle();
-  process.on('beforeExit', endSpare);
+function startProcess(): CheckProcess {
+  const options = { data: undefined, hasInput: true, heapMib: HEAP_MIB, youngMib: YOUNG_GENERATION_MIB };
+  return startWorkerProcess(moduleBeside(import.meta.url, './check-worker'), options);
 }
 
 function takeSpare(): CheckProcess | undefined {
-  const taken = spare;
+  const taken = spare?.worker;
   spare = undefined;
   process.off('beforeExit', endSpare);
   return taken;
 }
 
 function endSpare(): void {
-  void takeSpare()?.thread.end();
+  void takeSpare()?.end();
 }

@@ -9,48 +9,26 @@
 import { flushCompileCache } from 'node:module';
 import { deserialize } from 'node:v8';
 import { messageOf } from '../../base/errors.ts';
-import { capitalized } from '../../base/words.ts';
 import type { Checker } from '../../history/checker.ts';
-import type { History } from '../../history/operation.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { NEVER_SETTLES, exitNow } from '../../base/threads/exit-guard.ts';
 import { MIB } from '../../base/threads/memory.ts';
 import { insideThread, readInput } from '../../base/threads/thread.ts';
-import type { Target } from '../target/target.ts';
-import type { Workload } from '../target/workload.ts';
-import type { CheckRequest, PackedRequest } from './check-run.ts';
+import type { PackedRequest } from './check-run.ts';
 import type { CheckMessage, CheckWork } from './check-thread.ts';
-import type { RunPart } from './early-violations.ts';
-import type { CheckResult } from '../../store/results.ts';
-
-/** A request with its history unpacked, and its target and workload loaded. */
-interface LoadedRun extends Omit<CheckRequest, 'workload'> {
-  readonly history: History;
-  readonly target: Target;
-  readonly workload: Workload;
-  /** The time by `performance.now()` at which the checkers should stop. */
-  readonly deadlineMs: number;
-}
 
 /** A process that has grown beyond this size is not reused, because it would hold that memory while it is idle. */
 const REUSABLE_BYTES_MAX = 384 * MIB;
 
 const { post, receive } = insideThread<undefined, CheckWork, CheckMessage>();
 // The crash is sent as a message, because a thread's `error` event could overtake results that are still on their way.
-process.on('uncaughtException', (error) => {
-  post({ kind: 'crashed', why: messageOf(error) });
-  exitNow(1);
-});
+process.on('uncaughtException', (error) => crash(messageOf(error)));
 // This hook speeds up the loading of splitbrain's modules. Static imports would be resolved before it is installed.
 shortenOwnImports();
-const { toStorableResult, filterApplicable, runChecker } = await import('./run-checker.ts');
-const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
+const { toStorableResult, filterApplicable } = await import('./run-checker.ts');
+const { applyChecker } = await import('./check-in-thread.ts');
+const { collectCheckers } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../target/load-target.ts');
-const { checkBeyondKnownFailures } = await import('./known-failures.ts');
-const { checkUnderClaims } = await import('./early-violations.ts');
-const { isPrefixClosed } = await import('./online-checks.ts');
-const { findAudit } = await import('../../history/recovery.ts');
-const { describeUnreadLogs } = await import('../../store/node-logs.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
 const { canReloadUserModules, forgetUserModules } = await import('../../base/loading/loader.ts');
 
@@ -77,29 +55,27 @@ async function runAllCheckers({
   const { standardCheckers } = (await import(request.standardModule)) as {
     standardCheckers: readonly Checker[];
   };
-  const checkers = collectCheckers(target, workload, standardCheckers);
+  const checkers = collectCheckers(target, workload, standardCheckers).slice(firstCheckerIndex);
   post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
   // Node.js saves its cache of compiled modules when it exits, but this process will be killed instead.
   flushCompileCache();
 
   process.on('beforeExit', reportUnsettledPromise);
-  const run = { ...request, history, target, workload, deadlineMs };
-  for (const checker of checkers.slice(firstCheckerIndex)) {
-    post({ kind: 'begun', checker: checker.name });
-    const result = await checkIfApplicable(checker, run);
+  const settings = {
+    target,
+    findTimeoutMs: () => Math.max(1, deadlineMs - performance.now()),
+    hasFinalOperations: workload.finalGenerator !== undefined,
+  };
+  for (const checker of checkers) {
+    const applies = filterApplicable([checker], history, request.logs, request.watched).length > 0;
+    const result = applies
+      ? toStorableResult(await applyChecker(checker, { ...request, history }, settings))
+      : undefined;
     await flushOutput();
     const isLast = checker === checkers.at(-1);
-    post({ kind: 'result', checker: checker.name, result, isReusable: isLast && canCheckAnotherRun() });
+    post({ kind: 'result', result, isReusable: isLast && canCheckAnotherRun() });
   }
   process.off('beforeExit', reportUnsettledPromise);
-}
-
-/** Returns undefined if the checker has nothing to check in this run. */
-async function checkIfApplicable(checker: Checker, run: LoadedRun): Promise<CheckResult | undefined> {
-  if (filterApplicable([checker], run.history, run.logs, run.watched).length === 0) return undefined;
-  const checkPart = (part: RunPart): Promise<CheckResult> =>
-    checkAllowingForGaps(checker, { ...run, ...part }, describeUnreadLogs(run.logs));
-  return toStorableResult(await checkUnderClaims(checker, run.target.claims, run, checkPart));
 }
 
 function canCheckAnotherRun(): boolean {
@@ -113,7 +89,11 @@ function canCheckAnotherRun(): boolean {
  * ends itself, because Node.js would print a misleading warning about the top-level `await` in this file.
  */
 function reportUnsettledPromise(): void {
-  post({ kind: 'crashed', why: NEVER_SETTLES });
+  crash(NEVER_SETTLES);
+}
+
+function crash(why: string): void {
+  post({ kind: 'crashed', why });
   exitNow(1);
 }
 
@@ -125,58 +105,4 @@ function* readBlocks(sizes: readonly number[]): Iterable<Uint8Array> {
 async function flushOutput(): Promise<void> {
   for (const stream of [process.stdout, process.stderr])
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
-}
-
-/**
- * Returns the checker's result, or `unknown` if a *gap* may have caused it. A gap is a part of the run's record that is
- * incomplete: the logs if they could not be collected, or the history if the run was interrupted.
- */
-async function checkAllowingForGaps(
-  checker: Checker,
-  run: LoadedRun,
-  whyLogsAreIncomplete = "the nodes' logs are incomplete",
-): Promise<CheckResult> {
-  const { target, workload, deadlineMs, startedMs, watched, misreports, gaps = [] } = run;
-  // Incomplete logs matter only to a checker that reads them, which a proxy finds out.
-  const nodesWithIncompleteLogsRead = new Set<string>();
-  const logs = gaps.includes('logs') ? watchReads(run.logs, nodesWithIncompleteLogsRead) : run.logs;
-  const timeoutMs = Math.max(1, deadlineMs - performance.now());
-  const result = await checkBeyondKnownFailures(checker, run, timeoutMs, (entries) =>
-    runChecker(checker, entries, {
-      logs,
-      timeoutMs,
-      startedMs,
-      watched,
-      misreports,
-      ...pickTargetContext(target, run.variant),
-    }),
-  );
-  if (result.valid === 'unknown') return result;
-  const hasFailed = !result.valid;
-  // A prefix-closed checker reports only violations that no missing entry could undo.
-  if (hasFailed && isPrefixClosed(checker)) return result;
-  if (nodesWithIncompleteLogsRead.size > 0) return markUnknown(result, whyLogsAreIncomplete);
-  const lacksFinalOperations =
-    gaps.includes('history') && workload.finalGenerator !== undefined && findAudit(run.history) === undefined;
-  if (hasFailed && lacksFinalOperations)
-    return markUnknown(result, "the workload's final operations are missing");
-  return result;
-}
-
-/** Returns a view of the logs that adds a node to `readNodes` when its log is read. */
-function watchReads(logs: LoadedRun['logs'], readNodes: Set<string>): LoadedRun['logs'] {
-  return new Proxy(logs, {
-    get(_logs, node: string) {
-      readNodes.add(node);
-      return logs[node];
-    },
-  });
-}
-
-function markUnknown(result: CheckResult, why: string): CheckResult {
-  return {
-    ...result,
-    valid: 'unknown',
-    summary: `${capitalized(why)}. ${result.summary}`,
-  };
 }

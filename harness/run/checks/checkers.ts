@@ -9,7 +9,7 @@ import { findAudit } from '../../history/recovery.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { type Target, listNodesWithoutClients } from '../target/target.ts';
+import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 
 /**
@@ -34,18 +34,6 @@ export function collectCheckers(
     byName.set(standard.name, hasOtherNamesake ? combineCheckers(namesake, standard) : standard);
   }
   return [...byName.values()];
-}
-
-/** Returns the part of a checker's context that comes from the target. */
-export function pickTargetContext(
-  target: Target,
-  variant: string | undefined,
-): Pick<CheckContext, 'isExternal' | 'allowedErrors' | 'nodesWithoutClients'> {
-  return {
-    isExternal: target.system !== undefined,
-    allowedErrors: target.allowedErrors,
-    nodesWithoutClients: listNodesWithoutClients(target, variant),
-  };
 }
 
 /**
@@ -83,7 +71,7 @@ function hideAuditFrom(checker: Checker): Checker {
 
 /**
  * Cuts each log after its last entry up to `endMs`, which is in milliseconds since the epoch. A log is read only when
- * the checker asks for it, because an incomplete log makes the verdict of its readers unknown (check-worker.ts).
+ * the checker asks for it, because an incomplete log makes the verdict of its readers unknown (check-in-thread.ts).
  */
 function truncateLogs(logs: CheckContext['logs'], endMs: number): CheckContext['logs'] {
   const truncated = new Map<string, readonly LogEntry[]>();

@@ -35,6 +35,7 @@ import {
   parseClaimRequirement,
   parseRequirement,
 } from './requirements.ts';
+import type { Evidence } from './recorded-run.ts';
 
 /** The reason why no claim is tested in a run in which every operation failed. */
 export const NONE_SUCCEEDED = 'no client operation succeeded';
@@ -47,12 +48,6 @@ export const NO_DATABASE =
 export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCCEEDED;
 
 const describeOtherFailure = (checker: string): string => `the check "${checker}" failed for another reason`;
-
-/** A checked run, with the target whose claims are judged. */
-export interface ClaimsRequest extends Happenings {
-  readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'requires' | 'workload' | 'progressLimitMs'>;
-  readonly target: Pick<Target, 'system' | 'claims' | 'workloads' | 'checkers'>;
-}
 
 /**
  * Whether the claim covers all of these fault families.
@@ -82,7 +77,7 @@ export function findListedFaults({ under }: Pick<Claim, 'under'>): readonly stri
  * @param confirmed those of them that have taken effect
  */
 export function listClaimsMet(
-  target: ClaimsRequest['target'],
+  target: Target,
   run: Pick<TestPlan, 'workload' | 'claims'>,
   planned: readonly string[],
   confirmed: readonly string[] = planned,
@@ -97,7 +92,7 @@ export function listClaimsMet(
 }
 
 /** Returns a result for every claim of the target, in the target's order. */
-export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
+export function judgeClaims(run: Evidence): ClaimResult[] {
   const { target, checks, history } = run;
   const hasAnySuccess = history.some((entry) => entry.type === 'ok' && isClient(entry));
   const unmetNeeds = new Map(target.claims.map((claim) => [claim, describeUnmetNeed(claim, run)]));
@@ -132,7 +127,7 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
 }
 
 /** The families that the plan requires for this claim, or for the whole run because the user has named them. */
-function listRequiredFamilies({ property }: Claim, { requires = [] }: ClaimsRequest['plan']): string[] {
+function listRequiredFamilies({ property }: Claim, { requires = [] }: TestPlan): string[] {
   const families = requires.flatMap((requirement) => {
     if (isNamedFault(requirement)) return listFamilyNames(parseRequirement(requirement).name);
     const required = parseClaimRequirement(requirement);
@@ -147,7 +142,7 @@ function listRequiredFamilies({ property }: Claim, { requires = [] }: ClaimsRequ
  */
 function judgeCoverage(
   claim: Claim,
-  { plan, checks }: ClaimsRequest,
+  { plan, checks }: Evidence,
 ): Pick<ClaimResult, 'property' | 'checker' | 'claimed' | 'earlyChecks'> {
   const { property, checker } = claim;
   const coversAllFaults = isClaimed(claim, listFamilyNames(plan.nemesis), plan.claims);
@@ -195,7 +190,7 @@ function describeUnmetNeed({ needs = [] }: Claim, run: Happenings): string | und
 }
 
 /** Says why a claim's checker has no result in this run, with the remedy if there is one. */
-function explainMissingCheck(checker: string, { plan, target, checks }: ClaimsRequest): string {
+function explainMissingCheck(checker: string, { plan, target, checks }: Evidence): string {
   // Users confuse these two checkers: `assertions` judges a node program's invariants, and `invariants` a database's.
   if (checker === INVARIANTS && target.system === undefined) return NO_DATABASE;
   if (checker === ASSERTIONS && checks.some((check) => check.checker === INVARIANTS))
@@ -211,7 +206,7 @@ function explainMissingCheck(checker: string, { plan, target, checks }: ClaimsRe
 }
 
 /** The workloads that have this checker. Empty if the run's own workload is among them. */
-function listOtherWorkloads(checker: string, target: ClaimsRequest['target'], workload: string): string[] {
+function listOtherWorkloads(checker: string, target: Target, workload: string): string[] {
   const hasChecker = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
   const names = target.workloads.filter(hasChecker).map(({ name }) => name);
   return names.includes(workload) ? [] : names;

@@ -10,28 +10,14 @@
  * uncovered fault began at all, the part is the whole run, which any checker can judge.
  */
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
-import type { CheckContext, Checker, LogEntry } from '../../history/checker.ts';
+import type { Checker, LogEntry } from '../../history/checker.ts';
 import { faultSpans } from '../../history/faults.ts';
-import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, type TestPlan, listClaimsOn } from '../../store/results.ts';
 import type { Claim } from '../target/claim.ts';
 import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';
-
-/** The fields of a plan that say which claims a run makes, and until when. */
-export type ClaimedPlan = Pick<TestPlan, 'nemesis' | 'claims' | 'startTrouble' | 'habits' | 'runtime'>;
-
-/** The history and the nodes' logs of a run, up to some moment or to the end. */
-export type RunPart = { readonly history: History; readonly logs: CheckContext['logs'] };
-
-interface RecordedRun extends RunPart {
-  /** If absent, only the whole run is checked. */
-  readonly plan?: ClaimedPlan | undefined;
-  readonly faults?: readonly FaultRecord[] | undefined;
-  readonly startedMs?: number | undefined;
-  readonly watched?: CheckContext['watched'];
-}
+import type { RecordedRun } from './recorded-run.ts';
 
 /** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;
@@ -58,7 +44,7 @@ export async function checkUnderClaims(
   checker: Checker,
   claims: readonly Claim[],
   run: RecordedRun,
-  check: (part: RunPart) => Promise<CheckResult>,
+  check: (part: RecordedRun) => Promise<CheckResult>,
 ): Promise<CheckResult> {
   const { plan } = run;
   if (plan === undefined) return check(run);
@@ -121,7 +107,7 @@ function listBrokenClaims(
  * still have had an effect. Both the history and the fault records are read, because a run that was killed may lack the
  * end of either.
  */
-function listFaultStarts(plan: ClaimedPlan, { history, faults = [] }: RecordedRun): FaultStart[] {
+function listFaultStarts(plan: TestPlan, { history, faults = [] }: RecordedRun): FaultStart[] {
   const { startTrouble, habits } = plan;
   // A search can disturb the statements during an application's start, and make clients impatient or slow. Those count
   // as faults of the families `statements` and `clients`, although they are not in the schedule.
@@ -136,7 +122,8 @@ function listFaultStarts(plan: ClaimedPlan, { history, faults = [] }: RecordedRu
 }
 
 /** Returns the history and the logs before `endNs`. Each log ends at its last entry that is certain to be earlier. */
-function cutRunBefore(endNs: number, { history, logs, startedMs }: RecordedRun, plan: ClaimedPlan): RunPart {
+function cutRunBefore(endNs: number, run: RecordedRun, plan: TestPlan): RecordedRun {
+  const { history, logs, startedMs } = run;
   const lagMs = plan.runtime === 'sim' ? LOG_LAG_MS.simulated : LOG_LAG_MS.real;
   // Without `startedMs`, the logs cannot be aligned with the history, and no entry is certain to be earlier.
   const endMs = startedMs === undefined ? -Infinity : startedMs + endNs / NANOS_PER_MS - lagMs;
@@ -146,6 +133,7 @@ function cutRunBefore(endNs: number, { history, logs, startedMs }: RecordedRun, 
     typeof trueTime === 'number' ? trueTime < endMs : areClocksRight && time < endMs;
   const firstLaterIndex = history.findIndex(({ time }) => time >= endNs);
   return {
+    ...run,
     history: firstLaterIndex === -1 ? history : history.slice(0, firstLaterIndex),
     logs: Object.fromEntries(
       Object.entries(logs).map(([node, log]) => [node, log.slice(0, log.findLastIndex(isEarlier) + 1)]),

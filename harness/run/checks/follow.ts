@@ -1,9 +1,6 @@
 /**
  * A *follower* checks a run's history while it grows, so that the run can stop at the first violation (`--fail-fast`).
- * It only saves time: the checkers still judge the whole history afterwards.
- *
- * A checker takes part through its incremental `online` check (online-checks.ts), or else through repeated checks of
- * the history so far (prefix-checks.ts). The user gets a note about each checker that supports neither.
+ * It only saves time: the checkers still judge the whole history afterwards (online-checks.ts).
  *
  * This file has the follower for the simulator. Its checks see each entry as it is recorded, in the harness's thread.
  * The moment at which a run stops is then the same for the same seed. On real runtimes, the checks work in another
@@ -14,7 +11,6 @@ import { standStill } from '../../simulator/world.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
 import { type FoundViolation, OnlineChecks } from './online-checks.ts';
-import { PrefixChecks } from './prefix-checks.ts';
 
 export interface Follower {
   /** Aborts as soon as a violation is found. */
@@ -35,35 +31,30 @@ export type ShowNote = (note: string) => void;
 /** Returns a follower that checks each entry in the calling thread, before the run goes on. */
 export async function followInThisThread(
   checkers: readonly Checker[],
-  showNote: ShowNote = () => undefined,
+  showNote?: ShowNote,
 ): Promise<Follower> {
-  const onlineChecks = await OnlineChecks.start(checkers);
-  const prefixChecks = await PrefixChecks.start(checkers);
+  const checks = await OnlineChecks.start(checkers);
   const violated = new AbortController();
   let found: FoundViolation | undefined;
   const stopIfViolated = (violation: FoundViolation | undefined): void => {
     found ??= violation;
     if (found !== undefined) violated.abort();
   };
-  for (const note of [...onlineChecks.notes, ...prefixChecks.notes]) showNote(note);
+  for (const note of checks.notes) showNote?.(note);
   return {
     signal: violated.signal,
     get found() {
       return found;
     },
-    get notes() {
-      return [...onlineChecks.notes, ...prefixChecks.notes];
-    },
+    notes: checks.notes,
     add(entry) {
       if (found !== undefined) return;
       // The caller may run on a simulated host, with a simulated clock and timers. `runOnHost(undefined, …)` gives the
       // checkers the real ones.
-      stopIfViolated(runOnHost(undefined, () => onlineChecks.add(entry)));
-      if (violated.signal.aborted) return;
-      const isPrefixCheckDue = prefixChecks.add(entry);
+      stopIfViolated(runOnHost(undefined, () => checks.add([entry])));
       // `standStill` stops the simulated time, so that the run does not depend on how long the check takes.
-      if (isPrefixCheckDue)
-        void runOnHost(undefined, () => standStill(prefixChecks.check())).then(stopIfViolated);
+      if (checks.isPrefixDue && !violated.signal.aborted)
+        void runOnHost(undefined, () => standStill(checks.checkDuePrefixes())).then(stopIfViolated);
     },
     close: () => Promise.resolve(),
   };

@@ -15,19 +15,12 @@ import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, confirmedKinds, namedFailures } from '../../store/results.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import { BlamedReads } from './blamed-reads.ts';
+import type { RecordedRun } from './recorded-run.ts';
 
 // A run may have thousands of known violations. These two limits trade the chance of finding a new violation behind
 // them against the time of the other checkers.
 const RECHECKS_MAX = 24;
 const RECHECK_TIME_SHARE = 0.25;
-
-export interface RunWithKnown {
-  readonly history: History;
-  /** A known failure can be limited to runs with certain faults. */
-  readonly faults?: readonly FaultRecord[] | undefined;
-  /** The names of the known failures. */
-  readonly known?: readonly string[] | undefined;
-}
 
 /**
  * Runs a check. As long as the check finds only known failures, runs it again without the reads that they blame.
@@ -38,7 +31,7 @@ export interface RunWithKnown {
  */
 export async function checkBeyondKnownFailures(
   checker: Checker,
-  { history, faults = [], known = [] }: RunWithKnown,
+  { history, faults = [], known = [] }: RecordedRun,
   timeoutMs: number,
   check: (history: History) => Promise<CheckResult>,
 ): Promise<CheckResult> {

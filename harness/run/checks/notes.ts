@@ -17,20 +17,13 @@ import {
 } from '../../history/external/background.ts';
 import type { CheckContext, Validity } from '../../history/checker.ts';
 import { type Operation, pairCalls } from '../../history/operation.ts';
-import type { TestPlan } from '../../store/results.ts';
-import type { Happenings } from '../target/claim.ts';
-import type { Target } from '../target/target.ts';
+import type { Evidence } from './recorded-run.ts';
 
 /** Fewer timeouts of one operation may come from a system that is still warming up. */
 const TIMEOUTS_MIN = 3;
 
-interface NotedRun extends Happenings {
-  readonly plan: Pick<TestPlan, 'runtime' | 'known' | 'operationTimeoutMs'>;
-  readonly target: Pick<Target, 'system'>;
-}
-
 /** Returns the notes of a run with the verdict `valid`, including the notes of its checkers. */
-export function listNotes(run: NotedRun, valid: Validity): string[] {
+export function listNotes(run: Evidence, valid: Validity): string[] {
   const { target, history, logs, checks } = run;
   const isExternal = target.system !== undefined;
   // Only an application's history has this entry.
@@ -46,7 +39,7 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
 }
 
 /** Warns that a pass in the simulator has not tested races inside a single database statement. */
-function describeSimulatedDatabase({ plan, target: { system } }: NotedRun, valid: Validity): string[] {
+function describeSimulatedDatabase({ plan, target: { system } }: Evidence, valid: Validity): string[] {
   // Only the role of a database has `findServer`.
   const lacksDatabase =
     system?.kind === 'roles' && !Object.values(system.roles).some((role) => role.findServer);
@@ -62,7 +55,7 @@ function describeSimulatedDatabase({ plan, target: { system } }: NotedRun, valid
  * because the fault may come sooner than that operation's first timeout.
  */
 function listCompletionsBeforeFaults(
-  { history, faults }: NotedRun,
+  { history, faults }: Evidence,
   namesWithSuccess: ReadonlySet<string>,
 ): Operation[] {
   // Mild faults only slow an instance down. They begin at once, and would leave no calls to look at.
@@ -79,7 +72,7 @@ function listCompletionsBeforeFaults(
  * Advises a longer timeout if most calls of some operations have timed out before the first fault. Later timeouts do
  * not count, because a system that hangs after a fault has a bug, which a longer timeout would not fix.
  */
-function describeTimeouts(run: NotedRun): string[] {
+function describeTimeouts(run: Evidence): string[] {
   const { plan, history } = run;
   if (!history.some(isTimeout)) return [];
   const namesWithSuccess = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
@@ -105,7 +98,7 @@ function describeTimeouts(run: NotedRun): string[] {
  * If the leader of real nodes is unknown, faults hit single nodes in turn, and wait for other nodes to take over their
  * keys. Returns a note if the others have served each time without that, as the nodes of a leaderless system do.
  */
-function describeUnobservedFailover({ faults }: NotedRun): string[] {
+function describeUnobservedFailover({ faults }: Evidence): string[] {
   const holds = faults.flatMap(({ hold }) => hold ?? []);
   const sawNothing = holds.every(
     ({ leader, isObserved, isReached }) => leader === undefined && isObserved === false && isReached,

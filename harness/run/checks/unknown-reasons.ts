@@ -13,7 +13,7 @@ import { isRead } from '../../history/reads.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
-import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { collectCheckers } from './checkers.ts';
 import { NO_DATABASE, NONE_SUCCEEDED, lacksSuccess } from './claims.ts';
@@ -28,13 +28,10 @@ import {
   type TestPlan,
   decides,
 } from '../../store/results.ts';
-import type { Target } from '../target/target.ts';
+import type { Evidence } from './recorded-run.ts';
 
 /** Says what the plan requires and the run has not shown, with the remedy. Undefined if nothing is missing. */
-export function describeUnmetRequirements(
-  plan: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>,
-  runEvidence: Shown,
-): string | undefined {
+export function describeUnmetRequirements(plan: TestPlan, runEvidence: Shown): string | undefined {
   // By default a checklist counts only complete runs, but whether this run is complete depends on this very answer.
   const noPreconditions: Requirement[] = [];
   const { missing } = new Checklist(listRunRequirements(plan), noPreconditions).add(runEvidence);
@@ -44,12 +41,6 @@ export function describeUnmetRequirements(
       ? 'raise --time-limit, or name other faults in --nemesis'
       : `change the faults in ${plan.scheduleFile}`;
   return describeMissing(missing, remedy);
-}
-
-interface JudgedRun {
-  readonly plan: RunKindSettings & Pick<TestPlan, 'nemesis' | 'workload' | 'testsOnlyNodes'>;
-  readonly target: Pick<Target, 'system' | 'workloads' | 'checkers'>;
-  readonly checks: readonly CheckResult[];
 }
 
 /**
@@ -62,7 +53,7 @@ interface JudgedRun {
  * A search for races has neither claims nor a workload, and only needs the check that reports its findings.
  */
 export function explainNothingTested(
-  { plan, checks, target }: JudgedRun,
+  { plan, checks, target }: Evidence,
   claims: readonly ClaimResult[],
 ): string | undefined {
   const { search } = findRunTraits(plan);
@@ -95,13 +86,8 @@ export function explainNothingTested(
   return `${lack}; "${untestedClaim.property}": ${untestedClaim.why}`;
 }
 
-interface RunWithHistory extends Omit<JudgedRun, 'checks'> {
-  readonly plan: JudgedRun['plan'] & { readonly operations?: unknown };
-  readonly history: History;
-}
-
 /** Without an acknowledged write, every read of the initial state is right, and no fault has anything to lose. */
-export function explainNoWrite({ plan, target, history }: RunWithHistory): string | undefined {
+export function explainNoWrite({ plan, target, history }: Evidence): string | undefined {
   if (!findRunTraits(plan).hasClients) return undefined;
   const isWrite = (entry: History[number]): boolean => isClient(entry) && !isRead(entry);
   if (history.some((entry) => entry.type === 'ok' && isWrite(entry))) return undefined;

@@ -17,37 +17,27 @@
  * - the run was cut short (drive/cut.ts), or the harness had a problem.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
-import {
-  type CheckContext,
-  type Misreport,
-  type Problem,
-  type Validity,
-  worst,
-} from '../../history/checker.ts';
+import { type Problem, type Validity, worst } from '../../history/checker.ts';
 import { findClientBug, withoutFalseSuccesses } from '../../history/external/misreports.ts';
-import type { History } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { findCut, mentionsTimeout } from '../../history/time-up.ts';
 import { OUT_OF_MEMORY } from '../../base/threads/memory.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
-import { type ClaimsRequest, judgeClaims } from './claims.ts';
+import { judgeClaims } from './claims.ts';
 import { hasOnlyKnownFailures } from './known-failures.ts';
 import { listNotes } from './notes.ts';
-import { addCompleteness, collectRunEvidence } from './run-evidence.ts';
+import { collectRunEvidence } from './run-evidence.ts';
 import {
   type CheckResult,
   type ClaimResult,
   type EarlyStop,
-  type FaultRecord,
   type Service,
   type Shown,
-  type TestPlan,
   decides,
 } from '../../store/results.ts';
-import { type ServiceJudgement, type ServiceRequest, judgeService } from './service.ts';
-import type { Target } from '../target/target.ts';
+import { type ServiceJudgement, judgeService } from './service.ts';
 import {
   describeUnmetRequirements,
   explainNothingTested,
@@ -58,43 +48,9 @@ import {
   OUTDATED_REPRO,
   describeUnconfirmedFaults,
 } from './unknown-reasons.ts';
-
-/** Everything that counts for the verdict. The run may have just ended, or may have been read from its directory. */
-export interface Evidence {
-  readonly plan: ClaimsRequest['plan'] &
-    ServiceRequest['plan'] &
-    RunKindSettings &
-    Pick<
-      TestPlan,
-      | 'scheduleFile'
-      | 'testsOnlyNodes'
-      | 'known'
-      | 'runtime'
-      | 'nodes'
-      | 'originalEnvironment'
-      | 'replaysOutdated'
-    > & {
-      /** False if shrinking has removed the final operations, which read the data back after the faults. */
-      readonly final?: boolean;
-      /** Present if the run's operations are listed, as in a repro, and not generated. */
-      readonly operations?: unknown;
-    };
-  readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers' | 'mayMiss'>;
-  readonly history: History;
-  readonly logs: CheckContext['logs'];
-  readonly checks: readonly CheckResult[];
-  readonly faults: readonly FaultRecord[];
-  /** Present if the run was stopped at a violation. */
-  readonly stopped?: EarlyStop | undefined;
-  /** Failures of the harness, such as logs that could not be collected. */
-  readonly problems: readonly Problem[];
-  /** The outcomes that the client has reported although its exchanges do not support them. */
-  readonly misreports?: readonly Misreport[] | undefined;
-  /** Sentences that say why the run cannot pass, and that may explain its failure. */
-  readonly caveats?: readonly string[] | undefined;
-  /** Notes that matter only if the run passes. */
-  readonly passNotes?: readonly string[] | undefined;
-}
+import type { Evidence } from './recorded-run.ts';
+import { COMPLETE_RUN, READ_BACK } from './requirements.ts';
+import { defined } from '../../base/json.ts';
 
 export interface Judgement {
   readonly valid: Validity;
@@ -127,9 +83,10 @@ export function judgeRun(recorded: Evidence): Judgement {
   const checks = evidence.checks.map((check) =>
     hadFinalReads ? requireReadBack(check) : keepLiveViolation(check, stopped),
   );
-  const { claims, service, unknownReason: poorServiceReason } = judgeClaimsAndService(evidence, checks);
-  const problems = listHarnessProblems(evidence, checks);
-  const runEvidence = collectRunEvidence({ plan, target: evidence.target, history, faults, checks, claims });
+  const checked = { ...evidence, checks };
+  const { claims, service, unknownReason: poorServiceReason } = judgeClaimsAndService(checked);
+  const problems = listHarnessProblems(checked);
+  const runEvidence = collectRunEvidence(checked, claims);
 
   const unknownReasons = [
     plan.originalEnvironment && explainOtherEnvironment(plan.originalEnvironment),
@@ -153,10 +110,15 @@ export function judgeRun(recorded: Evidence): Judgement {
   // Writes that were not read back keep a whole search from passing. So they are reported only if this run could have
   // read them: it made its final reads, on a system that had recovered, with a harness that worked.
   const couldReadBack = hadFinalReads && hasRecovered(checks) && problems.length === 0;
-  const shown = addCompleteness(runEvidence, {
-    whyIncomplete: stopped?.why ?? whyNoPass,
-    whyNotReadBack: couldReadBack ? findUnreadWrites(decidingChecks) : undefined,
-  });
+  const whyNotReadBack = couldReadBack ? findUnreadWrites(decidingChecks) : undefined;
+  const whyIncomplete = stopped?.why ?? whyNoPass;
+  const shown = {
+    met: whyIncomplete === undefined ? [COMPLETE_RUN, ...runEvidence.met] : runEvidence.met,
+    obstacles: {
+      ...runEvidence.obstacles,
+      ...defined({ [COMPLETE_RUN]: whyIncomplete, [READ_BACK]: whyNotReadBack }),
+    },
+  };
   const notes = [
     ...(valid === true ? (evidence.passNotes ?? []) : []),
     ...(valid === false ? caveats : []),
@@ -164,7 +126,7 @@ export function judgeRun(recorded: Evidence): Judgement {
   ];
   return {
     valid,
-    checks: sortForHeadline(checks, evidence),
+    checks: sortForHeadline(checked),
     claims,
     problems,
     unknownReasons,
@@ -175,16 +137,13 @@ export function judgeRun(recorded: Evidence): Judgement {
 }
 
 /** A search for races has no clients, and so neither claims nor service to judge. */
-function judgeClaimsAndService(
-  evidence: Evidence,
-  checks: readonly CheckResult[],
-): ServiceJudgement & Pick<Judgement, 'claims'> {
+function judgeClaimsAndService(evidence: Evidence): ServiceJudgement & Pick<Judgement, 'claims'> {
   const { plan, target, history, faults } = evidence;
   if (!findRunTraits(plan).hasClients) return { claims: [], ...SERVICE_WITHOUT_CLIENTS };
   const confirmedFaults = faults.filter(({ confirmed }) => confirmed);
   const workload = target.workloads.find(({ name }) => name === plan.workload);
   return {
-    claims: judgeClaims({ ...evidence, checks, faults: confirmedFaults }),
+    claims: judgeClaims({ ...evidence, faults: confirmedFaults }),
     ...judgeService({ plan, history, faults, mayFail: workload?.mayFail }),
   };
 }
@@ -230,7 +189,7 @@ function hasRecovered(checks: readonly CheckResult[]): boolean {
 const HEADLINE_GROUP = { brokenAssertion: 0, ordinary: 1, knownFailure: 2 };
 
 /** A broken assertion or invariant is closest to the bug, so it comes first. A known failure is of least interest. */
-function sortForHeadline(checks: readonly CheckResult[], { plan, faults, stopped }: Evidence): CheckResult[] {
+function sortForHeadline({ checks, plan, faults, stopped }: Evidence): CheckResult[] {
   const findGroup = (check: CheckResult): number => {
     if (hasOnlyKnownFailures(check, plan.known, faults)) return HEADLINE_GROUP.knownFailure;
     if (check.checker !== ASSERTIONS) return HEADLINE_GROUP.ordinary;
@@ -243,10 +202,7 @@ function sortForHeadline(checks: readonly CheckResult[], { plan, faults, stopped
 }
 
 /** Returns the failures of the harness, including a stop at a violation that the final check has not confirmed. */
-function listHarnessProblems(
-  { problems, stopped }: Evidence,
-  checks: readonly CheckResult[],
-): readonly Problem[] {
+function listHarnessProblems({ problems, stopped, checks }: Evidence): readonly Problem[] {
   const unconfirmedStop = stopped && findUnconfirmedStop(stopped, checks);
   if (unconfirmedStop === undefined) return problems;
   // A stored run that is judged again has this problem already.

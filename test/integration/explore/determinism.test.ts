@@ -1,6 +1,6 @@
 /** Compares two runs of a scenario, and reports the first difference. */
 import assert from 'node:assert/strict';
-import { requireDeterminism, verifyDeterminism } from '../../../harness/explore/evaluate/determinism.ts';
+import { requireDeterminism } from '../../../harness/explore/evaluate/determinism.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
@@ -19,18 +19,15 @@ function scenario(changes: { readonly variant?: string; readonly workload?: stri
 
 /** The report on two runs, one of which has these changes. */
 async function reportOn(changes: { readonly variant?: string; readonly workload?: string }): Promise<string> {
-  const found = await verifyDeterminism(scenario(changes), testbed);
-  if (found.repeatable) assert.fail(`repeatable: ${found.events} events`);
-  return found.report;
+  const error = await requireDeterminism(scenario(changes), testbed).then(assert.fail, (thrown) => thrown);
+  return error.message.split(', differ.\n')[1];
 }
 
 describe('verifying determinism', function () {
   it('should find a program repeatable if it keeps no state outside its nodes', async () => {
-    const found = await verifyDeterminism(scenario(), testbed);
-    if (!found.repeatable) assert.fail(found.report);
-    assert.ok(found.events > 200);
-    assert.equal(found.operations, 80);
-    assert.match(found.checksum, /^[0-9a-f]{8}$/);
+    const line = await requireDeterminism(scenario(), testbed);
+    assert.ok(Number(/(\d+) events/.exec(line)[1]) > 200);
+    assert.match(line, / 80 history entries \(checksum [0-9a-f]{8}\)$/);
   });
 
   it('should find Raft repeatable under partitions, kills and pauses', async () => {
@@ -80,7 +77,7 @@ describe('verifying determinism', function () {
 
   it('should end a run if its program is refused, even if the program catches the error', async () => {
     const swallowing = scenario({ variant: 'file', workload: 'swallow' });
-    for (const attempt of [simulate, verifyDeterminism]) {
+    for (const attempt of [simulate, requireDeterminism]) {
       await assert.rejects(attempt(swallowing, testbed), (error) => {
         assert.ok(error instanceof UsageError);
         assert.match(error.message, /forbidden-node\.ts:\d+: n\d calls \S+\(\), which is/);

@@ -211,6 +211,7 @@ describe('runTest', () => {
   it('should tell a trace when the test begins, and close it before the reports', async () => {
     const seen: string[] = [];
     const trace = {
+      observe: () => undefined,
       begin: () => void seen.push('begin'),
       close: () => {
         seen.push('close');
@@ -238,7 +239,11 @@ describe('runTest', () => {
       return refuse();
     };
     const seen: string[] = [];
-    const trace = { begin: () => void seen.push('begin'), close: () => void seen.push('close') };
+    const trace = {
+      observe: () => undefined,
+      begin: () => void seen.push('begin'),
+      close: () => void seen.push('close'),
+    };
     await assert.rejects(run({ trace }), { name: 'UsageError', message: 'n1 calls Date.now()' });
     assert.deepEqual([seen, cluster.stopped], [['begin', 'close'], true]);
     assert.ok(lines.includes('The test cannot go on: n1 calls Date.now()'));

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { memoryRecorder, type Recorder } from '../../../../../harness/history/recorder.ts';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
-import { followInOtherProcess } from '../../../../../harness/run/checks/follow-in-process.ts';
+import { ProcessFollower } from '../../../../../harness/run/checks/follow-in-process.ts';
 import { type Follower, followInThisThread } from '../../../../../harness/run/checks/follow.ts';
 import { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 
@@ -25,7 +25,7 @@ function apart(workload: string): { readonly follower: Follower; readonly record
   const checkers = (workload.split(':')[0] ?? '').split('+');
   return {
     recorder,
-    follower: followInOtherProcess({ targetModule: MODULE, workload, checkers }, recorder.packed),
+    follower: new ProcessFollower({ targetModule: MODULE, workload, checkers }, recorder.packed),
   };
 }
 
@@ -90,7 +90,7 @@ describe('online checks in a thread', () => {
   it('should survive a thread that cannot start', async () => {
     const recorder = memoryRecorder();
     const task = { targetModule: `${MODULE}.missing`, workload: 'content', checkers: ['content'] };
-    const follower = followInOtherProcess(task, recorder.packed);
+    const follower = new ProcessFollower(task, recorder.packed);
     record(follower, recorder, WRONG_FROM);
     await follower.close();
     assert.match(

@@ -27,7 +27,7 @@ async function follow(
   );
   let found: FoundViolation | undefined;
   for (let index = 0; index < 2 * WRONG_FROM && found === undefined; index++)
-    found = checks.add(entry(index));
+    found = checks.add([entry(index)]);
   return { found, notes: checks.notes };
 }
 
@@ -52,7 +52,10 @@ describe('online checks', () => {
     const names = ['throwing', 'babbling', 'strict'];
     const checks = await OnlineChecks.start(names.map((name) => following(name)));
     assert.deepEqual(
-      checks.addBatch(Array.from({ length: 2 * WRONG_FROM }, (_, at) => entry(at))),
+      checks.add(
+        Array.from({ length: 2 * WRONG_FROM }, (_, at) => entry(at)),
+        'batch',
+      ),
       violation,
     );
     assert.deepEqual(checks.notes.toSorted(), (await follow(...names)).notes.toSorted());
@@ -71,7 +74,7 @@ describe('online checks', () => {
     const { found, notes } = await follow('refusing', 'waiting', 'strict');
     assert.deepEqual(found, violation);
     assert.match(notes[0] ?? '', /"refusing" .* could not begin: no model/);
-    assert.match(notes[1] ?? '', /"waiting" .* could not begin: it was not ready after 0.05 s/);
+    assert.match(notes[1] ?? '', /"waiting" .* could not begin: no answer within 50 ms/);
   });
 
   it('should be those that count under the faults of the run', () => {

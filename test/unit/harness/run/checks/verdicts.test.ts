@@ -6,7 +6,8 @@ import { filterApplicable, runChecker } from '../../../../../harness/run/checks/
 import type { CheckResult, FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Claim } from '../../../../../harness/run/target/claim.ts';
 import { asksForFaults } from '../../../../../harness/run/checks/requirements.ts';
-import { judgeRun, type Evidence, type Judgement } from '../../../../../harness/run/checks/verdicts.ts';
+import type { Evidence } from '../../../../../harness/run/checks/recorded-run.ts';
+import { judgeRun, type Judgement } from '../../../../../harness/run/checks/verdicts.ts';
 
 const check = (checker: string, valid: Validity): CheckResult => ({
   checker,
