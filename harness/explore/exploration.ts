@@ -4,11 +4,9 @@
  * Failing runs are grouped by their kind of failure, and each group keeps one run as its example. A failure that the
  * user has listed as *known* is only counted, and forms no group.
  */
-import { getOrInsert } from '../base/collections.ts';
-import { fatalName } from '../history/failure-name.ts';
 import { isKnownFailure } from '../history/findings/finding.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import type { Failure, Outcome } from './evaluate/evaluate.ts';
+import { type Failure, type Outcome, listFailureNames } from './evaluate/evaluate.ts';
 import { listPlannedKinds } from './findings/scenarios.ts';
 import { UnknownRunTally, type UnknownRunSummary } from './unknown-runs.ts';
 
@@ -26,31 +24,33 @@ export interface FailureGroup {
   readonly isCaught?: boolean;
 }
 
-/** The progress of a search, and in the end its result. Totals are over all counted runs. */
-export interface Exploration {
-  readonly runs: number;
+/** Sums over all counted runs. */
+interface Totals {
+  runs: number;
+  /** The number of client operations. */
+  operations: number;
+  /** Undefined if no node was seen to lead. */
+  leaderChanges?: number;
+  simulatedMs: number;
+  /** Whether a run took more than its share of the budget, and was cut short. */
+  hasCutRuns?: boolean;
+  /** For each claim: the number of runs in which it held or was violated, and the fault types that took effect there. */
+  readonly tested: Map<string, { runs: number; readonly under: Set<string> }>;
+  /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
+  readonly known: Map<string, number>;
+}
+
+/** The progress of a search, and in the end its result. */
+export interface Exploration extends Readonly<Totals> {
   /** The lowest seed whose run has not been counted. A later search can continue there. */
   readonly next: number;
-  /** The number of client operations. */
-  readonly operations: number;
-  /** Undefined if no node was seen to lead. */
-  readonly leaderChanges?: number | undefined;
-  readonly simulatedMs: number;
   readonly elapsedMs: number;
   /** The number of distinct behaviours (evaluate/behaviours.ts) in a sample of the runs. */
   readonly behaviours: number;
   /** One entry for each kind of failure, in the order of discovery. Entries with `isCaught` come first. */
   readonly found: readonly FailureGroup[];
-  /** For each claim, the number of runs in which it held or was violated. */
-  readonly tested?: ReadonlyMap<string, number>;
-  /** For each of those claims, the fault types that took effect in its runs. */
-  readonly testedUnder?: ReadonlyMap<string, ReadonlySet<string>>;
-  /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
-  readonly known?: ReadonlyMap<string, number>;
   /** The runs whose verdict is unknown. */
   readonly unjudged: UnknownRunSummary;
-  /** Whether a run took more than its share of the budget, and was cut short. */
-  readonly hasCutRuns?: boolean;
   readonly interrupted: boolean;
 }
 
@@ -68,30 +68,14 @@ export interface FailurePolicy {
 type Example = Omit<FailureGroup, 'count'>;
 
 export class ExplorationTally {
+  readonly totals: Totals = { runs: 0, operations: 0, simulatedMs: 0, tested: new Map(), known: new Map() };
+  readonly unknownRuns = new UnknownRunTally();
   readonly #policy: FailurePolicy;
   readonly #groupsByKind = new Map<string, FailureGroup>();
-  readonly #unknownRuns = new UnknownRunTally();
-  readonly #familiesByClaim = new Map<string, Set<string>>();
-  readonly #runsByClaim = new Map<string, number>();
-  readonly #runsByKnownFailure = new Map<string, number>();
   readonly #behaviourHashes = new Set<number>();
-  #runs = 0;
-  #operations = 0;
-  #leaderChanges: number | undefined;
-  #simulatedMs = 0;
-  #hasCutRuns = false;
 
   constructor(policy: FailurePolicy) {
     this.#policy = policy;
-  }
-
-  get runs(): number {
-    return this.#runs;
-  }
-
-  /** The number of runs that the harness could not perform. */
-  get harnessFailures(): number {
-    return this.#unknownRuns.state.harnessFailures;
   }
 
   /** The groups in the order of their discovery. */
@@ -105,22 +89,23 @@ export class ExplorationTally {
   }
 
   add(scenario: Scenario, outcome: Outcome): void {
-    this.#runs++;
-    this.#hasCutRuns ||= outcome.wasCutShort === true;
-    this.#operations += outcome.operations;
+    const { totals } = this;
+    totals.runs++;
+    totals.hasCutRuns ||= outcome.wasCutShort === true;
+    totals.operations += outcome.operations;
     if (outcome.leaderChanges !== undefined)
-      this.#leaderChanges = (this.#leaderChanges ?? 0) + outcome.leaderChanges;
-    this.#simulatedMs += outcome.simulatedMs;
+      totals.leaderChanges = (totals.leaderChanges ?? 0) + outcome.leaderChanges;
+    totals.simulatedMs += outcome.simulatedMs;
     for (const hash of outcome.features) this.#behaviourHashes.add(hash);
     if (hasKnownFailure(scenario, outcome))
-      incrementEach(this.#runsByKnownFailure, listFailureNames(outcome));
+      for (const name of listFailureNames(outcome)) totals.known.set(name, (totals.known.get(name) ?? 0) + 1);
     else if (outcome.failure !== undefined) this.#addFailure(scenario, outcome.failure, outcome);
-    incrementEach(this.#runsByClaim, outcome.tested ?? []);
     for (const property of outcome.tested ?? []) {
-      const families = getOrInsert(this.#familiesByClaim, property, () => new Set<string>());
-      for (const family of outcome.confirmed ?? []) families.add(family);
+      const claim = totals.tested.getOrInsert(property, { runs: 0, under: new Set() });
+      claim.runs++;
+      for (const family of outcome.confirmed ?? []) claim.under.add(family);
     }
-    this.#unknownRuns.add(scenario, outcome);
+    this.unknownRuns.add(scenario, outcome);
   }
 
   /** The totals so far, together with the fields that only the loop of the search knows. */
@@ -128,20 +113,11 @@ export class ExplorationTally {
     const caughtFirst = (a: FailureGroup, b: FailureGroup): number =>
       Number(b.isCaught === true) - Number(a.isCaught === true);
     return {
-      runs: this.#runs,
-      next: loop.next,
-      operations: this.#operations,
-      leaderChanges: this.#leaderChanges,
-      simulatedMs: this.#simulatedMs,
-      elapsedMs: loop.elapsedMs,
+      ...structuredClone(this.totals),
+      ...loop,
       behaviours: this.#behaviourHashes.size,
       found: this.failureGroups.sort(caughtFirst),
-      tested: new Map(this.#runsByClaim),
-      testedUnder: new Map(this.#familiesByClaim),
-      known: new Map(this.#runsByKnownFailure),
-      unjudged: this.#unknownRuns.state,
-      hasCutRuns: this.#hasCutRuns,
-      interrupted: loop.interrupted,
+      unjudged: this.unknownRuns.state,
     };
   }
 
@@ -153,7 +129,7 @@ export class ExplorationTally {
     const latest: Example = {
       scenario,
       failure,
-      after: this.#runs,
+      after: this.totals.runs,
       ...(symptoms && { names: symptoms.names }),
       ...(isCaught && { isCaught }),
     };
@@ -171,11 +147,6 @@ export class ExplorationTally {
   }
 }
 
-/** The names of a run's failures. A run that crashed or hung its process has no symptoms, only a summary. */
-function listFailureNames({ failure, symptoms }: Outcome): readonly string[] {
-  return symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
-}
-
 /** Whether the scenario lists the failure of its run as known. */
 function hasKnownFailure(scenario: Scenario, outcome: Outcome): boolean {
   if (outcome.isKnown === true) return true;
@@ -184,8 +155,4 @@ function hasKnownFailure(scenario: Scenario, outcome: Outcome): boolean {
   if (!hasEndedProcess) return false;
   const [name] = listFailureNames(outcome);
   return isKnownFailure(scenario.known ?? [], name, listPlannedKinds(scenario));
-}
-
-function incrementEach(counts: Map<string, number>, keys: readonly string[]): void {
-  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
 }

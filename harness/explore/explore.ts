@@ -46,13 +46,9 @@ const HARNESS_FAILURES_TO_GIVE_UP = 10;
 /** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
 export const HARNESS_FAILURE_OUTCOME = { ...NO_MEASUREMENTS, valid: 'unknown', harnessFailed: true } as const;
 
-interface RunOptions {
-  readonly observesBehaviours: boolean;
+interface StartedRun {
   /** Undefined without a budget, and on real clusters, where the evaluator limits the runs. */
   readonly limit: RunLimit | undefined;
-}
-
-interface StartedRun extends RunOptions {
   readonly seed: number;
   readonly scenario: Scenario;
   readonly startedAtMs: number;
@@ -105,9 +101,10 @@ export class Explorer {
   async #work(): Promise<void> {
     const { signal, triage } = this.#request;
     while (this.#mayStartRun()) {
+      const isObserved = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
       const run = this.#startRun();
       try {
-        const outcome = await this.#evaluate(run.scenario, run);
+        const outcome = await this.#evaluate(run.scenario, run.limit, isObserved);
         if (this.#canEndEarly() || this.#isLostToBudget(run, outcome)) return;
         this.#countRun(run, outcome);
         if (this.#canEndEarly()) this.#earlyEnd.resolve(undefined);
@@ -130,28 +127,28 @@ export class Explorer {
   }
 
   #startRun(): StartedRun {
-    const observesBehaviours = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
     const seed = this.#nextSeed;
     this.#startedRuns++;
     const scenario = this.#request.draw(String(seed));
     this.#inProgress.set(seed, scenario);
-    return { seed, scenario, observesBehaviours, startedAtMs: performance.now(), limit: this.#findLimit() };
+    return { seed, scenario, startedAtMs: performance.now(), limit: this.#findLimit() };
   }
 
   #findLimit(): RunLimit | undefined {
     const { budgetMs } = this.#request;
     if (budgetMs === undefined || !this.#isSimulated) return undefined;
-    return findRunLimit({ budgetMs, remainingMs: this.#remainingMs, hasEndedRun: this.#tally.runs > 0 });
+    return findRunLimit({
+      budgetMs,
+      remainingMs: this.#remainingMs,
+      hasEndedRun: this.#tally.totals.runs > 0,
+    });
   }
 
   /** Rejects only with an error that would hit every other run as well, or when the search is interrupted. */
-  async #evaluate(scenario: Scenario, { observesBehaviours, limit }: RunOptions): Promise<Outcome> {
+  async #evaluate(scenario: Scenario, limit: RunLimit | undefined, features = false): Promise<Outcome> {
     const { evaluator, signal, counted } = this.#request;
     try {
-      return await evaluator.evaluate(scenario, {
-        features: observesBehaviours,
-        ...defined({ counted, realLimitMs: limit?.limitMs }),
-      });
+      return await evaluator.evaluate(scenario, defined({ features, counted, realLimitMs: limit?.limitMs }));
     } catch (error) {
       if (error instanceof UsageError || signal.aborted) throw error;
       return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
@@ -175,7 +172,10 @@ export class Explorer {
     if (!keepGoing && tally.hasAwaitedFailure) return true;
     // A client that reports wrong outcomes would spoil further runs too.
     if (outcome.hasClientBug === true) return true;
-    return tally.runs === harnessFailuresMax && tally.harnessFailures === harnessFailuresMax;
+    return (
+      tally.totals.runs === harnessFailuresMax &&
+      tally.unknownRuns.state.harnessFailures === harnessFailuresMax
+    );
   }
 
   /**
@@ -196,7 +196,7 @@ export class Explorer {
   #isLostToBudget({ limit }: StartedRun, outcome: Outcome): boolean {
     const hasBudgetEnded = this.#isSimulated ? limit?.isEndOfBudget === true : this.#remainingMs <= 0;
     const wasCutWithoutFailure = outcome.wasCutShort === true && outcome.valid !== false;
-    return hasBudgetEnded && wasCutWithoutFailure && this.#tally.runs > 0;
+    return hasBudgetEnded && wasCutWithoutFailure && this.#tally.totals.runs > 0;
   }
 
   /** Lets triage repeat failing runs with fewer faults, for as long as it has questions and the budget has time. */
@@ -204,7 +204,7 @@ export class Explorer {
     const hasTime = (): boolean => this.#remainingMs > 0 && !this.#request.signal.aborted;
     const rerun = async (scenario: Scenario): Promise<Outcome | undefined> => {
       if (!hasTime()) return undefined;
-      return this.#evaluate(scenario, { observesBehaviours: false, limit: this.#findLimit() });
+      return this.#evaluate(scenario, this.#findLimit());
     };
     while (hasTime()) {
       const hasInvestigated = await triage.investigate(rerun);

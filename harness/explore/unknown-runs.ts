@@ -6,27 +6,26 @@
  * A few unknown runs are normal. But they must not hide something: if every run with a certain workload or fault type
  * is unknown, that workload or fault type was never tested, however many other runs passed.
  */
-import { getOrInsert } from '../base/collections.ts';
 import { tellsOfNoMemory } from '../base/threads/memory.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
-/** The runs that are unknown for the same reason, apart from the numbers in that reason. */
-export interface UnknownReason {
-  /** The reason as the run with the lowest seed gave it. */
-  readonly reason: string;
+interface SomeRuns {
   readonly runs: number;
   /** The lowest few seeds of these runs. */
   readonly seeds: readonly string[];
 }
 
+/** The runs that are unknown for the same reason, apart from the numbers in that reason. */
+export interface UnknownReason extends SomeRuns {
+  /** The reason as the run with the lowest seed gave it. */
+  readonly reason: string;
+}
+
 /** A workload or a fault type that was in many runs, all of which are unknown. */
-export interface UntestedPart {
+export interface UntestedPart extends SomeRuns {
   /** The workload or fault type in words: `the workload kv`, `faults of type kill`. */
   readonly part: string;
-  readonly runs: number;
-  /** The lowest few seeds of these runs. */
-  readonly seeds: readonly string[];
 }
 
 /** A summary of the unknown runs. */
@@ -49,14 +48,6 @@ type RunPlan = Pick<Scenario, 'seed' | 'workload'> & {
   readonly faults: readonly { readonly plan: { readonly family: string } }[];
 };
 type RunVerdict = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed' | 'hasClientBug'>;
-
-/** The runs that had one workload or fault type. */
-interface PartTally {
-  runs: number;
-  /** Whether any of the runs has passed or failed. */
-  hasVerdict: boolean;
-  lowestUnknownSeeds: readonly string[];
-}
 
 /** A pass needs a verdict in at least half of the runs. */
 const UNKNOWN_SHARE_MAX = 1 / 2;
@@ -81,21 +72,18 @@ export function hasEnoughVerdicts(runs: number, summary: UnknownRunSummary): boo
 export class UnknownRunTally {
   /** The key is the result of `generalizeReason`. */
   readonly #reasons = new Map<string, UnknownReason>();
-  /** The key is the workload or fault type in words, as in `UntestedPart.part`. */
-  readonly #parts = new Map<string, PartTally>();
-  #unknownRuns = 0;
-  #thinRuns = 0;
-  #harnessFailures = 0;
+  /** The unknown runs of each workload and fault type, by its words as in `UntestedPart.part`. */
+  readonly #parts = new Map<string, SomeRuns>();
+  readonly #partsWithVerdict = new Set<string>();
+  readonly #counts = { runs: 0, thin: 0, harnessFailures: 0 };
   #clientBug: UnknownReason | undefined;
 
   get state(): UnknownRunSummary {
     const untested = [...this.#parts]
-      .filter(([, { runs, hasVerdict }]) => runs >= UNTESTED_RUNS_MIN && !hasVerdict)
-      .map(([part, { runs, lowestUnknownSeeds }]) => ({ part, runs, seeds: lowestUnknownSeeds }));
+      .filter(([part, { runs }]) => runs >= UNTESTED_RUNS_MIN && !this.#partsWithVerdict.has(part))
+      .map(([part, runs]) => ({ part, ...runs }));
     return {
-      runs: this.#unknownRuns,
-      thin: this.#thinRuns,
-      harnessFailures: this.#harnessFailures,
+      ...this.#counts,
       ...(this.#clientBug && { clientBug: this.#clientBug }),
       reasons: [...this.#reasons.values()].sort((a, b) => b.runs - a.runs),
       untested,
@@ -103,41 +91,28 @@ export class UnknownRunTally {
   }
 
   add(scenario: RunPlan, outcome: RunVerdict): void {
-    const isUnknown = outcome.valid === 'unknown';
-    for (const part of describeParts(scenario)) {
-      const tally = getOrInsert(this.#parts, part, (): PartTally => ({
-        runs: 0,
-        hasVerdict: false,
-        lowestUnknownSeeds: [],
-      }));
-      tally.runs++;
-      if (isUnknown) tally.lowestUnknownSeeds = keepLowest([...tally.lowestUnknownSeeds, scenario.seed]);
-      else tally.hasVerdict = true;
+    const { seed } = scenario;
+    if (outcome.valid !== 'unknown') {
+      for (const part of describeParts(scenario)) this.#partsWithVerdict.add(part);
+      return;
     }
-    if (isUnknown) this.#addUnknownRun(scenario.seed, outcome);
-  }
-
-  #addUnknownRun(seed: string, outcome: RunVerdict): void {
+    for (const part of describeParts(scenario)) this.#parts.set(part, addRun(this.#parts.get(part), seed));
     const reason = outcome.unknown ?? 'no reason was given';
     if (outcome.hasClientBug === true) this.#clientBug ??= { reason, runs: 1, seeds: [seed] };
-    this.#unknownRuns++;
-    if (outcome.thin === true) this.#thinRuns++;
-    if (outcome.harnessFailed === true) this.#harnessFailures++;
+    this.#counts.runs++;
+    if (outcome.thin === true) this.#counts.thin++;
+    if (outcome.harnessFailed === true) this.#counts.harnessFailures++;
     const key = generalizeReason(reason);
-    const earlier = this.#reasons.get(key) ?? { reason, runs: 0, seeds: [] };
-    const seeds = keepLowest([...earlier.seeds, seed]);
-    const hasLowestSeed = seeds[0] === seed;
-    this.#reasons.set(key, {
-      reason: hasLowestSeed ? reason : earlier.reason,
-      runs: earlier.runs + 1,
-      seeds,
-    });
+    const earlier = this.#reasons.get(key);
+    const runs = addRun(earlier, seed);
+    this.#reasons.set(key, { reason: earlier && runs.seeds[0] !== seed ? earlier.reason : reason, ...runs });
   }
 }
 
 /** Keeps the lowest seeds and not the first, because runs end in any order, and the report must not depend on that. */
-function keepLowest(seeds: readonly string[]): string[] {
-  return seeds.toSorted((a, b) => Number(a) - Number(b)).slice(0, SEEDS_KEPT);
+function addRun(earlier: SomeRuns | undefined, seed: string): SomeRuns {
+  const seeds = [...(earlier?.seeds ?? []), seed].sort((a, b) => Number(a) - Number(b));
+  return { runs: (earlier?.runs ?? 0) + 1, seeds: seeds.slice(0, SEEDS_KEPT) };
 }
 
 /** The workload and the fault types of a run, in the words of a report. */

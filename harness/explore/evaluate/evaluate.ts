@@ -7,6 +7,7 @@
  * thread, pool.ts for simulations in other processes, and real-evaluator.ts for real clusters.
  */
 import type { Validity } from '../../history/checker.ts';
+import { fatalName } from '../../history/failure-name.ts';
 import type { OutcomeCounts } from '../../history/operation.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -114,6 +115,11 @@ export const NO_MEASUREMENTS = {
   checksum: '',
   features: [],
 } as const;
+
+/** The names of a run's failures. A run that crashed or hung its process has no symptoms, only a summary. */
+export function listFailureNames({ failure, symptoms }: Outcome): readonly string[] {
+  return symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
+}
 
 /** The problems that a failed check has found, with the history to which they refer. */
 export interface Evidence

@@ -48,52 +48,32 @@ export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | und
  * and database drivers, stay as they are.
  */
 function snapshotDeeply(root: object): () => void {
-  const snapshots: ShallowSnapshot[] = [];
+  const restorers: (() => void)[] = [];
   // The loop also visits the values that it adds to the set. Each is visited once, so cycles do no harm.
   const reachable = new Set<unknown>([root]);
   for (const value of reachable) {
-    const snapshot = snapshotShallowly(value);
-    if (snapshot === undefined) continue;
-    snapshots.push(snapshot);
-    for (const child of snapshot.children) reachable.add(child);
+    if (value instanceof Map || value instanceof Set) {
+      const entries: [unknown, unknown][] = [...value.entries()];
+      for (const [, child] of entries) reachable.add(child);
+      restorers.push(() => {
+        value.clear();
+        for (const [key, child] of entries)
+          if (value instanceof Map) value.set(key, child);
+          else value.add(child);
+      });
+    } else if (Array.isArray(value) || isPlainObject(value)) {
+      const fields = { ...value };
+      for (const child of Object.values(fields)) reachable.add(child);
+      restorers.push(() => {
+        if (Array.isArray(value)) value.length = 0;
+        for (const name of Object.keys(value)) Reflect.deleteProperty(value, name);
+        Object.assign(value, fields);
+      });
+    }
   }
   return () => {
-    for (const { restore } of snapshots) restore();
+    for (const restore of restorers) restore();
   };
-}
-
-/** The values that one container holds, and a function that puts them back into it. */
-interface ShallowSnapshot {
-  readonly children: readonly unknown[];
-  readonly restore: () => void;
-}
-
-/** Undefined if the value is not a plain object, an array, a map or a set. */
-function snapshotShallowly(value: unknown): ShallowSnapshot | undefined {
-  if (value instanceof Map) {
-    const copy = new Map<unknown, unknown>(value);
-    const restore = (): void => {
-      value.clear();
-      for (const [key, child] of copy) value.set(key, child);
-    };
-    return { children: [...copy.values()], restore };
-  }
-  if (value instanceof Set) {
-    const children = [...(value as Set<unknown>)];
-    const restore = (): void => {
-      value.clear();
-      for (const child of children) value.add(child);
-    };
-    return { children, restore };
-  }
-  if (!Array.isArray(value) && !isPlainObject(value)) return undefined;
-  const fields = { ...value };
-  const restore = (): void => {
-    if (Array.isArray(value)) value.length = 0;
-    for (const name of Object.keys(value)) Reflect.deleteProperty(value, name);
-    Object.assign(value, fields);
-  };
-  return { children: Object.values(fields), restore };
 }
 
 function isPlainObject(value: unknown): value is object {

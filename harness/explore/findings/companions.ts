@@ -9,8 +9,8 @@
  */
 import { INVARIANTS } from '../../history/external/background.ts';
 import { formatFailure } from '../../history/findings/key.ts';
-import type { FindingWithSeeds } from './failure-record.ts';
-import { hasErrorOrigin } from './join.ts';
+import type { TriagedFinding } from './failure-record.ts';
+import { hasErrorOrigin, mergeRuns } from './join.ts';
 
 /**
  * The kinds of problem of these checks only describe how their single rule was broken. In other checks, each kind is a
@@ -20,55 +20,44 @@ const SINGLE_RULE_CHECKS = ['isolation', 'linearizable'];
 /** At least this share of a companion's runs must also show the more frequent failure. */
 const SHARED_RUNS_MIN = 1 / 2;
 
-interface FoldOptions {
-  /** Whether the runs were on real clusters. */
-  readonly isReal: boolean;
-}
-
 /** The findings that are not companions, each with the names and the runs of its companions. */
 export function foldCompanions(
-  findings: readonly FindingWithSeeds[],
-  options: FoldOptions,
-): FindingWithSeeds[] {
-  const mainFindings: FindingWithSeeds[] = [];
+  findings: readonly TriagedFinding[],
+  { isReal }: { readonly isReal: boolean },
+): TriagedFinding[] {
+  const mainFindings: TriagedFinding[] = [];
   for (const finding of findings.toSorted((a, b) => b.runs - a.runs)) {
-    const mainIndex = mainFindings.findIndex(
-      (main) => mayBeCompanion(finding, options) && accompanies(finding, main),
-    );
+    const mainIndex = mayBeCompanion(finding, isReal)
+      ? mainFindings.findIndex((main) => accompanies(finding, main))
+      : -1;
     if (mainIndex < 0) mainFindings.push(finding);
-    else mainFindings[mainIndex] = addCompanion(mainFindings[mainIndex], finding);
+    else
+      mainFindings[mainIndex] = mergeRuns([
+        mainFindings[mainIndex],
+        { ...finding, also: [formatFailure(finding.key)] },
+      ]);
   }
   return mainFindings;
 }
 
-function mayBeCompanion({ key }: FindingWithSeeds, { isReal }: FoldOptions): boolean {
+function mayBeCompanion({ key }: TriagedFinding, isReal: boolean): boolean {
   // Each invariant of an application is a check of its own, and each error message or place is a bug of its own.
   if (key.check === INVARIANTS || hasErrorOrigin(key)) return false;
   return !isReal || SINGLE_RULE_CHECKS.includes(key.check);
 }
 
-function accompanies(finding: FindingWithSeeds, main: FindingWithSeeds): boolean {
+function accompanies(finding: TriagedFinding, main: TriagedFinding): boolean {
   if (finding.key.check !== main.key.check) return false;
   // join.ts decides about failures with the same name.
   if (formatFailure(finding.key) === formatFailure(main.key)) return false;
   if (isProvedToNeedOtherFaults(finding, main)) return false;
-  const sharedRuns = [...finding.seeds].filter((seed) => main.seeds.has(seed)).length;
+  const mainSeeds = new Set(main.seeds);
+  const sharedRuns = (finding.seeds ?? []).filter((seed) => mainSeeds.has(seed)).length;
   return sharedRuns >= SHARED_RUNS_MIN * finding.runs;
 }
 
-function isProvedToNeedOtherFaults(finding: FindingWithSeeds, main: FindingWithSeeds): boolean {
+function isProvedToNeedOtherFaults(finding: TriagedFinding, main: TriagedFinding): boolean {
   if (!finding.isProved || finding.needs.join() === main.needs.join()) return false;
   // A failure without faults differs from a failure that has always had some, even if those are not proved necessary.
   return main.isProved || finding.needs.length === 0;
-}
-
-function addCompanion(main: FindingWithSeeds, companion: FindingWithSeeds): FindingWithSeeds {
-  const seeds = new Set([...main.seeds, ...companion.seeds]);
-  return {
-    ...main,
-    also: [...new Set([...(main.also ?? []), formatFailure(companion.key)])],
-    afterMs: Math.min(main.afterMs, companion.afterMs),
-    seeds,
-    runs: seeds.size,
-  };
 }

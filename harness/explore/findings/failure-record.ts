@@ -12,9 +12,8 @@ import { groupByCommonFault } from './join.ts';
 import type { Cause, Witness } from './needs.ts';
 
 /** A finding with the simplest run that has shown it, and the seeds of all its runs. */
-export interface FindingWithSeeds extends Finding, Omit<Sightings, 'seeds'> {
+export interface TriagedFinding extends Finding, Sightings {
   readonly witness: Witness;
-  readonly seeds: ReadonlySet<string>;
 }
 
 /** A run of the search that has shown the failure, by itself or in one of its reruns. */
@@ -118,7 +117,7 @@ export class FailureRecord {
   }
 
   /** One finding for each cause, and further findings for the runs that no cause explains. */
-  listFindings(): FindingWithSeeds[] {
+  listFindings(): TriagedFinding[] {
     const runsByCause = Map.groupBy(this.#runsBySeed.values(), (run) => this.#findExplainingCause(run));
     return [...runsByCause].flatMap(([cause, runs]) => {
       // Real runs are never repeated. If they have no fault in common, they are taken to show separate bugs.
@@ -137,14 +136,22 @@ export class FailureRecord {
   }
 
   /** Without a cause, the finding needs the faults that all its runs had. Undefined if no witness of it was kept. */
-  #createFinding(runs: readonly FailedRun[], cause: Cause | undefined): FindingWithSeeds | undefined {
+  #createFinding(runs: readonly FailedRun[], cause: Cause | undefined): TriagedFinding | undefined {
     const seeds = new Set(runs.map(({ seed }) => seed));
     const witness = cause?.witness ?? this.#unexplained.find(({ seed }) => seeds.has(seed));
     if (witness === undefined) return undefined;
     const { needs, isProved } = cause ?? { needs: listCommonFaults(runs), isProved: false };
     // The runs are in the order in which they first showed the failure.
     const [{ afterMs }] = runs;
-    return { key: parseName(this.name), needs, isProved, witness, runs: seeds.size, seeds, afterMs };
+    return {
+      key: parseName(this.name),
+      needs,
+      isProved,
+      witness,
+      runs: seeds.size,
+      seeds: [...seeds],
+      afterMs,
+    };
   }
 }
 

@@ -169,7 +169,7 @@ function keepMinimalSets(triggers: Triggers): Triggers {
 }
 
 /** A copy of the first finding that has the runs of all findings. A run counts only once if the seeds are known. */
-function mergeRuns<T extends SightedFinding>(findings: readonly T[]): T {
+export function mergeRuns<T extends SightedFinding>(findings: readonly T[]): T {
   const [first] = findings;
   const companionNames = [...new Set(findings.flatMap(({ also }) => also ?? []))];
   const areSeedsKnown = findings.every(({ seeds }) => seeds !== undefined);

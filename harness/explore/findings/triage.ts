@@ -12,22 +12,16 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { fatalName } from '../../history/failure-name.ts';
-import { type Finding, type Sightings, isKnownFailure } from '../../history/findings/finding.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
 import { formatName, parseName } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
+import { type Outcome, listFailureNames } from '../evaluate/evaluate.ts';
 import { foldCompanions } from './companions.ts';
-import { FailureRecord } from './failure-record.ts';
+import { FailureRecord, type TriagedFinding } from './failure-record.ts';
 import { findTriggersForName, joinFindings } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
 import { type Rerun, Reruns } from './reruns.ts';
 import { avoidFaults, hasNoFaultAtAll, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
-
-export interface TriagedFinding extends Finding, Sightings {
-  /** The simplest run that has shown the finding. */
-  readonly witness: Witness;
-}
 
 export interface TriageOptions {
   /** All fault types of the target. */
@@ -59,8 +53,7 @@ export class Triage {
   /** The findings so far. The earliest comes first. */
   get findings(): TriagedFinding[] {
     const separate = [...this.#recordsByName.values()].flatMap((record) => record.listFindings());
-    const folded = foldCompanions(separate, { isReal: this.#isReal });
-    return joinFindings(folded.map((finding) => ({ ...finding, seeds: [...finding.seeds] })));
+    return joinFindings(foldCompanions(separate, { isReal: this.#isReal }));
   }
 
   /** Usually removes from a new scenario the faults that cause the findings so far, so that other bugs can show. */
@@ -121,7 +114,6 @@ export class Triage {
     if (failure === undefined) return new Map();
     // A run that crashed its process has reported neither its confirmed faults nor its symptoms.
     const faults = outcome.faultKinds ?? listPlannedKinds(scenario);
-    const names = symptoms?.names ?? [fatalName(failure.kind, failure.summary)];
     const createWitness = (name: string): Witness => ({
       // If the run timed out, `cut` is a shorter scenario that still reaches the failure.
       scenario: outcome.cut ?? scenario,
@@ -131,7 +123,9 @@ export class Triage {
       after: origin.after,
       hasCrashedOrTimedOut: wasCutShort || symptoms === undefined,
     });
-    const newNames = names.filter((name) => !isKnownFailure(scenario.known ?? [], name, faults));
+    const newNames = listFailureNames(outcome).filter(
+      (name) => !isKnownFailure(scenario.known ?? [], name, faults),
+    );
     const witnessesByName = new Map(newNames.map((name) => [name, createWitness(name)]));
     for (const [name, witness] of witnessesByName) this.#addWitness(name, witness);
     return witnessesByName;

@@ -9,7 +9,7 @@ import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { joinFindings, listTriggers } from '../../explore/findings/join.ts';
 import { withoutAnyFault, listPlannedKinds, listSuspectedFaults } from '../../explore/findings/scenarios.ts';
-import type { TriagedFinding } from '../../explore/findings/triage.ts';
+import type { TriagedFinding } from '../../explore/findings/failure-record.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { failureName } from '../../history/failure-name.ts';
 import { isNamed } from '../../history/findings/finding.ts';

@@ -44,7 +44,7 @@ export function buildReport(
   prepared: PreparedExploration,
 ): Omit<ExplorationReport, 'found'> {
   const { testbed, values, jobs, firstSeed, runs: planned } = prepared;
-  const { runs, operations, leaderChanges, interrupted, known = new Map<string, number>() } = exploration;
+  const { runs, operations, leaderChanges, interrupted, known, tested } = exploration;
   const { thin, harnessFailures, reasons, untested, clientBug } = exploration.unjudged;
   const mistake = testbed.target.variants?.[values.variant ?? '']?.mistake;
   return {
@@ -64,8 +64,8 @@ export function buildReport(
     operations,
     claims: testbed.target.claims.map(({ property }) => ({
       property,
-      runs: exploration.tested?.get(property) ?? 0,
-      under: [...(exploration.testedUnder?.get(property) ?? [])].sort(),
+      runs: tested.get(property)?.runs ?? 0,
+      under: [...(tested.get(property)?.under ?? [])].sort(),
     })),
     ...(known.size > 0 && { known: Object.fromEntries(known) }),
     thin,

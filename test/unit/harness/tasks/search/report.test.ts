@@ -32,7 +32,7 @@ describe('the command after a search', () => {
       ...more,
     };
     const prepared = await prepareExploration('raft', options);
-    return buildReport({ ...CALM, ...exploration }, 'unknown', prepared);
+    return buildReport({ tested: new Map(), known: new Map(), ...CALM, ...exploration }, 'unknown', prepared);
   }
 
   it('should repeat the first run that was not judged, of what was never tested before all others', async () => {
