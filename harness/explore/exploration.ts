@@ -34,7 +34,7 @@ interface Totals {
   simulatedMs: number;
   /** Whether a run took more than its share of the budget, and was cut short. */
   hasCutRuns?: boolean;
-  /** For each claim: the number of runs in which it held or was violated, and the fault types that took effect there. */
+  /** For each claim: the number of runs in which it held or was violated, and their confirmed fault types. */
   readonly tested: Map<string, { runs: number; readonly under: Set<string> }>;
   /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
   readonly known: Map<string, number>;

@@ -19,8 +19,8 @@ const TIME_DECIMALS = 9;
 const KIND_NAMES = new Map<number, string>(Object.entries(EVENT).map(([name, kind]) => [kind, name]));
 
 /**
- * The offsets of an event's numbers. `label` is an index into `#labels`. `checksum` covers all random numbers and events
- * of the run so far, but not their contents.
+ * The offsets of an event's numbers. `label` is an index into `#labels`. `checksum` covers all random numbers and
+ * events of the run so far, but not their contents.
  */
 const FIELD = { timeNs: 0, label: 1, checksum: 2, contentHash: 3 };
 const FIELD_COUNT = Object.keys(FIELD).length;

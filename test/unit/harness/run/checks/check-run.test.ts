@@ -96,6 +96,12 @@ describe('checkRun', () => {
     assert.deepEqual(await checking, ['fine true: fine', 'busy unknown: the check timed out after 10 s']);
   });
 
+  it('should hand the later checkers over to a new thread while one is slow, and keep their order', async () => {
+    const [busy, timed] = await check('busy+timed', 20_000);
+    assert.equal(busy, 'busy unknown: the check timed out after 20 s');
+    assert.match(timed, /^timed true/);
+  });
+
   it('should tell a checker the remaining time, which is less than the whole', async () => {
     const [timed] = await check('timed', 60_000);
     const left = Number(/timed true: (.*)/.exec(timed ?? '')?.[1]);
