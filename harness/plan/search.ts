@@ -6,11 +6,11 @@ import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
-import type { RoundRequest } from '../explore/strategies/recipes.ts';
-import { createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
+import type { RoundSpace } from '../explore/strategies/plan-round.ts';
+import { createRounds } from '../explore/strategies/rounds.ts';
 import { type SearchSpace, type Strategy, listParts, mixStrategies } from '../explore/strategies/strategy.ts';
 import { listRequirements } from '../explore/strategies/requirements.ts';
-import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/strategies/swarm.ts';
+import { createSwarm } from '../explore/strategies/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/strategies/weights.ts';
 import { formatTargetForCommand } from '../run/checkout.ts';
@@ -22,7 +22,7 @@ import {
   listUsefulKinds,
   parseNemesis,
 } from '../run/script/nemesis-spec.ts';
-import { type Kind, findKind, hasLeader, hasLeadsFunction } from '../run/kind.ts';
+import { findKind, hasLeader, hasLeadsFunction } from '../run/kind.ts';
 import type { Claim } from '../run/target/claim.ts';
 import { findWorkload } from '../run/target/load-target.ts';
 import { rangesByWorkload } from '../run/target/search-options.ts';
@@ -55,18 +55,11 @@ const DATA_LOSS = [
   ['bit-flip', 'damaged disks'],
 ] as const;
 
-const STRATEGIES: Readonly<Record<Kind['name'], (plan: Plan, space: SearchSpace) => Strategy>> = {
-  program: (plan, space) =>
-    plan.runtime.simulates
-      ? createSwarm(space)
-      : createRounds(space, describeRound(plan, space), drawProgramLoad),
-  server: (plan, space) =>
-    plan.runtime.simulates
-      ? createServerSwarm(space, plan.runtime.nodes)
-      : createRounds(space, describeRound(plan, space), drawServerLoad),
-  application: ({ nodes, runtime }, space) =>
-    createApplicationTurns(space, nodes, runtime.simulates === true),
-};
+function createStrategy(plan: Plan, space: SearchSpace): Strategy {
+  const { kind, nodes, runtime } = plan;
+  if (kind.name === 'application') return createApplicationTurns(space, nodes, runtime.simulates === true);
+  return runtime.simulates ? createSwarm(space, runtime.nodes) : createRounds(createRoundSpace(plan, space));
+}
 
 /** Throws a UsageError that names the flag. */
 export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
@@ -82,7 +75,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
     groups.length > 0 ? groups.flatMap((group) => group.claims) : claims,
     groups,
   );
-  const create = (one: SearchSpace): Strategy => STRATEGIES[kind.name](plan, one);
+  const create = (one: SearchSpace): Strategy => createStrategy(plan, one);
   const isDivided = groups.length > 1 && plan.values.claims !== 'all';
   const strategy = isDivided
     ? mixStrategies(
@@ -166,6 +159,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
     allowsPatience: kind.search?.allowsLongerClientTimeouts === true && hasUsualTimeout,
     allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
+    isExternal: target.system !== undefined,
     hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,
@@ -183,7 +177,8 @@ export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): s
   return workloads.flatMap((one) => listCheckers(testbed, one)).find(({ name }) => name === caughtBy)?.name;
 }
 
-function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }: SearchSpace): RoundRequest {
+function createRoundSpace(plan: Plan, space: SearchSpace): RoundSpace {
+  const { rareParts = [] } = space;
   const { nodes, values, runtime, testbed } = plan;
   const { nodesMin } = testbed.target;
   // Faults that the user has written may name nodes.
@@ -193,13 +188,11 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }
       isClaimed(claim, [family.name]),
     );
   return {
-    workloads,
+    ...space,
     nodes,
     fewestNodes: isSizeFixed ? nodes : nodes.slice(0, nodesMin),
-    parts,
     listRare: (workload) => rareParts.filter((part) => testsClaim(workload, part)),
     hasLeader: hasLeader(testbed.target),
-    attacks,
     isNamed: values.nemesis !== undefined,
   };
 }

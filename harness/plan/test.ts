@@ -6,7 +6,7 @@ import { withVariables } from '../base/environment.ts';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
-import { type Attacks, appendAfterAttacks, planFirstAttacks } from '../explore/strategies/attacks.ts';
+import { type Attacks, planFirstAttacks } from '../explore/strategies/attacks.ts';
 import { stallThresholdMs } from '../history/service/stalls.ts';
 import { formatTargetForCommand } from '../run/checkout.ts';
 import { isClaimed, listClaimsMet } from '../run/checks/claims.ts';
@@ -31,9 +31,10 @@ import {
   type GivenFault,
   assertFaultCountWithinLimit,
   createTestSchedule,
-  withEachFamily,
+  findLongestFaultMs,
+  numberFaults,
 } from '../run/script/schedule.ts';
-import { findLongestFaultMs, generateDeviceStretches } from '../run/script/stretches.ts';
+import { generateDeviceStretches } from '../run/script/stretches.ts';
 import { hasLeadsFunction } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import type { Driver } from '../run/test-request.ts';
@@ -156,10 +157,9 @@ function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
     required.some((one) => parseClaimRequirement(one)?.family === family.name),
   );
   const planSchedule: FaultSet['planSchedule'] = (seed) => {
-    const drawn = createTestSchedule({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
-    const limitMs = fixed.timeLimitMs - (attacks?.endMs ?? 0);
-    const random = withEachFamily(drawn, claimedParts, { nodes, seed, limitMs });
-    const faults = attacks === undefined ? random : appendAfterAttacks(attacks, random, fixed.timeLimitMs);
+    const request = { ...planned, required: claimedParts, startMs: attacks?.endMs ?? 0 };
+    const drawn = createTestSchedule({ ...request, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
+    const faults = attacks === undefined ? drawn : numberFaults([...attacks.faults, ...drawn]);
     const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
     return {
       ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
@@ -195,8 +195,7 @@ function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefi
     namesLeader: hasLeadsFunction(target),
     hasNoElections: target.hasNoElections,
   };
-  const attacks = planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
-  return attacks.faults.length === 0 ? undefined : attacks;
+  return planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
 }
 
 function withRequirements(planned: PlannedFaults, more: readonly string[]): PlannedFaults {

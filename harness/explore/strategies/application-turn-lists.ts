@@ -8,33 +8,39 @@
  * quick to shrink, and most of its long runs have few requests.
  */
 import type { LogRange } from '../../base/random.ts';
+import { type FaultFamily, requiredAbilities, splitKind } from '../../cluster/fault.ts';
+import { MILD_FAULTS } from '../../history/external/background.ts';
+import { classifyFault } from '../../run/script/stretches.ts';
 
-/**
- * The faults that a turn allows. A fault is *long* if its family declares `lastsMs`, as an outage of a database does.
- * A long fault takes nearly half of a run, so not every turn allows long faults.
- */
-export type FaultSelection =
-  /** The faults that only slow an instance down, such as delays of statements. */
-  | 'delays'
-  /** All faults of database connections, including delays. */
-  | 'connections'
-  /** One kind of fault that breaks connections, again and again, so that a leak shows. */
-  | 'repeated'
-  /** Pauses of one node at a time, so that a lease expires while its holder is paused and the others go on. */
-  | 'pauses'
-  /** The faults that kill or terminate a node and are not long. */
-  | 'short-restarts'
-  /** All faults that kill or terminate a node. */
-  | 'restarts'
-  | 'no-restarts'
-  /** All faults that are not long. */
-  | 'short'
-  /** All short faults, and of each long family the first kind, which is the most common. */
-  | 'short-and-common-long'
-  | 'any';
+/** Says whether a turn allows this kind of fault. */
+type FaultSelection = (family: FaultFamily, kind: string, kindIndex: number) => boolean;
+
+const isOneOf =
+  (names: readonly string[]): FaultSelection =>
+  ({ name }, kind) =>
+    names.includes(`${name}:${splitKind(kind).kind}`);
+
+const any: FaultSelection = () => true;
+/** A fault is *long* if its family declares `lastsMs`, as an outage of a database does. It takes half of a run. */
+const short: FaultSelection = ({ lastsMs }) => lastsMs === undefined;
+/** The first kind of a long family is its most common. */
+const shortAndCommonLong: FaultSelection = ({ lastsMs }, _, index) => lastsMs === undefined || index === 0;
+/** The faults that only slow an instance down, such as delays of statements. */
+const delays = isOneOf(MILD_FAULTS);
+/** All faults of database connections, including delays. */
+const connections: FaultSelection = (family, kind) => classifyFault(family, kind) === 'ofConnections';
+const brokenConnections: FaultSelection = (...fault) => connections(...fault) && !delays(...fault);
+/** Pauses of one node at a time, so that a lease expires while its holder is paused and the others go on. */
+const pauses = isOneOf(['pause:one', 'steps:pause']);
+const restarts: FaultSelection = (family, kind) =>
+  requiredAbilities(family, kind).some((ability) => ability === 'kill' || ability === 'terminate');
+const shortRestarts: FaultSelection = (...fault) => short(...fault) && restarts(...fault);
+const noRestarts: FaultSelection = (...fault) => !restarts(...fault);
 
 export interface ApplicationTurn {
   readonly faults: FaultSelection;
+  /** Whether the run has a single kind of these faults, again and again, so that a leak shows. */
+  readonly repeatsOneKind?: boolean;
   /** The share of the run before its first fault, in which nothing excuses a failure or slows clients. Default: 0. */
   readonly faultFreeShare?: number;
   /** While the instances start, statements are `delayed`, or connections are `broken` too. Default: neither. */
@@ -55,42 +61,46 @@ const FREQUENT_FAULTS = { intervalMs: { low: 600, high: 1500 } };
 const LIGHT_LOAD = { rate: { low: 8, high: 20 } };
 const MINIMAL_LOAD = { rate: { low: 1, high: 3 } };
 /** These faults last long: a fault breaks at most ten connections per second, and a leak must drain all pools. */
-const LEAK_TEST = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 } } as const;
+const LEAK_TEST = {
+  faults: brokenConnections,
+  repeatsOneKind: true,
+  intervalMs: { low: 15_000, high: 15_000 },
+} as const;
 const SIMULATED_LEAK_TEST = { ...LEAK_TEST, rate: { low: 25, high: 35 } };
 /** A run that is mainly about the start of the instances, and so ends a second later. */
-const START_TEST = { faults: 'connections', timeLimitMs: 1000, ...FREQUENT_FAULTS } as const;
+const START_TEST = { faults: connections, timeLimitMs: 1000, ...FREQUENT_FAULTS } as const;
 
 export const APPLICATION_TURNS: TurnLists = {
   real: [
-    { faults: 'short-and-common-long' },
+    { faults: shortAndCommonLong },
     {
-      faults: 'short-restarts',
+      faults: shortRestarts,
       timeLimitMs: 10_000,
       faultFreeShare: 0.7,
       isFullSpeed: true,
       start: 'delayed',
       ...FREQUENT_FAULTS,
     },
-    { faults: 'short-restarts' },
+    { faults: shortRestarts },
     { ...LEAK_TEST, timeLimitMs: 18_000, start: 'broken' },
-    { faults: 'any' },
-    { faults: 'short', start: 'delayed' },
+    { faults: any },
+    { faults: short, start: 'delayed' },
   ],
   simulated: [
-    { faults: 'delays', timeLimitMs: 1000, ...FREQUENT_FAULTS },
-    { faults: 'connections', timeLimitMs: 2000, ...FREQUENT_FAULTS },
-    { faults: 'short-and-common-long', ...LIGHT_LOAD },
-    { faults: 'connections', timeLimitMs: 4000, ...FREQUENT_FAULTS },
-    { faults: 'short-restarts', ...LIGHT_LOAD },
-    { faults: 'short', timeLimitMs: 4000, ...FREQUENT_FAULTS },
-    { faults: 'any', ...LIGHT_LOAD },
-    { faults: 'connections', timeLimitMs: 2000, ...FREQUENT_FAULTS },
-    { faults: 'any', rate: { low: 20, high: 60 } },
+    { faults: delays, timeLimitMs: 1000, ...FREQUENT_FAULTS },
+    { faults: connections, timeLimitMs: 2000, ...FREQUENT_FAULTS },
+    { faults: shortAndCommonLong, ...LIGHT_LOAD },
+    { faults: connections, timeLimitMs: 4000, ...FREQUENT_FAULTS },
+    { faults: shortRestarts, ...LIGHT_LOAD },
+    { faults: short, timeLimitMs: 4000, ...FREQUENT_FAULTS },
+    { faults: any, ...LIGHT_LOAD },
+    { faults: connections, timeLimitMs: 2000, ...FREQUENT_FAULTS },
+    { faults: any, rate: { low: 20, high: 60 } },
     { ...START_TEST, start: 'delayed' },
     SIMULATED_LEAK_TEST,
     { ...START_TEST, start: 'broken' },
     {
-      faults: 'connections',
+      faults: connections,
       timeLimitMs: 20_000,
       faultFreeShare: 0.9,
       start: 'delayed',
@@ -100,7 +110,7 @@ export const APPLICATION_TURNS: TurnLists = {
     SIMULATED_LEAK_TEST,
     { ...START_TEST, start: 'delayed' },
     {
-      faults: 'pauses',
+      faults: pauses,
       timeLimitMs: 30_000,
       intervalMs: { low: 2500, high: 4000 },
       rate: { low: 6, high: 12 },
@@ -114,15 +124,15 @@ export const APPLICATION_TURNS: TurnLists = {
  */
 export const DEVICE_TURNS: TurnLists = {
   real: [
-    { faults: 'no-restarts', ...LIGHT_LOAD },
-    { faults: 'any', ...LIGHT_LOAD },
+    { faults: noRestarts, ...LIGHT_LOAD },
+    { faults: any, ...LIGHT_LOAD },
   ],
   simulated: [
-    { faults: 'connections', timeLimitMs: 8000, ...LIGHT_LOAD },
-    { faults: 'no-restarts', ...MINIMAL_LOAD },
-    { faults: 'connections', timeLimitMs: 4000, ...FREQUENT_FAULTS, rate: { low: 30, high: 80 } },
-    { faults: 'restarts', intervalMs: { low: 4000, high: 12_000 }, ...MINIMAL_LOAD },
-    { faults: 'short', timeLimitMs: 15_000, ...LIGHT_LOAD },
-    { faults: 'no-restarts', ...MINIMAL_LOAD },
+    { faults: connections, timeLimitMs: 8000, ...LIGHT_LOAD },
+    { faults: noRestarts, ...MINIMAL_LOAD },
+    { faults: connections, timeLimitMs: 4000, ...FREQUENT_FAULTS, rate: { low: 30, high: 80 } },
+    { faults: restarts, intervalMs: { low: 4000, high: 12_000 }, ...MINIMAL_LOAD },
+    { faults: short, timeLimitMs: 15_000, ...LIGHT_LOAD },
+    { faults: noRestarts, ...MINIMAL_LOAD },
   ],
 };

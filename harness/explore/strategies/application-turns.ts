@@ -2,7 +2,7 @@
  * The search strategy for applications, real or simulated: it turns a seed into a scenario, which describes one run.
  * The runs follow a fixed list of *turns* (application-turn-lists.ts). A turn says which faults a run has, how long the
  * run is, and how hard its clients work. The seed selects the turn and the workload, so that every workload gets every
- * turn, and it picks the details at random. turn-faults.ts schedules the faults.
+ * turn, and it picks the details at random. run/script/stretches.ts schedules the faults.
  *
  * Some turns use a single kind of broken connection, during the run or during the start of the instances. Each time
  * that such a turn comes up, it takes the next kind, so that a short search has tried them all.
@@ -14,22 +14,13 @@ import { type Random, logBetween } from '../../base/random.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { StartTrouble } from '../../history/external/startup.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { parseSettings } from '../../simulator/options.ts';
+import { type NemesisPart, filterKinds } from '../../run/script/nemesis-spec.ts';
+import { generateDeviceStretches, generateStretches } from '../../run/script/stretches.ts';
 import { APPLICATION_TURNS, type ApplicationTurn, DEVICE_TURNS } from './application-turn-lists.ts';
-import { drawClients, drawFullSpeedClients } from './draw-clients.ts';
-import { withReliableRequests } from './draw-habits.ts';
+import { buildScenario, createSearchRandom } from './build-scenario.ts';
 import { drawApplicationNetwork } from './draw-settings.ts';
-import {
-  createSearchRandom,
-  pickPartnerIndex,
-  planStalls,
-  toRunNumber,
-  withTimeLimit,
-} from './scenario-helpers.ts';
-import { type Load, type SearchSpace, type Strategy, listParts } from './strategy.ts';
-import { scheduleTurn, selectFaults } from './turn-faults.ts';
+import { type SearchSpace, type Strategy, listParts, pickPartnerIndex, toRunNumber } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
 /**
@@ -39,46 +30,44 @@ import { WEIGHTS } from './weights.ts';
 const BREAKING_KINDS = ['reply', 'transaction', 'commit'] as const;
 /** The longest delay of a statement while the instances start is picked from this range. */
 const START_DELAY_MS = { low: 30, high: 400 };
-
-/** What a seed selects without chance. */
-interface Position {
-  readonly workload: string;
-  readonly turn: ApplicationTurn;
-  /** The turns with `faults: 'repeated'` in earlier cycles, and earlier in the list. It selects the kind of fault. */
-  readonly earlierRepeatedTurns: number;
-  /** The same count for the turns with `start: 'broken'`. It selects the kind of fault at the start. */
-  readonly earlierBrokenStarts: number;
-}
+/** The mean time between two faults, for a turn that states none. */
+const DEFAULT_INTERVAL_MS = { low: 1500, high: 5000 };
+/** A run that omits the search's long faults gets this share of the time limit, since it needs no room for them. */
+const SHORT_RUN_SHARE = 0.6;
 
 export function createApplicationTurns(
   space: SearchSpace,
   nodes: readonly NodeId[],
   isSimulated: boolean,
 ): Strategy {
+  const { workloads } = space;
   const turns = listTurns(space, isSimulated);
+  const cycleLength = workloads.length * turns.length;
   const draw = (seed: string): Scenario => {
     const random = createSearchRandom(seed);
-    const position = findPosition(seed, space.workloads, turns);
-    const { workload, turn } = position;
-    const parts = drawParts(space, position, random);
-    const startTrouble = drawStartTrouble(space, position, random.fork('start'));
-    const { faults, timeLimitMs } = scheduleTurn(turn, { parts, nodes, space }, random);
-    const runSpace = withTimeLimit(space, timeLimitMs);
-    const network = isSimulated ? drawApplicationNetwork(space, random) : {};
-    return {
-      ...runSpace.fixed,
+    const runNumber = toRunNumber(seed);
+    const turnIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
+    const turn = turns[turnIndex];
+    const finishedCycles = Math.floor(Math.max(0, runNumber - 1) / cycleLength);
+    const countEarlier = (matches: (other: ApplicationTurn) => boolean): number =>
+      finishedCycles * turns.filter(matches).length + turns.slice(0, turnIndex).filter(matches).length;
+    const earlierRepeats = countEarlier(({ repeatsOneKind }) => repeatsOneKind === true);
+    const earlierBrokenStarts = countEarlier(({ start }) => start === 'broken');
+    const run = {
       seed,
-      workload,
+      workload: workloads[runNumber % workloads.length],
       nodes,
-      settings: parseSettings({ ...network, ...space.settings }),
-      faults,
-      failFast: true,
-      ...defined({ startTrouble }),
-      ...drawTurnClients(runSpace, position, nodes, random),
-      ...planStalls(faults, runSpace),
+      failFast: true as const,
+      ...drawTurnFaults(space, turn, earlierRepeats, nodes, random),
+      ...defined({ startTrouble: drawStartTrouble(space, turn, earlierBrokenStarts, random) }),
+      settings: isSimulated ? drawApplicationNetwork(space, random) : {},
+      clients: turn.isFullSpeed ? WEIGHTS.clients.applicationAtFullSpeed : WEIGHTS.clients.application,
     };
+    // The user's rate takes precedence over the turn's range of rates.
+    const rate = space.rate ?? (turn.rate && Math.round(logBetween(random, turn.rate)));
+    return buildScenario({ ...space, rate }, run, random);
   };
-  return { cycleLength: space.workloads.length * turns.length, draw, hasFewRuns: true };
+  return { cycleLength, draw, hasFewRuns: true };
 }
 
 /**
@@ -90,68 +79,54 @@ function listTurns(space: SearchSpace, isSimulated: boolean): readonly Applicati
   const { real, simulated } = space.hasDevices ? DEVICE_TURNS : APPLICATION_TURNS;
   if (!isSimulated) return real;
   if (parts.length === 0) return simulated;
-  return simulated.filter((turn) => selectFaults(parts, turn.faults).length > 0);
+  return simulated.filter((turn) => filterKinds(parts, turn.faults).length > 0);
 }
 
-function findPosition(
-  seed: string,
-  workloads: readonly string[],
-  turns: readonly ApplicationTurn[],
-): Position {
-  const runNumber = toRunNumber(seed);
-  // The workloads rotate with the run's number, and `pickPartnerIndex` pairs each of them with every turn in one cycle.
-  const pairedIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
-  // Seeds count from 1, so the index moves back by one to give seed 1 the first turn.
-  const turnIndex = (pairedIndex + turns.length - 1) % turns.length;
-  const earlierRuns = Math.max(0, runNumber - 1);
-  const finishedCycles = Math.floor(earlierRuns / (turns.length * workloads.length));
-  const countEarlier = (matches: (turn: ApplicationTurn) => boolean): number =>
-    finishedCycles * turns.filter(matches).length + turns.slice(0, turnIndex).filter(matches).length;
-  return {
-    workload: workloads[runNumber % workloads.length],
-    turn: turns[turnIndex],
-    earlierRepeatedTurns: countEarlier(({ faults }) => faults === 'repeated'),
-    earlierBrokenStarts: countEarlier(({ start }) => start === 'broken'),
-  };
-}
-
-/** The user's rate takes precedence over the turn's range of rates. */
-function drawTurnClients(
-  space: SearchSpace,
-  { turn, workload }: Position,
+/** The faults of a run and its length, which never exceeds the time limit of the search. */
+function drawTurnFaults(
+  { parts: regularParts, rareParts = [], fixed, hasDevices }: SearchSpace,
+  turn: ApplicationTurn,
+  earlierRepeats: number,
   nodes: readonly NodeId[],
   random: Random,
-): Load {
-  const turnRate = turn.rate && Math.round(logBetween(random.fork('rate'), turn.rate));
-  const clientSpace = withReliableRequests({ ...space, rate: space.rate ?? turnRate });
-  return turn.isFullSpeed === true
-    ? drawFullSpeedClients(clientSpace, { workload, nodes }, random.fork('clients'))
-    : drawClients(clientSpace, nodes, random.fork('clients'), WEIGHTS.clients.application);
-}
-
-/** The faults from which the run chooses: the search's regular faults, and now and then a rare fault type. */
-function drawParts(
-  { parts, rareParts = [] }: SearchSpace,
-  { turn, earlierRepeatedTurns }: Position,
-  random: Random,
-): readonly NemesisPart[] {
+): Pick<Scenario, 'faults' | 'timeLimitMs'> {
   // Here, all rare fault types together get the chance that the swarm (swarm.ts) gives to each of them.
   const rareChance = WEIGHTS.faults.rare.chanceEach / rareParts.length;
-  const available = [...parts, ...rareParts.filter(() => random.chance(rareChance))];
-  return turn.faults === 'repeated' ? pickRepeatedKind(available, earlierRepeatedTurns) : available;
+  const available = [...regularParts, ...rareParts.filter(() => random.chance(rareChance))];
+  const selected = filterKinds(available, turn.faults);
+  // The search may lack the turn's faults, for example because the user has named others. The run then uses those.
+  const fallsBack = selected.length === 0;
+  const repeats = turn.repeatsOneKind === true && !fallsBack;
+  let parts = fallsBack ? available : selected;
+  if (repeats) parts = [pickRepeatedKind(selected, earlierRepeats)];
+
+  // A leak needs all the time that there is.
+  const isShort = !repeats && hasLongFaults(available) && !hasLongFaults(parts);
+  const defaultMs = Math.round(fixed.timeLimitMs * (isShort ? SHORT_RUN_SHARE : 1));
+  // The turn's own times leave no room for long faults, so a run that falls back on long faults ignores them.
+  const { timeLimitMs = defaultMs, faultFreeShare = 0 } = fallsBack && hasLongFaults(parts) ? {} : turn;
+  const limitMs = Math.min(fixed.timeLimitMs, timeLimitMs);
+  const intervalMs = logBetween(random, turn.intervalMs ?? DEFAULT_INTERVAL_MS);
+  const times = { startMs: Math.floor(limitMs * faultFreeShare), limitMs, intervalMs };
+  const generate = hasDevices ? generateDeviceStretches : generateStretches;
+  return { faults: generate(parts, nodes, random, times), timeLimitMs: limitMs };
 }
 
-/** The single kind of fault that this turn repeats. Returns all parts if none of them breaks connections. */
-function pickRepeatedKind(parts: readonly NemesisPart[], earlierTurns: number): readonly NemesisPart[] {
+function hasLongFaults(parts: readonly NemesisPart[]): boolean {
+  return parts.some(({ family }) => family.lastsMs !== undefined);
+}
+
+/** The single kind of fault that a turn repeats, after this many such turns. */
+function pickRepeatedKind(parts: readonly NemesisPart[], earlierRepeats: number): NemesisPart {
   // Kinds that `BREAKING_KINDS` does not list come last.
   const rank = ({ kinds: [kind] }: NemesisPart): number => {
     const index = BREAKING_KINDS.findIndex((listed) => listed === splitKind(kind).kind);
     return index < 0 ? BREAKING_KINDS.length : index;
   };
-  const singleKinds = selectFaults(parts, 'repeated')
+  const singleKinds = parts
     .flatMap(({ family, kinds }) => kinds.map((kind) => ({ family, kinds: [kind] })))
     .toSorted((a, b) => rank(a) - rank(b));
-  return singleKinds.length === 0 ? parts : [singleKinds[earlierTurns % singleKinds.length]];
+  return singleKinds[earlierRepeats % singleKinds.length];
 }
 
 /**
@@ -161,7 +136,8 @@ function pickRepeatedKind(parts: readonly NemesisPart[], earlierTurns: number): 
  */
 function drawStartTrouble(
   { parts, isPartlyClaimed }: SearchSpace,
-  { turn: { start }, earlierBrokenStarts }: Position,
+  { start }: ApplicationTurn,
+  earlierBrokenStarts: number,
   random: Random,
 ): StartTrouble | undefined {
   if (start === undefined || isPartlyClaimed === true) return undefined;

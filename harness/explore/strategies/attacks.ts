@@ -1,11 +1,11 @@
 /**
  * Plans *attacks* on the leader, which make sure that a test has seen a failover. An attack is an ordinary partition,
- * pause, kill or power loss that is held until another node has taken over (run/faults/pace.ts). So claims, reports and
+ * pause, kill or power loss that is held until another node has taken over (run/drive/loop/holds.ts). So claims, reports and
  * shrinking treat it like any other fault. The clock of the schedule stops during that wait, which is why the planned
  * times here can be so short.
  *
- * Tests (plan/test.ts) and simulated searches (failovers.ts) begin with the *first attacks* of this file, because they
- * need a failover to pass (requirements.ts). A search on real clusters attacks in steps instead (draw-real-steps.ts).
+ * Tests (plan/test.ts) and simulated searches (swarm.ts) begin with the *first attacks* of this file, because they
+ * need a failover to pass (requirements.ts). A search on real clusters attacks in steps instead (draw-steps.ts).
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -45,12 +45,16 @@ export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest)
 }
 
 /**
- * One attack on the leader, or one for each node if the leader may stay unknown. There are no faults if the leader
+ * One attack on the leader, or one for each node if the leader may stay unknown. Undefined if the leader
  * cannot be attacked. The time is divided into equal slots: rest, attack, rest, attack, and so on, ending with a rest.
  */
-export function planFirstAttacks(request: AttackRequest, limitMs: number, random: Random): Attacks {
+export function planFirstAttacks(
+  request: AttackRequest,
+  limitMs: number,
+  random: Random,
+): Attacks | undefined {
   const part = listAttackParts(request).at(0);
-  if (part === undefined) return { faults: [], endMs: 0 };
+  if (part === undefined) return undefined;
   const knowsLeader = request.namesLeader === true;
   const attackCount = knowsLeader ? 1 : request.nodes.length;
   const slotCount = 2 * attackCount + 1;
@@ -71,22 +75,6 @@ export function planFirstAttacks(request: AttackRequest, limitMs: number, random
     };
   });
   return { faults, endMs: slotCount * slotMs };
-}
-
-/** A schedule of the attacks and then the later faults. The later faults are postponed, and cut off at `limitMs`. */
-export function appendAfterAttacks(
-  attacks: Attacks,
-  laterFaults: readonly ScheduledFault[],
-  limitMs: number,
-): ScheduledFault[] {
-  const postponed = laterFaults
-    .map((fault) => ({
-      ...fault,
-      start: fault.start + attacks.endMs,
-      end: Math.min(limitMs, fault.end + attacks.endMs),
-    }))
-    .filter(({ start }) => start < limitMs);
-  return [...attacks.faults, ...postponed].map((fault, id) => ({ ...fault, id }));
 }
 
 /** Whether the schedule has an attack like those of `planFirstAttacks`. */

@@ -13,6 +13,9 @@ import type { Random } from '../../base/random.ts';
 /** Groups of nodes. A node reaches only the nodes of its own group. */
 export type Partition = readonly (readonly NodeId[])[];
 
+/** One case of a goal: sets of nodes, of which no two may have nodes in the same group. */
+type Separation = readonly (readonly NodeId[])[];
+
 /** The goals, named as in the paper. */
 export const GOALS = [
   // Any two nodes are in different groups.
@@ -21,19 +24,11 @@ export const GOALS = [
   '3-splitting',
   // Any node is apart from any two other nodes.
   '1,2-separation',
-  // Any largest minority is a group by itself.
+  // Any largest minority is apart from all other nodes.
   'minority-isolation',
 ] as const;
 
 export type Goal = (typeof GOALS)[number];
-
-/** One case of a goal. */
-interface Separation {
-  /** No group may have nodes from two of these sets. */
-  readonly sets: readonly (readonly NodeId[])[];
-  /** Whether the first set must also be exactly one group. */
-  readonly isFirstSetAlone: boolean;
-}
 
 /** The number of random partitions from which the best is chosen. More would give smaller sets, and take longer. */
 const CANDIDATE_COUNT = 8;
@@ -75,47 +70,28 @@ export function formatPartition(partition: Partition): string {
   return partition.map((group) => group.join('-')).join('/');
 }
 
-function covers(partition: Partition, { sets, isFirstSetAlone }: Separation): boolean {
-  // A group that has nodes from two sets appears twice in this list.
-  const touchedGroups = sets.flatMap((set) =>
-    partition.filter((group) => group.some((node) => set.includes(node))),
-  );
-  if (new Set(touchedGroups).size < touchedGroups.length) return false;
-  if (!isFirstSetAlone) return true;
-  const [firstSet] = sets;
-  return partition.some(
-    (group) => group.length === firstSet.length && group.every((node) => firstSet.includes(node)),
+function covers(partition: Partition, separation: Separation): boolean {
+  return partition.every(
+    (group) => separation.filter((set) => set.some((node) => group.includes(node))).length <= 1,
   );
 }
 
 /** The separations that make up the goal, in random order. */
 function listSeparations(goal: Goal, nodes: readonly NodeId[], random: Random): Separation[] {
   const subsetsOfSize = (size: number): NodeId[][] => sampleSubsets(nodes, size, random);
-  const separateAll = (subset: readonly NodeId[]): Separation => ({
-    sets: subset.map((node) => [node]),
-    isFirstSetAlone: false,
-  });
-  const separateEachFromItsPeers = (subset: readonly NodeId[]): Separation[] =>
-    subset.map((node) => ({
-      sets: [[node], subset.filter((peer) => peer !== node)],
-      isFirstSetAlone: false,
-    }));
   switch (goal) {
     case '2-splitting':
-      return subsetsOfSize(2).map(separateAll);
+      return subsetsOfSize(2).map(([a, b]) => [[a], [b]]);
     case '3-splitting':
-      return subsetsOfSize(3).map(separateAll);
+      return subsetsOfSize(3).map(([a, b, c]) => [[a], [b], [c]]);
     case '1,2-separation':
-      return subsetsOfSize(3).flatMap(separateEachFromItsPeers);
+      return subsetsOfSize(3).flatMap((subset) => subset.map((node) => buildPartition([[node]], subset)));
     case 'minority-isolation':
-      return subsetsOfSize(countLargestMinority(nodes)).map((set) => ({
-        sets: [set],
-        isFirstSetAlone: true,
-      }));
+      return subsetsOfSize(countLargestMinority(nodes)).map((minority) => buildPartition([minority], nodes));
   }
 }
 
-function countLargestMinority(nodes: readonly NodeId[]): number {
+export function countLargestMinority(nodes: readonly NodeId[]): number {
   return Math.ceil(nodes.length / 2) - 1;
 }
 
@@ -133,7 +109,7 @@ function drawPartition(goal: Goal, nodes: readonly NodeId[], random: Random): Pa
 }
 
 /** A partition that covers this separation: each set is a group, and the remaining nodes are another group. */
-function buildPartition({ sets }: Separation, nodes: readonly NodeId[]): Partition {
+function buildPartition(sets: Separation, nodes: readonly NodeId[]): Partition {
   const remainingNodes = nodes.filter((node) => !sets.flat().includes(node));
   return [...sets, remainingNodes].filter((group) => group.length > 0);
 }

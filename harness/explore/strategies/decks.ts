@@ -1,23 +1,13 @@
 /**
  * The *decks* of the runs in steps on real clusters. Each step of such a run has one fault, and a deck lists these
- * faults, with one *card* for each step. draw-real-steps.ts plays the cards in the listed order, and then shuffles them
+ * faults, with one *card* for each step. draw-steps.ts plays the cards in the listed order, and then shuffles them
  * until the run is long enough. plan-round.ts decides which run gets which deck.
  */
 import type { StepSettings } from '../../store/step-settings.ts';
+import type { CARDS } from './step-faults.ts';
 
-/** These cards take the leader away by the fault type of that name, until another node has taken over. */
-const ATTACK_CARDS = ['partition', 'pause', 'kill', 'power'] as const;
-export type AttackCard = (typeof ATTACK_CARDS)[number];
-
-export type Card =
-  | AttackCard
-  /** Pauses a majority of the nodes, without the leader. */
-  | 'pause-majority'
-  /** These two cards restart all nodes at once. */
-  | 'kill-all'
-  | 'power-all'
-  /** Goes through all fault types of the run, with another type each time that it is played. */
-  | 'any';
+/** The card `any` goes through all fault types of the run, with another type each time that it is played. */
+export type Card = keyof typeof CARDS | 'any';
 
 export type DeckName = 'opening' | 'long' | 'mixed' | 'lagging' | 'damaging';
 
@@ -25,24 +15,19 @@ export interface Deck {
   readonly cards: readonly Card[];
   /** Whether the run tries every fault type that its cards have missed, even if that outlasts its time limit. */
   readonly triesEveryFamily?: boolean;
-  /** The number of steps that the run takes even if it outlasts its time limit. Default: `DECK_DEFAULTS.stepsMin`. */
-  readonly stepsMin?: number;
-  /** The duration of the faults of the card `any`. Default: `DECK_DEFAULTS.faultMs`, or more for a slow fault type. */
+  /** The duration of the faults of the card `any`. Default: `REAL_FAULT_MS`, or more for a slow fault type. */
   readonly anyFaultMs?: number;
   /** The run's length as a multiple of the search's time limit, unless the user has set that limit. Default: 1. */
   readonly timeLimitFactor?: number;
   /** Replaces some settings of the steps. store/step-settings.ts explains the fields. */
-  readonly settings?: Partial<Pick<StepSettings, 'isSteady' | 'bulkShare' | 'longStep'>>;
+  readonly settings?: Partial<StepSettings>;
 }
 
-export const DECK_DEFAULTS = {
-  /** A run takes a few steps even if its failovers are very slow. */
-  stepsMin: 3,
-  /** The least duration of the faults of the cards `any` and `pause-majority`. */
-  faultMs: 1000,
-  /** Most steps poll the nodes all through the election, and some write for seconds. */
-  settings: { burstShare: 0.7, bulkShare: 0.3 },
-} as const;
+/**
+ * The settings of all steps on real nodes. A run takes a few steps even if its failovers are very slow. Most steps poll
+ * the nodes all through the election, and some write for seconds.
+ */
+export const DECK_DEFAULTS = { stepsMin: 3, burstShare: 0.7, bulkShare: 0.3 } as const;
 
 /** These cards restart no node, because a restart would clear a wrong state in its memory. */
 const NO_RESTART_CARDS = ['partition', 'pause', 'partition', 'pause', 'pause', 'pause-majority'] as const;
@@ -61,9 +46,5 @@ export const DECKS: Readonly<Record<DeckName, Deck>> = {
   lagging: { cards: ['partition', 'pause', 'partition'], settings: { isSteady: true, longStep: 0 } },
   // For faults that damage files. Each step damages another file, and only a few files hold the clients' data, so there
   // are many steps. All keys are read back after each damage, because the next damage may make the node repair them.
-  damaging: { cards: ['any'], stepsMin: 8, anyFaultMs: 0, settings: { bulkShare: 1 } },
+  damaging: { cards: ['any'], anyFaultMs: 0, settings: { stepsMin: 8, bulkShare: 1 } },
 };
-
-export function isAttackCard(card: Card): card is AttackCard {
-  return ATTACK_CARDS.some((attack) => attack === card);
-}

@@ -1,117 +1,78 @@
 /**
- * Picks the clients of one run of a search, for all strategies (strategy.ts): their number, their rate in operations
- * per second, and their *habits*. A habit is an unusual behaviour, such as working in bursts (draw-habits.ts).
- * A number or a rate that the user has given always takes precedence.
+ * Picks the clients of one run of a search: their number, their rate in operations per second, and their *habits*. A
+ * habit is an unusual behaviour, such as working in bursts (history/habits.ts). Many runs lack any given habit, so that
+ * it hides no bug that needs the opposite. A number or a rate that the user has given always takes precedence.
  *
  * In the simulator the mean rate stays low, because every operation costs CPU time. Bursts move the same operations
  * closer together. A real server costs time whether it works or not, so its clients mostly run at full speed.
  */
 import { defined } from '../../base/json.ts';
-import { type Random, type LogRange, logBetween } from '../../base/random.ts';
-import type { NodeId } from '../../node/program.ts';
+import { type LogRange, type Random, logBetween } from '../../base/random.ts';
+import type { Habits } from '../../history/habits.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { drawHabits } from './draw-habits.ts';
-import type { Stretch } from './schedule-stretches.ts';
-import type { Conditions, SearchSpace } from './strategy.ts';
-import { WEIGHTS } from './weights.ts';
+import { roundShare } from './draw-settings.ts';
+import type { SearchSpace } from './strategy.ts';
+import { type ClientWeights, WEIGHTS } from './weights.ts';
 
-/** The clients of a scenario. Without `rate`, they work as fast as they can. */
-type Clients = Pick<Scenario, 'concurrency' | 'rate' | 'habits'>;
+/** The least rate of one client. A slower client would lose every lease between two of its operations. */
+const RATE_EACH_MIN = 2;
+/** At full speed, a workload that limits its rate gets this multiple. Its final operations grow with the work. */
+const FULL_SPEED_FACTOR = 10;
+/** With the habit `mixMs`, even a short run has this many periods, each with its own mix of operations. */
+const MIX_PERIODS_MIN = 4;
 
-interface ClientWeights {
-  /** The numbers of clients to pick from, the lowest first. */
-  readonly counts: readonly number[];
-  readonly rate: LogRange;
-}
+type Run = Pick<Scenario, 'workload' | 'nodes' | 'timeLimitMs'>;
+type HabitName = keyof typeof WEIGHTS.habits;
 
-type WorkloadAndNodes = Pick<Conditions, 'workload' | 'nodes'>;
-
-interface ServerRun extends WorkloadAndNodes {
-  /** The periods with faults. Empty for a run without faults. */
-  readonly stretches: readonly Stretch[];
-}
-
-/** Clients with a limited rate. Their number and their rate are picked so that no client is idle for long. */
+/** The number of clients and their rate are picked so that no client is idle for long. */
 export function drawClients(
   space: SearchSpace,
-  nodes: readonly NodeId[],
+  run: Run,
+  weights: ClientWeights,
   random: Random,
-  weights: ClientWeights = WEIGHTS.clients.standard,
-): Clients {
-  const { rateEachMin } = WEIGHTS.clients;
-  // The user's rate must keep each client busy, but the lowest number of clients is always allowed.
-  const countMax =
-    space.rate === undefined ? Infinity : Math.max(weights.counts[0], space.rate / rateEachMin);
+): Pick<Scenario, 'concurrency' | 'rate' | 'habits'> {
+  const countMax = Math.max(weights.counts[0], (space.rate ?? Infinity) / RATE_EACH_MIN);
   const counts = weights.counts.filter((count) => count <= countMax);
-  const concurrency = space.concurrency?.(nodes.length) ?? random.fork('concurrency').pick(counts);
-  // In the same way, a picked rate must suit the number of clients, as far as its range allows.
-  const { high } = weights.rate;
-  const low = Math.min(high, Math.max(weights.rate.low, rateEachMin * concurrency));
-  const rate = space.rate ?? Math.round(logBetween(random.fork('rate'), { low, high }));
-  const habits = drawHabits(space, nodes, random.fork('habits'));
-  const hasHabits = Object.keys(habits).length > 0;
-  return { concurrency, rate, ...(hasHabits && { habits: { untilMs: space.fixed.timeLimitMs, ...habits } }) };
+  const concurrency = space.concurrency?.(run.nodes.length) ?? random.pick(counts);
+  const drawRate = ({ low, high }: LogRange): number =>
+    Math.round(logBetween(random, { low: Math.min(high, Math.max(low, RATE_EACH_MIN * concurrency)), high }));
+  const workloadRate = space.rates?.[run.workload];
+  const fullSpeedRate = workloadRate && FULL_SPEED_FACTOR * workloadRate;
+  const rate = space.rate ?? (weights.rate === undefined ? fullSpeedRate : drawRate(weights.rate));
+
+  const values = drawHabitValues(space, run, random);
+  const picked = (weights.habits ?? (Object.keys(WEIGHTS.habits) as HabitName[]))
+    .filter((name) => values[name] !== undefined && random.chance(WEIGHTS.habits[name].chance))
+    .map((name) => [name, values[name]] as const);
+  const habits =
+    picked.length === 0 ? undefined : { untilMs: run.timeLimitMs, ...Object.fromEntries(picked) };
+  return { concurrency, ...defined({ rate, habits }) };
 }
 
-/**
- * Clients for a simulated run that attacks the leader or goes in steps. Such a run waits for operations to succeed
- * after each fault, so its clients get no habit that makes them rest, lose requests or neglect an operation.
- */
-export function drawFailoverClients(space: SearchSpace, nodes: readonly NodeId[], random: Random): Clients {
-  const { habits, ...clients } = drawClients(space, nodes, random, WEIGHTS.clients.failover);
-  const harmlessHabits = defined({ contention: habits?.contention, keyLife: habits?.keyLife });
-  return { ...clients, habits: { untilMs: space.fixed.timeLimitMs, ...harmlessHabits } };
-}
-
-/** Clients for a real server whose faults follow a schedule. They usually work at full speed. */
-export function drawServerClients(space: SearchSpace, run: ServerRun, random: Random): Clients {
-  const { nodes, stretches } = run;
-  const hasLongFault = nodes.length > 1 && stretches.some(({ isLong }) => isLong);
-  // Without load, a run with no faults tests little, and no node falls far behind in a long fault.
-  const needsLoad = hasLongFault || stretches.length === 0;
-  const isFullSpeed = needsLoad || random.fork('speed').chance(WEIGHTS.clients.server.fullSpeedChance);
-  if (space.rate !== undefined || !isFullSpeed) return drawClients(space, nodes, random);
-  return drawUnlimitedClients(space, { ...run, hasLongFault }, random);
-}
-
-/**
- * Many clients at full speed for an application. A race inside one statement lasts microseconds, and no delay can
- * widen it. Only a large number of attempts hits it.
- */
-export function drawFullSpeedClients(space: SearchSpace, run: WorkloadAndNodes, random: Random): Clients {
-  const concurrency = space.concurrency ?? (() => WEIGHTS.clients.application.countAtFullSpeed);
-  const crowdedSpace = { ...space, concurrency };
-  if (space.rate !== undefined) return drawClients(crowdedSpace, run.nodes, random);
-  return drawUnlimitedClients(crowdedSpace, { ...run, hasLongFault: false }, random);
-}
-
-/** Clients for a run in steps on real nodes, where each node has its own clients (run/drive/steps/real/bursts.ts). */
-export function planRealStepClients(space: SearchSpace, { workload, nodes }: WorkloadAndNodes): Clients {
-  const { perNode, countMax } = WEIGHTS.clients.realSteps;
+/** A value for each habit that the search allows. */
+function drawHabitValues(space: SearchSpace, run: Run, random: Random): Pick<Habits, HabitName> {
+  const { contention, keyLife, mixMs, bursts, crowd, patienceMs, impatience } = WEIGHTS.habits;
+  const drawMs = (range: LogRange): number => Math.round(logBetween(random, range));
+  const mayDisturb = mayDisturbRequests(space);
+  const restMs = drawMs(bursts.restMs);
+  const isCrowdSlow = mayDisturb && random.chance(crowd.slowChance);
+  const share = roundShare(logBetween(random, impatience.abandonedShare));
   return {
-    concurrency: space.concurrency?.(nodes.length) ?? Math.min(countMax, perNode * nodes.length),
-    ...defined({ rate: space.rate ?? findFullSpeedRate(space, workload) }),
+    contention: random.pick(contention.factors),
+    keyLife: random.pick(keyLife.factors),
+    mixMs: Math.min(drawMs(mixMs.everyMs), Math.ceil(run.timeLimitMs / MIX_PERIODS_MIN)),
+    bursts: { workMs: Math.round(restMs * logBetween(random, bursts.workPerRest)), restMs },
+    crowd: { node: random.pick(run.nodes), slowMs: isCrowdSlow ? drawMs(crowd.slowMs) : 0 },
+    ...(space.allowsPatience && { patienceMs: patienceMs.timeoutMs }),
+    ...(mayDisturb && { impatience: { share, lateMs: drawMs(impatience.lateMs) } }),
   };
 }
 
-/** Clients that never rest. With a long fault, they are many, and keep the workload's own mix of operations. */
-function drawUnlimitedClients(
-  space: SearchSpace,
-  { workload, nodes, hasLongFault }: WorkloadAndNodes & { readonly hasLongFault: boolean },
-  random: Random,
-): Clients {
-  const { counts, countMinInLongFault } = WEIGHTS.clients.server;
-  const { bursts: _bursts, mixMs, ...habits } = drawHabits(space, nodes, random.fork('habits'));
-  const allowedCounts = hasLongFault ? counts.filter((count) => count >= countMinInLongFault) : counts;
-  return {
-    concurrency: space.concurrency?.(nodes.length) ?? random.fork('concurrency').pick(allowedCounts),
-    ...defined({ rate: findFullSpeedRate(space, workload) }),
-    habits: { untilMs: space.fixed.timeLimitMs, ...habits, ...(!hasLongFault && defined({ mixMs })) },
-  };
-}
-
-/** Undefined for no limit. A workload that limits its own rate keeps a limit even at full speed, but a higher one. */
-function findFullSpeedRate({ rates }: SearchSpace, workload: string): number | undefined {
-  const workloadRate = rates?.[workload];
-  return workloadRate === undefined ? undefined : WEIGHTS.clients.server.rateFactor * workloadRate;
+/**
+ * Lost and slow requests are faults, like those of the type `clients`. So the search must allow that type, and all
+ * claims must hold under it. The requests of an external system are disturbed only by scheduled faults.
+ */
+function mayDisturbRequests({ parts, isPartlyClaimed, isTimely, isExternal }: SearchSpace): boolean {
+  if (isTimely || isPartlyClaimed || isExternal) return false;
+  return parts.some(({ family }) => family.name === 'clients');
 }

@@ -11,10 +11,9 @@ import { type Random, logBetween } from '../../base/random.ts';
 import { type FaultFamily, requiredAbilities } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
-import { type ScheduledFault, generateSchedule } from '../../run/script/schedule.ts';
+import { type ScheduledFault, generateSchedule, numberFaults } from '../../run/script/schedule.ts';
 import { GOALS, drawCoveringPartitions, formatPartition } from './covering.ts';
-import { mergeFaults, pickPartnerIndex } from './scenario-helpers.ts';
-import type { SearchSpace } from './strategy.ts';
+import { type SearchSpace, pickPartnerIndex } from './strategy.ts';
 import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** A fault that lasts for the whole run gets the time limit divided by this as its interval, so it begins early. */
@@ -23,12 +22,6 @@ const EARLY_START_DIVISOR = 10;
 export const INTERVAL_PER_FAULT_DURATION = 2;
 /** A partition that is given by its sides, and not by the name of a kind. */
 const EXAMPLE_SIDES = 'n1/n2';
-
-/** The workload and the families of a focus run. */
-interface Focus {
-  readonly workload: string;
-  readonly parts: NemesisPart[];
-}
 
 /** Whether this seed is reserved for a *focus run*, which tests one workload with one family and little else. */
 export function isFocusSeed(seed: number): boolean {
@@ -43,7 +36,7 @@ export function drawFocus(
   { workloads, parts }: SearchSpace,
   seed: number,
   random: Random,
-): Focus | undefined {
+): { workload: string; parts: NemesisPart[] } | undefined {
   const { focus, unweighted } = WEIGHTS.faults;
   if (!isFocusSeed(seed) || parts.length <= unweighted.fewMax) return undefined;
   const focusNumber = Math.abs(seed) / focus.everyRuns;
@@ -117,36 +110,38 @@ export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Ran
       : Math.min(unweighted.chanceMax, random.pick(unweighted.meanCounts) / unweightedCount);
   // A rare family keeps some of the target's claims from being tested, so few runs get any.
   const rareChance = Math.min(rare.chanceEach, rare.chanceSumMax / rareParts.length);
-  const isPicked = (family: FaultFamily, chance: number): boolean => random.fork(family.name).chance(chance);
   return [
     ...parts.filter(({ family }) =>
-      isPicked(family, Math.max(baseChance, getFamilyWeights(family).searchShare ?? 0)),
+      random.chance(Math.max(baseChance, getFamilyWeights(family).searchShare ?? 0)),
     ),
-    ...rareParts.filter(({ family }) => isPicked(family, rareChance)),
+    ...rareParts.filter(() => random.chance(rareChance)),
   ];
 }
 
-/** A schedule that mixes these families. Each family gets a random subset of its kinds, and its own interval. */
+/**
+ * A schedule that mixes these families. Each family gets a random subset of its kinds, and its own interval. Each fault
+ * keeps its duration if it is injected late.
+ */
 export function drawSchedule(
   parts: readonly NemesisPart[],
-  { fixed, intervalMsMax }: SearchSpace,
+  { fixed: { timeLimitMs: limitMs }, isExternal }: SearchSpace,
   nodes: readonly NodeId[],
-  scheduleRandom: Random,
+  random: Random,
 ): ScheduledFault[] {
-  const { kindChance, coveringChance, intervalMs: defaultRange } = WEIGHTS.faults;
+  const { kindChance, coveringChance, intervalMs: range, shortServerRun } = WEIGHTS.faults;
+  // The faults of a server's short run come faster, to fit into it.
+  const high = isExternal && limitMs <= shortServerRun.timeLimitMs ? limitMs / 2 : range.high;
   const drawFamilyFaults = (part: NemesisPart): ScheduledFault[] => {
     const { family } = part;
-    const random = scheduleRandom.fork(`${family.name}/schedule`);
     const pickedKinds = part.kinds.filter(() => random.chance(kindChance));
     const kinds = pickedKinds.length === 0 ? [random.pick(part.kinds)] : pickedKinds;
-    const low = getFamilyWeights(family).intervalMsMin ?? defaultRange.low;
-    const intervalMs = logBetween(random, { low, high: Math.max(low, intervalMsMax ?? defaultRange.high) });
-    const times = { limitMs: fixed.timeLimitMs, intervalMs };
-    const faults = generateSchedule([{ ...part, kinds }], nodes, random, times);
+    const low = getFamilyWeights(family).intervalMsMin ?? range.low;
+    const intervalMs = logBetween(random, { low, high: Math.max(low, high) });
+    const faults = generateSchedule([{ family, kinds }], nodes, random, { limitMs, intervalMs });
     const shouldCover = allowsAnyPartition(part) && random.chance(coveringChance);
     return shouldCover ? withCoveringPartitions(faults, family, nodes, random) : faults;
   };
-  return mergeFaults(parts.flatMap(drawFamilyFaults));
+  return numberFaults(parts.flatMap(drawFamilyFaults).map((fault) => ({ ...fault, keepsLength: true })));
 }
 
 /** Whether the family cuts links along any sides that it is given, and the search may use all of its kinds. */

@@ -15,43 +15,39 @@ const TYPE_SEEDS = 1000;
 const SHARE_DIGITS = 2;
 
 /** The settings for node programs and servers. A target that needs timely messages only gets slow disks. */
-export function drawClusterSettings({ isTimely, fixed }: SearchSpace, random: Random): Partial<SimSettings> {
+export function drawClusterSettings(
+  { isTimely, isExternal, fixed }: SearchSpace,
+  random: Random,
+): Partial<SimSettings> {
   const { degradeChance, syncMs, loss, duplicates } = WEIGHTS.simulator;
-  const networkRandom = random.fork('network');
-  const diskRandom = random.fork('disks');
-  const slowDisks = diskRandom.chance(degradeChance)
-    ? { syncMs: { exponential: { least: syncMs.least, mean: diskRandom.between(...syncMs.mean) } } }
+  const slowDisks = random.chance(degradeChance)
+    ? { syncMs: { exponential: { least: syncMs.least, mean: random.between(...syncMs.mean) } } }
     : {};
   if (isTimely === true) return slowDisks;
-  const late = drawLateRules(fixed.timeLimitMs, random.fork('late'));
+  // A server's messages are plain bytes, so no rule can delay them by type.
+  const late = isExternal ? [] : drawLateRules(fixed.timeLimitMs, random);
   return {
-    ...(networkRandom.chance(degradeChance) && { latencyMs: drawLatency(networkRandom) }),
-    ...(networkRandom.chance(degradeChance) && { loss: logBetween(networkRandom, loss) }),
-    ...(networkRandom.chance(degradeChance) && { duplicates: logBetween(networkRandom, duplicates) }),
+    ...(random.chance(degradeChance) && { latencyMs: drawLatency(random) }),
+    ...(random.chance(degradeChance) && { loss: logBetween(random, loss) }),
+    ...(random.chance(degradeChance) && { duplicates: logBetween(random, duplicates) }),
     ...slowDisks,
     ...(late.length > 0 && { late }),
   };
 }
 
 /** The settings for the network between an application's instances and their databases or servers. */
-export function drawApplicationNetwork(
-  { hasDevices }: SearchSpace,
-  searchRandom: Random,
-): Partial<SimSettings> {
+export function drawApplicationNetwork({ hasDevices }: SearchSpace, random: Random): Partial<SimSettings> {
   const { degradeChance, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;
   const { least, mean } = hasDevices ? deviceLatencyMs : applicationLatencyMs;
-  const random = searchRandom.fork('settings');
+  const latencyMs = { exponential: { least, mean: logBetween(random, mean) } };
   return {
-    ...(random.chance(degradeChance) && {
-      latencyMs: { exponential: { least, mean: logBetween(random, mean) } },
-    }),
-    ...drawTcpSegments(searchRandom, segments.applicationChance),
+    ...(random.chance(degradeChance) && { latencyMs }),
+    ...drawTcpSegments(random, segments.applicationChance),
   };
 }
 
 /** With this chance, some TCP writes arrive in pieces. With the same chance, some arrive together with others. */
-export function drawTcpSegments(searchRandom: Random, chance: number): Partial<SimSettings> {
-  const random = searchRandom.fork('segments');
+export function drawTcpSegments(random: Random, chance: number): Partial<SimSettings> {
   const drawWriteShare = (): number => roundShare(logBetween(random, WEIGHTS.simulator.segments.share));
   return {
     ...(random.chance(chance) && { splits: drawWriteShare() }),

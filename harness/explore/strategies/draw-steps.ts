@@ -1,121 +1,158 @@
 /**
- * Picks the faults of a simulated run in steps, for the swarm strategy (failovers.ts). A *step* is a fault, a wait
- * until some node serves, and a few operations that would show damage.
+ * Picks the faults of a run in steps, from those in step-faults.ts. A *step* is a fault, a wait until some node serves,
+ * and operations that would show damage. The result is an ordinary schedule, in which the faults with the same `start`
+ * are one step (run/script/compile.ts).
  *
- * Each step has one *main fault*, which hits one node, the victim. It may also have *extra faults*, such as a restart.
- * step-faults.ts lists both. Each extra fault is added by its own chance, so a new extra fault makes no other fault
+ * A simulated step has a main fault, and each extra fault by its own chance, so a new extra fault makes no other fault
  * rarer. A run picks these chances once, and most of them are 0, because a fault that is always there hides the bugs
  * that show only without it.
  *
- * The result is an ordinary schedule, which run/drive/steps/faults.ts reads in its own way: faults with the same
- * `start` are one step, and the cluster's first node is a placeholder for the node that has just served.
+ * A minute holds about twenty real steps, which is too few to leave their faults to chance. So such a run plays the
+ * cards of a *deck* (decks.ts) in order, and then shuffles the deck until the time limit is filled.
  */
-import type { LogRange, Random } from '../../base/random.ts';
+import { defined } from '../../base/json.ts';
+import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
-import type { ScheduledFault } from '../../run/script/schedule.ts';
-import type { StepSettings } from '../../store/step-settings.ts';
-import { type PlanningContext, type StepFault, planIfAllowed } from './fault-requests.ts';
 import {
+  type ScheduledFault,
+  createDealer,
+  createFaultDealer,
+  numberFaults,
+} from '../../run/script/schedule.ts';
+import type { StepSettings } from '../../store/step-settings.ts';
+import { countLargestMinority } from './covering.ts';
+import { type Card, DECKS, DECK_DEFAULTS, type DeckName } from './decks.ts';
+import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
+import {
+  CARDS,
   EXTRA_FAULTS,
   type ExtraFault,
   MAIN_FAULTS,
-  type MainFault,
-  type StepContext,
+  REAL_FAULT_MS,
+  type Step,
+  type StepFault,
 } from './step-faults.ts';
-import { WEIGHTS } from './weights.ts';
+import type { SearchSpace } from './strategy.ts';
+import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** The seed for the choices of the loop that takes the steps is below this bound. */
 const LOOP_SEED_BOUND = 2 ** 30;
 
-/** What all steps of a run share. */
-interface RunContext extends PlanningContext {
-  /** The range for the delays of links. */
-  readonly delayMs: LogRange;
-}
-
-/** The faults from which each step of a run picks. */
-interface Repertoire {
-  readonly mainFaults: readonly MainFault[];
-  /** The number of steps for which each main fault lasts. */
-  readonly mainFaultSteps: number;
-  readonly extraFaults: readonly { readonly name: ExtraFault; readonly chance: number }[];
-}
-
-/** The schedule of a run in steps that fills `limitMs`. Empty if the search allows none of the main faults. */
-export function drawStepFaults(
-  parts: readonly NemesisPart[],
+/** Fills the search's time limit. Undefined if the search allows none of the main faults. */
+export function drawSimulatedSteps(
+  space: SearchSpace,
   nodes: readonly NodeId[],
-  limitMs: number,
   random: Random,
-): ScheduledFault[] {
-  const run = { parts, nodes, random, delayMs: random.pick(WEIGHTS.steps.delayMs) };
-  const repertoire = drawRepertoire(run);
-  if (repertoire === undefined) return [];
-  const faults: ScheduledFault[] = [];
-  for (let start = 0; start < limitMs; start += WEIGHTS.steps.stepMs)
-    for (const fault of drawStep(run, repertoire))
-      faults.push({ id: faults.length, start, ...planHealing(fault, start), plan: fault.plan });
-  return faults;
-}
-
-/** Undefined if the search allows none of the main faults. */
-function drawRepertoire(run: RunContext): Repertoire | undefined {
-  const { nodes, random } = run;
-  // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
-  const largestMinority = Math.ceil(nodes.length / 2) - 1;
-  const mainFaultSteps = 1 + random.int(largestMinority);
+): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
+  const { mainFaults, extraChances, servingNodeChance, stepMs } = WEIGHTS.steps;
+  const aimAt = createAimer(space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
-  const isAllowed = (name: MainFault): boolean => {
-    const sampleStep = drawVictim(run);
-    return planIfAllowed(sampleStep, MAIN_FAULTS[name](sampleStep)).length > 0;
-  };
-  const allowedLists = WEIGHTS.steps.mainFaults
-    .map((names) => names.filter(isAllowed))
+  const allowedLists = mainFaults
+    .map((names) => names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0))
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
-  const mainFaults = random.pick(allowedLists);
-  const extraFaults = (Object.keys(EXTRA_FAULTS) as ExtraFault[]).map((name) => ({
-    name,
-    chance: random.pick<number>(WEIGHTS.steps.extraChances[name]),
+  const mainNames = random.pick(allowedLists);
+  // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
+  const lastsSteps = 1 + random.int(countLargestMinority(nodes));
+  const extras = (Object.keys(EXTRA_FAULTS) as ExtraFault[]).map((name) => ({
+    planFaults: EXTRA_FAULTS[name],
+    chance: random.pick<number>(extraChances[name]),
   }));
-  return { mainFaults, mainFaultSteps, extraFaults };
+  const steps = Array.from({ length: Math.ceil(space.fixed.timeLimitMs / stepMs) }, () => {
+    const step = aimAt(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
+    const [main] = MAIN_FAULTS[random.pick(mainNames)](step);
+    const added = extras.flatMap(({ planFaults, chance }) => (random.chance(chance) ? planFaults(step) : []));
+    return [{ ...main, lastsSteps }, ...added];
+  });
+  return { faults: scheduleSteps(steps), steps: drawStepSettings(space, random) };
 }
 
-/** The faults of one step, in the order of their injection. */
-function drawStep(run: RunContext, { mainFaults, mainFaultSteps, extraFaults }: Repertoire): StepFault[] {
-  const { random } = run;
-  const step = drawVictim(run);
-  const extras = extraFaults.flatMap(({ name, chance }) =>
-    random.chance(chance) ? EXTRA_FAULTS[name](step) : [],
-  );
-  const mainRequest = MAIN_FAULTS[random.pick(mainFaults)](step);
-  return [...planIfAllowed(step, mainRequest, { lastsSteps: mainFaultSteps }), ...extras];
+export interface DeckRequest {
+  readonly deck: DeckName;
+  /** The fault types that can take the leader away, each with its allowed kinds. */
+  readonly attacks: readonly NemesisPart[];
+  /** The fault types that the card `any` goes through. */
+  readonly parts: readonly NemesisPart[];
 }
 
-function drawVictim(run: RunContext): StepContext {
-  const { nodes, random } = run;
-  const [servingNode, ...otherNodes] = nodes;
-  const victim = random.chance(WEIGHTS.steps.servingNodeChance) ? servingNode : random.pick(otherNodes);
-  return { ...run, victim, peers: random.shuffle(nodes.filter((node) => node !== victim)) };
+export function drawRealSteps(
+  space: SearchSpace,
+  { deck: name, attacks, parts }: DeckRequest,
+  nodes: readonly NodeId[],
+  random: Random,
+): Required<Pick<Scenario, 'faults' | 'steps' | 'timeLimitMs'>> {
+  const { cards, triesEveryFamily, anyFaultMs, timeLimitFactor = 1, settings } = DECKS[name];
+  const timeLimitMs = (space.allowsLongRuns ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
+  const aimAt = createAimer(attacks, nodes, random);
+  const turns = parts.map((part) => createTurns(part, nodes, random.fork(part.family.name)));
+  const dealTurn = createDealer(turns, random);
+  const play = (card: Card): StepFault[] => {
+    if (card !== 'any') return CARDS[card](aimAt(nodes[0]));
+    return turns.length === 0 ? [] : [{ ...dealTurn()(), ...defined({ lastsMs: anyFaultMs }) }];
+  };
+
+  const faults = cards.flatMap(play);
+  let stepsMin = settings?.stepsMin ?? DECK_DEFAULTS.stepsMin;
+  for (const [index, { family }] of triesEveryFamily ? parts.entries() : []) {
+    const firstStep = 1 + faults.findIndex(({ plan }) => plan.family === family.name);
+    if (firstStep === 0) faults.push(turns[index]());
+    stepsMin = Math.max(stepsMin, firstStep || faults.length);
+  }
+  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
+  const lacksAttacks = (): boolean =>
+    attacks.length > 0 && faults.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
+  const dealCard = createDealer(cards, random);
+  while (faults.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks())
+    faults.push(...play(dealCard()));
+  return {
+    faults: scheduleSteps(faults.map((fault) => [fault])),
+    steps: { ...drawStepSettings(space, random), ...DECK_DEFAULTS, ...settings, stepsMin },
+    timeLimitMs,
+  };
+}
+
+/** Returns a function that begins the planning of a step with this victim. */
+function createAimer(
+  parts: readonly NemesisPart[],
+  nodes: readonly NodeId[],
+  random: Random,
+): (victim: NodeId) => Step {
+  const run = { parts, nodes, random, delayMs: random.pick(WEIGHTS.steps.delayMs) };
+  return (victim) => ({ ...run, victim, peers: random.shuffle(nodes.filter((node) => node !== victim)) });
+}
+
+/** Returns a function that plans the next fault of this type, for a step of its own. */
+function createTurns(part: NemesisPart, nodes: readonly NodeId[], random: Random): () => StepFault {
+  const deal = createFaultDealer([part], nodes, random);
+  // A fault type that needs time to have an effect lasts as long as it would in a schedule.
+  const { intervalMsMin = 0 } = getFamilyWeights(part.family);
+  const lastsMs = Math.max(REAL_FAULT_MS, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
+  return () => ({ plan: deal(), lastsMs, keepsNodes: true });
 }
 
 /** With `keepsLength`, the run heals a fault after its planned time. Otherwise it waits for the step at `end`. */
-function planHealing(
-  { lastsMs, lastsSteps = 1 }: StepFault,
-  start: number,
-): Pick<ScheduledFault, 'end' | 'keepsLength'> {
-  return lastsMs === undefined
-    ? { end: start + lastsSteps * WEIGHTS.steps.stepMs }
-    : { end: start + lastsMs, keepsLength: true };
+function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault[] {
+  const { stepMs } = WEIGHTS.steps;
+  const faults = steps.flatMap((step, index) =>
+    step.map(({ lastsMs, lastsSteps = 1, ...fault }) => ({
+      ...fault,
+      start: index * stepMs,
+      end: index * stepMs + (lastsMs ?? lastsSteps * stepMs),
+      ...(lastsMs !== undefined && { keepsLength: true }),
+    })),
+  );
+  return numberFaults(faults);
 }
 
 /** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
-export function drawStepSettings({ isSteady }: Pick<StepSettings, 'isSteady'>, random: Random): StepSettings {
+function drawStepSettings({ rate }: SearchSpace, random: Random): StepSettings {
   const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = WEIGHTS.steps.settings;
   return {
     seed: random.int(LOOP_SEED_BOUND),
-    isSteady,
+    // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
+    isSteady: rate !== undefined,
     dwell: random.pick(dwell),
     earlyShare: random.pick(earlyShare),
     overlapShare: random.pick(overlapShare),

@@ -1,11 +1,11 @@
 /**
  * Plans the *round* of a search on real clusters: the fixed list of runs that rounds.ts goes through. A *recipe* says
- * which faults a run has (recipes.ts), and each workload gets one run of every recipe. Nothing here is random.
+ * which nodes and faults a run has, and each workload gets one run of every recipe. Nothing here is random.
  *
  * A search may end after a few runs, so the recipes that find the most bugs come first. Each workload has, in order:
  *
  * 1. the *early* recipes, which are the most promising;
- * 2. one long run in *steps*, each of which is a fault, a wait for service and some operations;
+ * 2. one long run in steps (draw-steps.ts);
  * 3. a run without faults, unless the user has named the faults;
  * 4. the *middle* recipes, for the fault types that have had no run yet;
  * 5. one run for each rare fault type, under which the target makes only some of its claims;
@@ -15,132 +15,186 @@
  * periods with one fault type (*family*) each. A *part* is a family with the kinds of it that the search may use.
  */
 import { interleave } from '../../base/collections.ts';
-import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
-import {
-  type Recipe,
-  type RoundRequest,
-  canTakeSteps,
-  createCrashRecipe,
-  createListedRecipe,
-  createPlainRecipe,
-  createScheduledRecipe,
-  createStepsRecipe,
-  findParts,
-  suitsSteps,
-  withStepsIfDamaging,
-} from './recipes.ts';
+import { type FaultFamily, requiredAbilities, splitKind } from '../../cluster/fault.ts';
+import type { NodeId } from '../../node/program.ts';
+import { type NemesisPart, filterKinds } from '../../run/script/nemesis-spec.ts';
+import { ON_DEMAND_ABILITIES } from '../evaluate/sharing-rules.ts';
+import { listAttackParts } from './attacks.ts';
+import type { DeckName } from './decks.ts';
+import type { DeckRequest } from './draw-steps.ts';
 import { ROUND_WEIGHTS } from './round-weights.ts';
-import { filterKinds } from './scenario-helpers.ts';
-import type { Stretch } from './schedule-stretches.ts';
+import type { SearchSpace } from './strategy.ts';
 import { getFamilyWeights } from './weights.ts';
 
-export interface PlannedRun extends Recipe {
-  readonly workload: string;
+export interface RoundSpace extends SearchSpace {
+  readonly nodes: readonly NodeId[];
+  /** The nodes of the smallest cluster that the target allows. */
+  readonly fewestNodes: readonly NodeId[];
+  /** Returns the rare faults that test a claim of this workload. */
+  readonly listRare: (workload: string) => readonly NemesisPart[];
+  /** Whether faults can be aimed at the leader. If not, such faults hit any one node. */
+  readonly hasLeader: boolean;
+  /** Whether the user has named the faults with `--nemesis`. The round then has no run without faults. */
+  readonly isNamed: boolean;
 }
+
+export interface Stretch {
+  readonly part: NemesisPart;
+  /** The length as a share of the time limit. Default: `defaultLength` in round-weights.ts. */
+  readonly length?: number | undefined;
+  /** Whether a single fault fills the stretch. Otherwise the stretch has several short faults. */
+  readonly isLong?: boolean | undefined;
+}
+
+export interface Recipe {
+  readonly stretches: readonly Stretch[];
+  /** Present if the run has a smaller cluster than the other runs. */
+  readonly fewerNodes?: readonly NodeId[];
+  /** True if the seed may not add faults of other families. */
+  readonly isPlain?: boolean;
+  /** Present if the run goes in steps. Its `stretches` then only tell which families it has. */
+  readonly inSteps?: DeckRequest;
+}
+
+/** A stretch as round-weights.ts lists it. Without `kind`, it has all allowed kinds and the default length. */
+type ListedStretch = Omit<Stretch, 'part'> & { readonly family: string; readonly kind?: string };
 
 /** The recipes that all workloads share, grouped by their place in the round. */
 type SharedRecipes = Readonly<Record<'early' | 'long' | 'middle' | 'last', readonly Recipe[]>>;
 
 /** The runs of a round, in order. The workloads alternate. */
-export function planRound(request: RoundRequest): PlannedRun[] {
-  const { early, long, middle, last } = canTakeSteps(request)
-    ? planWithSteps(request)
-    : planWithoutSteps(request);
-  const faultless = createPlainRecipe([], request);
+export function planRound(space: RoundSpace): (Recipe & { readonly workload: string })[] {
+  const attacks = listAttackParts({ parts: [], ...space.attacks, nodes: space.nodes });
+  const { early, long, middle, last } =
+    attacks.length > 0 ? planWithSteps(space, attacks) : planWithoutSteps(space);
+  const faultless: Recipe = { stretches: [], isPlain: true };
   // The run without faults is never the first of several.
   const faultlessIndex = Math.max(1, early.length + long.length);
-  const runsByWorkload = request.workloads.map((workload, workloadIndex) => {
-    const rare = request.listRare(workload).map((part) => planRareFamily(part, request));
+  const runsByWorkload = space.workloads.map((workload, workloadIndex) => {
+    const rare = space.listRare(workload).map((part) => planRareFamily(part, space));
     // Each workload begins each group with another recipe, so that a short search has tried many recipes.
     const withFaults = [early, long, middle, rare, last].flatMap((group) => rotate(group, workloadIndex));
-    const needsFaultless = !request.isNamed || withFaults.length === 0;
+    const needsFaultless = !space.isNamed || withFaults.length === 0;
     const recipes = needsFaultless ? withFaults.toSpliced(faultlessIndex, 0, faultless) : withFaults;
-    return recipes.map((recipe): PlannedRun => ({ ...recipe, workload }));
+    return recipes.map((recipe) => ({ ...recipe, workload }));
   });
   return interleave(runsByWorkload);
 }
 
 /** Steps try most families. Scheduled runs are only for what steps cannot do. */
-function planWithSteps(request: RoundRequest): SharedRecipes {
-  const listed = ROUND_WEIGHTS.earlyRuns.map((run) => createListedRecipe(run, request));
+function planWithSteps(space: RoundSpace, attacks: readonly NemesisPart[]): SharedRecipes {
+  const inSteps = (deck: DeckName): Recipe => planSteps(deck, attacks, filterKinds(space.parts, suitsSteps));
   // Steps have the short faults already, so a scheduled run must add a smaller cluster or a longer stretch.
-  const addsToSteps = (recipe: Recipe): boolean =>
-    hasSmallerCluster(recipe, request) || recipe.stretches.some(({ length }) => length !== undefined);
-  const scheduled = [createCrashRecipe(request), ...listed].filter(hasFaults).filter(addsToSteps);
-
-  // A scheduled run is urgent if the first run in steps has not tried its main fault, or not on so small a cluster.
-  const isUrgent = (recipe: Recipe): boolean => {
-    const [{ part: mainPart }] = recipe.stretches;
-    return hasSmallerCluster(recipe, request) || !suitsSteps(mainPart, mainPart.kinds[0]);
-  };
-  const unsuitedToSteps = filterKinds(request.parts, (part, kind) => !suitsSteps(part, kind));
+  const planLonger = (listed: readonly ListedStretch[]): Recipe[] =>
+    planListed(listed, space).filter(({ stretches }) => stretches.some(({ length }) => length !== undefined));
+  const smallCrashes = planSmallCrashes(space);
+  // Bits are flipped in steps, so that all keys are read back after each damage.
+  const bitFlips = planLonger(ROUND_WEIGHTS.bitFlipRun).map(({ stretches: [{ part }] }) =>
+    planSteps('damaging', [], [part]),
+  );
+  const upgrades = planLonger(ROUND_WEIGHTS.upgradeRun);
+  // The first run in steps has tried the main faults of these runs, so they can wait.
+  const later = [
+    ...(smallCrashes.length > 0 ? [] : planLonger(ROUND_WEIGHTS.crashRun)),
+    ...planLonger(ROUND_WEIGHTS.stuckSyncRun),
+  ];
+  const unsuitedToSteps = filterKinds(space.parts, (family, kind) => !suitsSteps(family, kind));
   return {
-    early: [
-      createStepsRecipe('opening', request),
-      ...scheduled.filter(isUrgent).map(withStepsIfDamaging),
-      createStepsRecipe('lagging', request),
-      ...scheduled.filter((recipe) => !isUrgent(recipe)),
-    ],
-    long: [createStepsRecipe('long', request)],
-    middle: planRemainingFamilies(unsuitedToSteps, scheduled, request),
+    early: [inSteps('opening'), ...smallCrashes, ...bitFlips, ...upgrades, inSteps('lagging'), ...later],
+    long: [inSteps('long')],
+    middle: planRemainingFamilies(unsuitedToSteps, [...upgrades, ...later], space),
     last: [],
   };
 }
 
 /** All runs are scheduled. Runs with one long fault take the place of the attacks on the leader. */
-function planWithoutSteps(request: RoundRequest): SharedRecipes {
-  const { earlyRuns, longFaultRuns } = ROUND_WEIGHTS;
-  const listed = earlyRuns.map((run) => createListedRecipe(run, request));
-  const [longPartition, ...otherLongFaults] = longFaultRuns.map((run) => createListedRecipe(run, request));
-  const early = [createCrashRecipe(request), longPartition, ...listed].filter(hasFaults);
+function planWithoutSteps(space: RoundSpace): SharedRecipes {
+  const { crashRun, longPartitionRun, stuckSyncRun, bitFlipRun, upgradeRun, longKillRun, longPauseRun } =
+    ROUND_WEIGHTS;
+  const plan = (...runs: (readonly ListedStretch[])[]): Recipe[] =>
+    runs.flatMap((run) => planListed(run, space));
+  const smallCrashes = planSmallCrashes(space);
+  const fullSize = plan(
+    smallCrashes.length > 0 ? [] : crashRun,
+    longPartitionRun,
+    stuckSyncRun,
+    bitFlipRun,
+    upgradeRun,
+  );
   return {
-    early,
+    early: [...smallCrashes, ...fullSize],
     long: [],
-    middle: planRemainingFamilies(request.parts, early, request),
+    middle: planRemainingFamilies(space.parts, fullSize, space),
     // A single node serves nothing during a long fault.
-    last: request.nodes.length === 1 ? [] : otherLongFaults.filter(hasFaults),
+    last: space.nodes.length === 1 ? [] : plan(longKillRun, longPauseRun),
   };
 }
 
-/** A run with only this family. It goes in steps if the family can attack the leader. */
-function planRareFamily(part: NemesisPart, request: RoundRequest): Recipe {
-  const onlyThisFamily = { ...request, parts: [part], attacks: { ...request.attacks, parts: [part] } };
-  return canTakeSteps(onlyThisFamily)
-    ? createStepsRecipe('mixed', onlyThisFamily)
-    : createPlainRecipe([{ part }], request);
+function planSteps(deck: DeckName, attacks: readonly NemesisPart[], parts: readonly NemesisPart[]): Recipe {
+  return { stretches: parts.map((part) => ({ part })), inSteps: { deck, attacks, parts } };
 }
 
-/**
- * One recipe for each family that must run alone, and shared recipes for the `candidates` that no `earlier` recipe
- * tries on the full cluster.
- */
+/** The crashes on a smaller cluster, if the target allows one. */
+function planSmallCrashes(space: RoundSpace): Recipe[] {
+  if (space.fewestNodes.length === space.nodes.length) return [];
+  return planListed(ROUND_WEIGHTS.crashRun, space).map((recipe) => ({
+    ...recipe,
+    fewerNodes: space.fewestNodes,
+  }));
+}
+
+/** The recipe with the listed stretches that the search allows. Empty if it allows none of them. */
+function planListed(listed: readonly ListedStretch[], space: RoundSpace): Recipe[] {
+  const stretches = listed.flatMap(({ family, kind, length, isLong }): Stretch[] => {
+    const part = findParts([family], space).at(0);
+    if (part === undefined) return [];
+    if (kind === undefined) return [{ part }];
+    if (!part.kinds.includes(splitKind(kind).kind)) return [];
+    const kinds = [space.hasLeader ? kind : kind.replace('leader', 'one')];
+    // A single node serves nothing during a fault, so its stretches keep the short default length.
+    return [{ part: { ...part, kinds }, isLong, length: space.nodes.length > 1 ? length : undefined }];
+  });
+  return stretches.length === 0 ? [] : [{ stretches }];
+}
+
+/** A run with only this family. It goes in steps if the family can attack the leader. */
+function planRareFamily(part: NemesisPart, space: RoundSpace): Recipe {
+  const attacks = listAttackParts({ ...space.attacks, parts: [part], nodes: space.nodes });
+  if (attacks.length === 0) return { stretches: [{ part }], isPlain: true };
+  return planSteps('mixed', attacks, filterKinds([part], suitsSteps));
+}
+
+/** One recipe for each family that must run alone, and shared recipes for the `candidates` that `earlier` lacks. */
 function planRemainingFamilies(
   candidates: readonly NemesisPart[],
   earlier: readonly Recipe[],
-  request: RoundRequest,
+  space: RoundSpace,
 ): Recipe[] {
   const { soloFamilies, soloLength, stretchesMax } = ROUND_WEIGHTS;
-  const soloParts = findParts(soloFamilies, request);
-  const triedParts = earlier
-    .filter((recipe) => !hasSmallerCluster(recipe, request))
-    .flatMap(({ stretches }) => stretches.map(({ part }) => part));
-  const plannedFamilies = new Set([...triedParts, ...soloParts].map(({ family }) => family));
+  const solo = findParts(soloFamilies, space).map((part) => ({ stretches: [{ part, length: soloLength }] }));
+  const planned = [...earlier, ...solo].flatMap(({ stretches }) => stretches.map(({ part }) => part.family));
   const priority = ({ family }: NemesisPart): number => getFamilyWeights(family).searchShare ?? 0;
   const remaining = candidates
-    .filter(({ family, kinds }) => kinds.length > 0 && !plannedFamilies.has(family))
+    .filter(({ family, kinds }) => kinds.length > 0 && !planned.includes(family))
     .sort((a, b) => priority(b) - priority(a))
     .map((part): Stretch => ({ part }));
-  const sharedRuns = Map.groupBy(remaining, (_, index) => Math.floor(index / stretchesMax)).values();
-  const soloRuns = soloParts.map((part) => [{ part, length: soloLength }]);
-  return [...soloRuns, ...sharedRuns].map((stretches) => createScheduledRecipe(stretches, request));
+  const shared = Map.groupBy(remaining, (_, index) => Math.floor(index / stretchesMax)).values();
+  return [...solo, ...shared.map((stretches) => ({ stretches }))];
 }
 
-function hasFaults({ stretches }: Recipe): boolean {
-  return stretches.length > 0;
+/**
+ * Whether a run in steps may have this kind of fault. Such runs share a cluster. So the fault must leave the cluster
+ * intact, and must not need an ability that is set up only on demand when a cluster starts.
+ */
+function suitsSteps(family: FaultFamily, kind: string): boolean {
+  const destroysData = ROUND_WEIGHTS.soloFamilies.some((name) => name === family.name);
+  const abilities = requiredAbilities(family, kind);
+  return !destroysData && !abilities.some((ability) => ON_DEMAND_ABILITIES.includes(ability));
 }
 
-function hasSmallerCluster(recipe: Recipe, request: RoundRequest): boolean {
-  return recipe.nodes.length < request.nodes.length;
+/** The search's parts for these families, in the order of the names. */
+export function findParts(familyNames: readonly string[], { parts }: SearchSpace): NemesisPart[] {
+  return familyNames.flatMap((name) => parts.filter(({ family }) => family.name === name));
 }
 
 /** `rotate([a, b, c], 1)` is `[b, c, a]`. */

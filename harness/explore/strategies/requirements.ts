@@ -73,7 +73,7 @@ export function dropUnplannedAttack(
 
 /** Whether the run can meet the requirement `FAILOVER`. */
 function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
-  // A run in steps on real nodes (draw-real-steps.ts) is the only sort of run that has `stepsMin`. It holds each fault
+  // A run in steps on real nodes (draw-steps.ts) is the only sort of run that has `stepsMin`. It holds each fault
   // until a failover, unless the fault is marked to keep its planned length.
   const hasRealSteps = steps?.stepsMin !== undefined;
   return hasRealSteps ? faults.some(({ keepsLength }) => !keepsLength) : hasFirstAttacks(faults);

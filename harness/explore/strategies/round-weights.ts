@@ -1,6 +1,6 @@
 /**
- * The tuning of the runs on real clusters whose faults follow a schedule. plan-round.ts and recipes.ts put these runs
- * into the *round*, which is the fixed list of runs of a search, and schedule-stretches.ts gives their faults times.
+ * The tuning of the runs on real clusters whose faults follow a schedule. plan-round.ts puts these runs into the
+ * *round*, which is the fixed list of runs of a search, and rounds.ts gives their faults times.
  *
  * Such a run is a list of *stretches*, which are periods with faults of one *family* (fault type). A `length` is a
  * share of the time limit, and `isLong` asks for a single fault that fills the stretch. A listed family or kind that
@@ -13,18 +13,16 @@ export const ROUND_WEIGHTS = {
     { family: 'power', kind: 'all' },
     { family: 'kill' },
   ],
-  /** The runs that follow `crashRun` at the start of a round. */
-  earlyRuns: [
-    [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
-    [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
-    [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
+  stuckSyncRun: [
+    { family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true },
+    { family: 'pause' },
   ],
-  /** Only for a system that gets no runs in steps. The first run follows `crashRun`, and the others end the round. */
-  longFaultRuns: [
-    [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
-    [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
-    [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
-  ],
+  bitFlipRun: [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
+  upgradeRun: [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
+  /** These three runs are only for a system that gets no runs in steps. */
+  longPartitionRun: [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
+  longKillRun: [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
+  longPauseRun: [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
   /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
   soloFamilies: ['bit-flip', 'membership', 'files'],
   /** The length of the stretch of a solo family, and that of a stretch which states no length. */
@@ -47,4 +45,8 @@ export const ROUND_WEIGHTS = {
   margin: { before: 0.08, after: 0.1 },
   /** A shorter run is not worth the start of a cluster. */
   runMsMin: 10_000,
+  /** The chance that a server's clients work at full speed, in a run with only short faults. */
+  fullSpeedChance: 0.85,
+  /** In a run in steps, each node has its own clients (run/drive/load/burst-load.ts). */
+  stepClients: { perNode: 16, countMax: 64 },
 } as const;

@@ -4,29 +4,37 @@
  * *round*: a fixed list in which every workload meets every fault type (plan-round.ts). Seed 1 is the first run of the
  * round, and the round repeats after its last run. The seed also picks the details, such as times and nodes.
  *
- * A run either goes in *steps*, each of which is a fault, a wait for service and some operations (draw-real-steps.ts),
- * or its faults follow a schedule (schedule-stretches.ts).
+ * A run either goes in steps (draw-steps.ts), or is divided into *stretches* with one family (fault type) each:
+ *
+ *     | margin | one long fault of the disk | several pauses | margin |
+ *
+ * By chance, a fault of another family is *nested* near the end of one fault of a stretch, and *background* faults such
+ * as maintenance go on beside all stretches. Faults of one family must not overlap, so a family that has a stretch is
+ * used for neither.
  */
 import assert from 'node:assert';
-import { defined } from '../../base/json.ts';
-import type { Random } from '../../base/random.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { parseSettings } from '../../simulator/options.ts';
-import { DECKS } from './decks.ts';
-import { drawServerClients, planRealStepClients } from './draw-clients.ts';
-import { withReliableRequests } from './draw-habits.ts';
-import { type StepsRequest, drawRealSteps } from './draw-real-steps.ts';
-import { type PlannedRun, planRound } from './plan-round.ts';
-import type { RoundRequest } from './recipes.ts';
-import { createSearchRandom, mergeFaults, planStalls, withTimeLimit } from './scenario-helpers.ts';
-import { scheduleStretches } from './schedule-stretches.ts';
-import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
+import { sum } from '../../base/collections.ts';
+import { type Random, logBetween } from '../../base/random.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import {
+  type Span,
+  type TimedFault,
+  createFaultDealer,
+  generateSchedule,
+  numberFaults,
+} from '../../run/script/schedule.ts';
+import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenario.ts';
+import { drawRealSteps } from './draw-steps.ts';
+import { type Recipe, type RoundSpace, type Stretch, findParts, planRound } from './plan-round.ts';
+import { ROUND_WEIGHTS } from './round-weights.ts';
+import type { Strategy } from './strategy.ts';
+import { type ClientWeights, WEIGHTS, getFamilyWeights } from './weights.ts';
 
-/** Picks the clients of a run whose faults are known, and whatever else differs between node programs and servers. */
-type DrawLoad = (space: SearchSpace, run: Conditions & PlannedRun, random: Random) => Load;
-
-export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad: DrawLoad): Strategy {
-  const round = planRound(request);
+export function createRounds(space: RoundSpace): Strategy {
+  const round = planRound(space);
+  const { perNode, countMax } = ROUND_WEIGHTS.stepClients;
+  const stepClients = { counts: [Math.min(countMax, perNode * space.nodes.length)], habits: [] };
   return {
     cycleLength: round.length,
     hasFewRuns: true,
@@ -34,60 +42,108 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
     listPlanned: (workload) =>
       round.flatMap((run) => (run.workload === workload ? run.stretches.map(({ part }) => part) : [])),
     draw(seed) {
-      const run = round.at((Number(seed) - 1) % round.length);
-      assert(run !== undefined, 'a round has a run for each workload');
-      const context = { space, run, seed, drawLoad };
-      return run.inSteps === undefined ? drawScheduledRun(context) : drawRunInSteps(run.inSteps, context);
+      const recipe = round.at((Number(seed) - 1) % round.length);
+      assert(recipe !== undefined, 'a round has a run for each workload');
+      const { workload, inSteps, fewerNodes: nodes = space.nodes } = recipe;
+      const random = createSearchRandom(seed);
+      const run = inSteps
+        ? { ...drawRealSteps(space, inSteps, nodes, random), clients: stepClients }
+        : drawStretches(space, recipe, nodes, random);
+      return buildScenario(space, { ...run, seed, workload, nodes, failFast: true }, random);
     },
   };
 }
 
-export const drawServerLoad: DrawLoad = (space, run, random) => ({
-  ...drawServerClients(withReliableRequests(space), run, random.fork('clients')),
-  ...planStalls(run.faults, space),
-});
+function drawStretches(
+  space: RoundSpace,
+  recipe: Recipe,
+  nodes: readonly NodeId[],
+  random: Random,
+): DrawnRun {
+  const { nestedFamilies, backgroundFamilies, backgroundChance, fileDamageFamilies } = ROUND_WEIGHTS;
+  const { stretches, isPlain, fewerNodes } = recipe;
+  const { spans, timeLimitMs } = layOutStretches(stretches, space.fixed.timeLimitMs);
+  const hasStretch = (name: string): boolean => stretches.some(({ part }) => part.family.name === name);
+  const findAdded = (names: readonly string[]): NemesisPart[] =>
+    findParts(isPlain ? [] : names.filter((name) => !hasStretch(name)), space);
+  // Each stretch gets another family to nest, for as long as there are any.
+  const mayNest = fewerNodes === undefined && !fileDamageFamilies.some(hasStretch);
+  const nested = mayNest ? random.shuffle(findAdded(nestedFamilies)) : [];
 
-/** What a seed has selected, and the means to pick the details. */
-interface RunContext {
-  readonly space: SearchSpace;
-  readonly run: PlannedRun;
-  readonly seed: string;
-  readonly drawLoad: DrawLoad;
+  const stretchFaults = stretches.flatMap(({ part, isLong }, index) => {
+    const outerFaults = (isLong ? planSingleFault : planRepeatedFaults)(part, spans[index], nodes, random);
+    const nests = index < nested.length && random.chance(ROUND_WEIGHTS.nested.chance);
+    if (!nests) return outerFaults;
+    const span = drawNestedSpan(random.pick(outerFaults), random);
+    return [...outerFaults, ...planSingleFault(nested[index], span, nodes, random)];
+  });
+  const backgroundFaults = findAdded(backgroundFamilies)
+    .filter(() => random.chance(backgroundChance))
+    .flatMap((part) =>
+      planRepeatedFaults(part, { start: 0, end: spans[spans.length - 1].end }, nodes, random),
+    );
+  const faults = [...backgroundFaults, ...stretchFaults].map((fault) => ({ ...fault, keepsLength: true }));
+  return { faults: numberFaults(faults), timeLimitMs, clients: pickClients(space, stretches, nodes, random) };
 }
 
-function drawScheduledRun(context: RunContext): Scenario {
-  const { space, run, seed, drawLoad } = context;
-  const random = createSearchRandom(seed);
-  const { faults, timeLimitMs } = scheduleStretches(run, space.fixed.timeLimitMs, random.fork('turn'));
-  const scenario = {
-    ...createCommonFields(context),
-    timeLimitMs,
-    faults: mergeFaults(faults),
-  };
-  const load = drawLoad(withTimeLimit(space, timeLimitMs), { ...run, ...scenario }, random);
-  return { ...scenario, ...load };
-}
-
-function drawRunInSteps(request: StepsRequest, context: RunContext): Scenario {
-  const { space, run, seed, drawLoad } = context;
-  const random = createSearchRandom(seed);
-  const { timeLimitFactor = 1 } = DECKS[request.deck];
-  const timeLimitMs = (space.allowsLongRuns === true ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
-  // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
-  const shape = { nodes: run.nodes, limitMs: timeLimitMs, isSteady: space.rate !== undefined };
-  const { faults, steps } = drawRealSteps(request, shape, random.fork('steps'));
-  const scenario = { ...createCommonFields(context), faults, steps, timeLimitMs };
-  // Steps have their own clients, so only the options of a node program are taken from the load.
-  const { options, rarePaths } = drawLoad(space, { ...run, ...scenario }, random);
+/** The stretches are scaled so that the run is neither longer than `limitMs` nor too short to be worth its cluster. */
+function layOutStretches(
+  stretches: readonly Stretch[],
+  limitMs: number,
+): { spans: Span[]; timeLimitMs: number } {
+  const { defaultLength, margin, runMsMin } = ROUND_WEIGHTS;
+  const lengths = stretches.map(({ length = defaultLength }) => length);
+  const totalLength = margin.before + sum(lengths) + margin.after;
+  const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, totalLength * limitMs)));
+  const findStart = (index: number): number =>
+    ((margin.before + sum(lengths.slice(0, index))) * timeLimitMs) / totalLength;
   return {
-    ...scenario,
-    ...defined({ options, rarePaths }),
-    ...planRealStepClients(space, run),
+    spans: lengths.map((_, index) => ({ start: findStart(index), end: findStart(index + 1) })),
+    timeLimitMs,
   };
 }
 
-/** The simulator's settings have no effect on a real cluster, so they keep their defaults. */
-function createCommonFields({ space, run, seed }: RunContext): Omit<Scenario, 'faults' | 'concurrency'> {
-  const { workload, nodes } = run;
-  return { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
+/** One fault that lasts for the whole span. */
+function planSingleFault(
+  part: NemesisPart,
+  span: Span,
+  nodes: readonly NodeId[],
+  random: Random,
+): TimedFault[] {
+  const deal = createFaultDealer([part], nodes, random.fork(part.family.name));
+  return [{ start: Math.round(span.start), end: Math.round(span.end), plan: deal() }];
+}
+
+/** Faults at random times in the span. There is at least one, because the first fault begins within an interval. */
+function planRepeatedFaults(
+  part: NemesisPart,
+  span: Span,
+  nodes: readonly NodeId[],
+  random: Random,
+): TimedFault[] {
+  const { intervalMsMin = 0 } = getFamilyWeights(part.family);
+  const wantedMs = Math.max(logBetween(random, ROUND_WEIGHTS.intervalMs), intervalMsMin);
+  const intervalMs = Math.min(span.end - span.start, wantedMs);
+  return generateSchedule([part], nodes, random, { startMs: span.start, limitMs: span.end, intervalMs });
+}
+
+/** A nested fault comes late, because it may stop the work that the outer fault needs in order to have an effect. */
+function drawNestedSpan(outer: Span, random: Random): Span {
+  const { startBetween, end } = ROUND_WEIGHTS.nested;
+  const timeAt = (share: number): number => outer.start + share * (outer.end - outer.start);
+  return { start: timeAt(random.between(...startBetween)), end: timeAt(end) };
+}
+
+/** A server's clients usually work at full speed, unless the user has named a rate. */
+function pickClients(
+  { isExternal, rate }: RoundSpace,
+  stretches: readonly Stretch[],
+  nodes: readonly NodeId[],
+  random: Random,
+): ClientWeights {
+  const { standard, server, serverInLongFault } = WEIGHTS.clients;
+  if (!isExternal || rate !== undefined) return standard;
+  if (nodes.length > 1 && stretches.some(({ isLong }) => isLong)) return serverInLongFault;
+  // Without load, a run with no faults tests little.
+  return stretches.length === 0 || random.chance(ROUND_WEIGHTS.fullSpeedChance) ? server : standard;
 }

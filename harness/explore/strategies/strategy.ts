@@ -8,12 +8,12 @@
  * the kinds of it that the search may use.
  */
 import { interleave } from '../../base/collections.ts';
+import { fnv1a } from '../../base/fnv.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
 import type { AttackRequest } from './attacks.ts';
-import { toRunNumber } from './scenario-helpers.ts';
 
 export interface SearchSpace {
   /** The fields that the options set for all scenarios, such as the target and the time limit. */
@@ -36,8 +36,8 @@ export interface SearchSpace {
   readonly rate?: number | undefined;
   /** The operations per second to which a workload limits itself, by the workload's name. */
   readonly rates?: Readonly<Record<string, number | undefined>>;
-  /** The upper bound for the mean time between two faults of a type. Default: the bound in weights.ts. */
-  readonly intervalMsMax?: number;
+  /** True for a server or an application, and false for a node program. */
+  readonly isExternal?: boolean;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether a run in steps on a real cluster may be longer than the time limit. */
@@ -69,17 +69,35 @@ export interface Strategy {
   readonly listPlanned?: (workload: string) => readonly NemesisPart[];
 }
 
-/** The part of a scenario that a strategy picks first. */
-export type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults'>;
-/** The remaining fields of a scenario, mainly its clients, which are picked to suit the conditions. */
-export type Load = Pick<Scenario, 'concurrency'> & Partial<Scenario>;
-
 /** All faults of a space, both regular and rare. */
 export function listParts({
   parts,
   rareParts = [],
 }: Pick<SearchSpace, 'parts' | 'rareParts'>): NemesisPart[] {
   return [...parts, ...rareParts];
+}
+
+/** The seed of a suite's entry may be any text. It is hashed, unless it is an integer that a `number` holds exactly. */
+export function toRunNumber(seed: string): number {
+  return /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
+}
+
+/**
+ * Pairs each workload with each *partner*, such as a fault type. Run number `n` has the workload `n % workloadCount`,
+ * and this function returns the index of its partner. The runs from 1 to `workloadCount * partnerCount` have each pair
+ * once, and then the pairs repeat. Run 1 has the first partner.
+ *
+ * The remainder of `n` would not do: with two workloads and two partners, each workload would always get the same
+ * partner. So the index moves on by an extra one whenever the pairs would repeat. Runs 1 to 4 then get 0, 1, 1 and 0.
+ */
+export function pickPartnerIndex(runNumber: number, workloadCount: number, partnerCount: number): number {
+  const pairCount = workloadCount * partnerCount;
+  // Without the shift, the pairs would repeat after this many runs.
+  let leastCommonMultiple = partnerCount;
+  while (leastCommonMultiple % workloadCount !== 0) leastCommonMultiple += partnerCount;
+  // Adding `pairCount` keeps the remainder from being negative for run number 0.
+  const earlierRuns = (runNumber - 1 + pairCount) % pairCount;
+  return (earlierRuns + Math.floor(earlierRuns / leastCommonMultiple)) % partnerCount;
 }
 
 /**

@@ -12,6 +12,7 @@
  * Real clusters and applications follow fixed lists of runs: see round-weights.ts, decks.ts and
  * application-turn-lists.ts.
  */
+import type { LogRange } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 
 type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
@@ -74,6 +75,8 @@ const FAULTS = {
 const STEPS = {
   /** The chance that an eligible run of a node program goes in steps. It is low, since steps use few of the faults. */
   programChance: 0.1,
+  /** The chance that the simulator's network and disks keep their defaults. */
+  defaultSettingsChance: 0.25,
   /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
   stepMs: 400,
   /** A run takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
@@ -169,28 +172,33 @@ const SIMULATOR = {
   },
 } as const;
 
-/** The number of clients, and their rate in operations per second for all clients together (draw-clients.ts). */
+/** The clients of one sort of run (draw-clients.ts). */
+export interface ClientWeights {
+  /** The numbers of clients to pick from, the lowest first. */
+  readonly counts: readonly number[];
+  /** The operations per second for all clients together. Without it, they work at full speed. */
+  readonly rate?: LogRange;
+  /** The habits that the clients may have. Default: all. */
+  readonly habits?: readonly (keyof typeof HABITS)[];
+}
+
+/** The habits that neither make clients rest nor neglect an operation. */
+const BUSY_HABITS = ['contention', 'keyLife', 'crowd', 'patienceMs', 'impatience'] as const;
+
 const CLIENTS = {
   /** A run has at least three clients, because a workload may reserve clients for roles. */
   standard: { counts: [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50], rate: { low: 15, high: 140 } },
-  /** The least rate of one client. A slower client would lose every lease between two of its operations. */
-  rateEachMin: 2,
-  /** For simulated runs in steps, and runs that attack the leader. */
-  failover: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
+  /** For simulated steps and attacks. They wait for operations to succeed, so no habit may hold operations back. */
+  failover: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 }, habits: ['contention', 'keyLife'] },
   /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
-  application: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
-  /** For runs in steps on real clusters, where each node has its own clients. */
-  realSteps: { perNode: 16, countMax: 64 },
+  application: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 } },
+  /** A race inside one statement lasts microseconds, and no delay can widen it. Only many attempts hit it. */
+  applicationAtFullSpeed: { counts: [40], habits: [...BUSY_HABITS, 'mixMs'] },
   /** For real servers. Most of their races need load, but many servers refuse a hundredth connection. */
-  server: {
-    fullSpeedChance: 0.85,
-    counts: [10, 20, 30, 30, 50, 64],
-    /** A long fault needs enough load to leave a node far behind. */
-    countMinInLongFault: 30,
-    /** At full speed, a workload that limits its rate gets this multiple. Its final operations grow with the work. */
-    rateFactor: 10,
-  },
-} as const;
+  server: { counts: [10, 20, 30, 30, 50, 64], habits: [...BUSY_HABITS, 'mixMs'] },
+  /** A long fault needs enough load to leave a node far behind. */
+  serverInLongFault: { counts: [30, 30, 50, 64], habits: BUSY_HABITS },
+} as const satisfies Record<string, ClientWeights>;
 
 /** The unusual behaviours of clients, which history/habits.ts explains. A run has each habit with its `chance`. */
 const HABITS = {
@@ -199,13 +207,13 @@ const HABITS = {
   /** The factors multiply the number of operations after which a key is replaced. */
   keyLife: { chance: 0.4, factors: [0.1, 0.3, 3] },
   /** The mix of operations changes within a run, so that no operation is rare all the time and goes untested. */
-  mix: { chance: 0.35, everyMs: { low: 500, high: 5000 } },
+  mixMs: { chance: 0.35, everyMs: { low: 500, high: 5000 } },
   /** A rest can outlast a lease or a session. It is too short to look like a stall (history/service/stalls.ts). */
   bursts: { chance: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
   /** Most clients crowd at one node, which by `slowChance` they reach only with a delay. */
   crowd: { chance: 0.25, slowChance: 0.5, slowMs: { low: 5, high: 200 } },
   /** Drivers retry after many seconds, when a client with the default timeout has closed its connection. */
-  patience: { chance: 0.5, timeoutMs: 30_000 },
+  patienceMs: { chance: 0.5, timeoutMs: 30_000 },
   /** Clients give up a share of their requests, which may still arrive up to `lateMs` later. */
   impatience: { chance: 0.4, abandonedShare: { low: 0.01, high: 0.2 }, lateMs: { low: 50, high: 10_000 } },
 } as const;

@@ -29,6 +29,19 @@ export interface NemesisPart {
   readonly kinds: readonly string[];
 }
 
+/** Keeps only the wanted kinds, and drops the parts that have none. */
+export function filterKinds(
+  parts: readonly NemesisPart[],
+  isWanted: (family: FaultFamily, kind: string, kindIndex: number) => boolean,
+): NemesisPart[] {
+  return parts
+    .map(({ family, kinds }) => ({
+      family,
+      kinds: kinds.filter((kind, index) => isWanted(family, kind, index)),
+    }))
+    .filter(({ kinds }) => kinds.length > 0);
+}
+
 /** Everything that a requested fault is checked against. */
 export interface FaultEnvironment {
   readonly families: readonly FaultFamily[];

@@ -21,7 +21,7 @@ import {
   type FaultEnvironment,
   type NemesisPart,
 } from './nemesis-spec.ts';
-import { findDefaults, mergeParameters, type GivenFault } from './schedule.ts';
+import { findDefaults, listScheduledFamilies, mergeParameters, type GivenFault } from './schedule.ts';
 import { triggerShape, untilShape } from './triggers.ts';
 
 const DURATION_ERROR = 'expected milliseconds, or a duration such as "1.5s"';
@@ -164,10 +164,8 @@ export function groupByFamily(
   faults: readonly GivenFault[],
   families: readonly FaultFamily[],
 ): NemesisPart[] {
-  return families.flatMap((family) => {
-    const kinds = faults.filter((given) => given.family === family.name).map(formatKind);
-    return kinds.length === 0 ? [] : [{ family, kinds: [...new Set(kinds)] }];
-  });
+  const plans = faults.map((given) => ({ plan: { family: given.family, kind: formatKind(given) } }));
+  return listScheduledFamilies(plans, families);
 }
 
 /** The text of a schedule file, one fault per line. */

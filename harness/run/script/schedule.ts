@@ -44,6 +44,10 @@ export interface ScheduledFault {
   readonly plan: FaultPlan;
 }
 
+/** A fault that has no place in a schedule yet. */
+export type TimedFault = Omit<ScheduledFault, 'id'>;
+export type Span = Pick<ScheduledFault, 'start' | 'end'>;
+
 /** A fault as a user writes it down. Times are in milliseconds since the start of the test. */
 export interface GivenFault {
   readonly family: string;
@@ -66,11 +70,18 @@ export interface GivenFault {
   readonly lastsMs?: number;
 }
 
+/** A fault that begins after this share of a run may have no time to take effect. */
+const EARLY_SHARE = 0.8;
+
 export interface ScheduleRequest {
   readonly plan: Pick<TestPlan, 'nodes' | 'seed' | 'timeLimitMs' | 'intervalMs'>;
   readonly nemesis: readonly NemesisPart[];
   /** The faults that the user has given. If undefined, the faults are picked at random. */
   readonly faults?: readonly GivenFault[] | undefined;
+  /** When the random faults may begin. Default: 0. */
+  readonly startMs?: number;
+  /** The families that must have a fault, and not only at the very end, however short the run is. */
+  readonly required?: readonly NemesisPart[];
 }
 
 /**
@@ -79,32 +90,20 @@ export interface ScheduleRequest {
  * @param generate picks the random faults; applications have their own function (stretches.ts)
  */
 export function createTestSchedule(
-  { plan, nemesis, faults }: ScheduleRequest,
+  { plan, nemesis, faults, startMs = 0, required = [] }: ScheduleRequest,
   generate = generateSchedule,
 ): ScheduledFault[] {
-  const { nodes, timeLimitMs, intervalMs } = plan;
+  const { nodes, timeLimitMs: limitMs, intervalMs } = plan;
   const random = createRandom(plan.seed).fork('nemesis');
-  if (faults === undefined) return generate(nemesis, nodes, random, { limitMs: timeLimitMs, intervalMs });
   const families = nemesis.map(({ family }) => family);
-  return buildSchedule(faults, families, nodes, random, timeLimitMs);
-}
-
-/** Adds faults of each of these families that chance has left out of a short schedule, or has put at its very end. */
-export function withEachFamily(
-  schedule: readonly ScheduledFault[],
-  parts: readonly NemesisPart[],
-  { nodes, seed, limitMs }: Pick<TestPlan, 'nodes' | 'seed'> & { readonly limitMs: number },
-): readonly ScheduledFault[] {
-  const isScheduled = ({ family }: NemesisPart): boolean =>
-    schedule.some(({ plan, start }) => plan.family === family.name && start < GAP.max * limitMs);
-  const missing = parts.filter((part) => !isScheduled(part));
-  if (missing.length === 0) return schedule;
-  const kept = schedule.filter(({ plan }) => !missing.some(({ family }) => family.name === plan.family));
-  const added = generateSchedule(missing, nodes, createRandom(seed).fork('missing'), {
-    limitMs,
-    intervalMs: limitMs / 2,
-  });
-  return [...kept, ...added].sort((a, b) => a.start - b.start).map((fault, id) => ({ ...fault, id }));
+  if (faults !== undefined) return buildSchedule(faults, families, nodes, random, limitMs);
+  const drawn = generate(nemesis, nodes, random, { startMs, limitMs, intervalMs });
+  const lengthMs = limitMs - startMs;
+  const early = drawn.filter(({ start }) => start < startMs + EARLY_SHARE * lengthMs);
+  const missing = required.filter(({ family }) => early.every((fault) => fault.plan.family !== family.name));
+  const kept = drawn.filter((fault) => missing.every(({ family }) => family.name !== fault.plan.family));
+  const added = generateSchedule(missing, nodes, random, { startMs, limitMs, intervalMs: lengthMs / 2 });
+  return numberFaults([...kept, ...added]);
 }
 
 /** Turns a user's faults into a schedule. Missing parameters are picked at random. */
@@ -151,18 +150,25 @@ export function mergeParameters(generated: Json, given: Json): Json {
   return isJsonObject(generated) && isJsonObject(given) ? { ...generated, ...given } : given;
 }
 
-/** The pause between two faults of a family, as a share of the interval. It lets clients get work done. */
-const GAP = { min: 0.2, max: 0.8 };
+/** How faults follow each other. The ranges are shares of the *interval*, the mean time between two faults. */
+export interface Rhythm {
+  /** The pause before a fault. It lets clients get work done. */
+  readonly gap: readonly [min: number, max: number];
+  readonly length: readonly [min: number, max: number];
+  /** The share of faults after which the next fault begins without a gap. */
+  readonly noGapShare: number;
+}
+
 /**
- * The share of faults after which the family's next fault begins without a gap. A minority that fell behind can then
- * become part of a majority before it has caught up.
+ * Short and long faults find different bugs. Without a gap, a minority that fell behind can become part of a majority
+ * before it has caught up.
  */
-const NO_GAP_SHARE = 0.3;
-/** The length of a fault, as a share of the interval. Short and long faults find different bugs. */
-const LENGTH = { min: 0.1, max: 0.9 };
+const USUAL_RHYTHM: Rhythm = { gap: [0.2, 0.8], length: [0.1, 0.9], noGapShare: 0.3 };
 
 export interface ScheduleTimes {
-  /** The run's time limit. All faults end by then. */
+  /** No fault begins before this time. Default: 0. */
+  readonly startMs?: number;
+  /** All faults end by this time, which is usually the run's time limit. */
   readonly limitMs: number;
   /** The mean time between two faults of a family. */
   readonly intervalMs: number;
@@ -187,35 +193,56 @@ export function generateSchedule(
   times: ScheduleTimes,
 ): ScheduledFault[] {
   assertFaultCountWithinLimit(parts, times);
-  const generated = parts.flatMap((part) =>
-    generateFamilyFaults(part, nodes, random.fork(part.family.name), times),
-  );
-  generated.sort((a, b) => a.start - b.start);
-  return generated.map((fault, id) => ({ id, ...fault }));
+  const faults = parts.flatMap(({ family, kinds }) => {
+    const familyRandom = random.fork(family.name);
+    // The family's favourite kinds are in the deck twice, so they come twice as often.
+    const favourites = kinds.filter((kind) => family.favourites?.includes(kind));
+    const deal = createFaultDealer([{ family, kinds: [...kinds, ...favourites] }], nodes, familyRandom);
+    return repeatFaults(deal, USUAL_RHYTHM, times, familyRandom);
+  });
+  return numberFaults(faults);
 }
 
-/** Generates one fault of the family after another. */
-function generateFamilyFaults(
-  { family, kinds }: NemesisPart,
-  nodes: readonly NodeId[],
+/** Fills the time with one fault after another. */
+export function repeatFaults(
+  deal: () => FaultPlan,
+  { gap, length, noGapShare }: Rhythm,
+  { startMs = 0, limitMs, intervalMs }: ScheduleTimes,
   random: Random,
-  { limitMs, intervalMs }: ScheduleTimes,
-): Omit<ScheduledFault, 'id'>[] {
-  const pickMs = ({ min, max }: typeof GAP): number => random.between(min, max) * intervalMs;
-  // The family's favourite kinds are in the deck twice, so they come twice as often.
-  const favourites = kinds.filter((kind) => family.favourites?.includes(kind));
-  const dealKind = createDealer([...kinds, ...favourites], random.fork('kinds'));
-  const faults: Omit<ScheduledFault, 'id'>[] = [];
-  let startMs = pickMs(GAP);
-  while (startMs < limitMs) {
-    const { kind, aim } = splitKind(dealKind());
-    const plan = family.plan(kind, nodes, random, aim);
-    const endMs = Math.min(limitMs, startMs + pickMs(LENGTH));
-    faults.push({ start: Math.round(startMs), end: Math.round(endMs), plan });
-    const gapMs = pickMs(GAP);
-    startMs = random.chance(NO_GAP_SHARE) ? endMs : endMs + gapMs;
+): TimedFault[] {
+  const faults: TimedFault[] = [];
+  let start = startMs + random.between(...gap) * intervalMs;
+  while (start < limitMs) {
+    const plan = deal();
+    const end = Math.min(limitMs, start + random.between(...length) * intervalMs);
+    faults.push({ start: Math.round(start), end: Math.round(end), plan });
+    const gapMs = random.between(...gap) * intervalMs;
+    start = random.chance(noGapShare) ? end : end + gapMs;
   }
   return faults;
+}
+
+/** Makes one schedule from faults that were planned separately. */
+export function numberFaults(faults: readonly TimedFault[]): ScheduledFault[] {
+  return faults.toSorted((a, b) => a.start - b.start).map((fault, id) => ({ ...fault, id }));
+}
+
+export function findLongestFaultMs(faults: readonly Span[]): number {
+  return faults.reduce((longest, { start, end }) => Math.max(longest, end - start), 0);
+}
+
+/** Returns a function that plans the next fault, from one deck with all kinds of these families. */
+export function createFaultDealer(
+  parts: readonly NemesisPart[],
+  nodes: readonly NodeId[],
+  random: Random,
+): () => FaultPlan {
+  const cards = parts.flatMap(({ family, kinds }) => kinds.map((kind) => ({ family, ...splitKind(kind) })));
+  const deal = createDealer(cards, random.fork('kinds'));
+  return () => {
+    const { family, kind, aim } = deal();
+    return family.plan(kind, nodes, random, aim);
+  };
 }
 
 /** Returns a function that deals cards in random order. Each card comes once before any card comes again. */
@@ -228,7 +255,7 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
 }
 
 /**
- * A *run in steps* injects a few faults, waits until some node serves, and repeats that (drive/steps/). Returns the
+ * A *run in steps* injects a few faults, waits until some node serves, and repeats that (drive/loop/steps.ts). Returns the
  * faults of each step, in order. The faults of one step have the same `start`.
  */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
@@ -237,7 +264,7 @@ export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[
 
 /** The families that occur in the schedule or in `names`, each with its kinds that occur in the schedule. */
 export function listScheduledFamilies(
-  schedule: readonly ScheduledFault[],
+  schedule: readonly { readonly plan: Pick<FaultPlan, 'family' | 'kind'> }[],
   families: readonly FaultFamily[],
   names: readonly string[] = [],
 ): NemesisPart[] {

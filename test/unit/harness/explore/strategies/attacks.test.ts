@@ -9,7 +9,7 @@ const partsOf = (...names) =>
   families
     .filter(({ name }) => names.includes(name))
     .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
-const planFirst = (request) => planFirstAttacks({ nodes, ...request }, 20_000, createRandom(1)).faults;
+const planFirst = (request) => planFirstAttacks({ nodes, ...request }, 20_000, createRandom(1))?.faults ?? [];
 
 describe('the first attacks', () => {
   const describeEach = (request) =>

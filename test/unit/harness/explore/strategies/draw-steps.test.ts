@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { drawStepFaults } from '../../../../../harness/explore/strategies/draw-steps.ts';
+import { drawSimulatedSteps } from '../../../../../harness/explore/strategies/draw-steps.ts';
 import { groupSteps } from '../../../../../harness/run/script/schedule.ts';
 import { faults as families } from '../../../../../nemesis/index.ts';
 
 const ALL = families.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 const only = (...names) => ALL.filter(({ family }) => names.includes(family.name));
 const drawRuns = (parts, nodes = ['n1', 'n2', 'n3']) =>
-  Array.from({ length: 200 }, (_, seed) => drawStepFaults(parts, nodes, 4000, createRandom(seed)));
+  Array.from(
+    { length: 200 },
+    (_, seed) =>
+      drawSimulatedSteps({ parts, fixed: { timeLimitMs: 4000 } }, nodes, createRandom(seed))?.faults ?? [],
+  );
 const listPlans = (...request) =>
   drawRuns(...request)
     .flat()

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { createRandom } from '../../../../../harness/base/random.ts';
 import { splitKind } from '../../../../../harness/cluster/fault.ts';
-import { drawRealSteps } from '../../../../../harness/explore/strategies/draw-real-steps.ts';
 import { PairTally } from '../../../../../harness/explore/pairs.ts';
 import { planRound } from '../../../../../harness/explore/strategies/plan-round.ts';
-import { scheduleStretches } from '../../../../../harness/explore/strategies/schedule-stretches.ts';
+import { createRounds } from '../../../../../harness/explore/strategies/rounds.ts';
 import { ROUND_WEIGHTS } from '../../../../../harness/explore/strategies/round-weights.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
@@ -21,16 +19,19 @@ const USUAL = {
 };
 const plan = (changes = {}) => planRound({ ...USUAL, ...changes });
 const listFamilies = ({ stretches }) => stretches.map(({ part }) => part.family.name);
-const schedule = (turn, limitMs = 25_000) =>
-  Array.from({ length: 20 }, (_, seed) => scheduleStretches(turn, limitMs, createRandom(seed)));
+/** The scenarios of the first few rounds. */
+function drawRounds(changes, { timeLimitMs = 25_000, rounds = 1 } = {}) {
+  const { cycleLength, draw } = createRounds({ ...USUAL, ...changes, fixed: { timeLimitMs } });
+  return Array.from({ length: rounds * cycleLength }, (_, index) => draw(String(index + 1)));
+}
 
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
-    const { crashRun, earlyRuns, longFaultRuns, soloFamilies, nestedFamilies, backgroundFamilies } =
-      ROUND_WEIGHTS;
+    const { soloFamilies, nestedFamilies, backgroundFamilies } = ROUND_WEIGHTS;
+    const listed = Object.entries(ROUND_WEIGHTS).flatMap(([name, run]) => (name.endsWith('Run') ? run : []));
     for (const name of [...soloFamilies, ...nestedFamilies, ...backgroundFamilies])
       assert.equal(named(name).length, 1, name);
-    for (const { family, kind = 'one' } of [crashRun, ...earlyRuns, ...longFaultRuns].flat())
+    for (const { family, kind = 'one' } of listed)
       assert.ok(named(family)[0].kinds.includes(splitKind(kind).kind), kind);
   });
 
@@ -56,7 +57,7 @@ describe('the round of a search on real clusters', () => {
   it('should crash the smallest cluster first, and the usual one later', () => {
     const sizes = (fewestNodes) =>
       plan({ fewestNodes, parts: [{ ...named('kill')[0], kinds: ['all'] }] }).flatMap((turn) =>
-        listFamilies(turn).includes('kill') ? turn.nodes.length : [],
+        listFamilies(turn).includes('kill') ? (turn.fewerNodes ?? NODES).length : [],
       );
     assert.deepEqual([sizes(['n1']), sizes(NODES)], [[1, 3], [3]]);
   });
@@ -70,7 +71,9 @@ describe('the round of a search on real clusters', () => {
   });
 
   it('should cut a node off for 20 s, sometimes with another fault inside', () => {
-    const runs = schedule(plan({ parts: named('partition', 'clients') })[0]);
+    const runs = drawRounds({ parts: named('partition', 'clients') }, { rounds: 20 }).filter(
+      (run) => run.faults[0]?.plan.family === 'partition' && run.timeLimitMs > 20_000,
+    );
     for (const {
       faults: [outer, inner = outer],
     } of runs) {
@@ -81,21 +84,22 @@ describe('the round of a search on real clusters', () => {
   });
 
   it('should fit each family of a turn into any time limit, without overlaps within a family', () => {
-    for (const turn of plan())
-      for (const limitMs of [500, 25_000])
-        for (const run of schedule(turn, limitMs)) {
-          const byFamily = Map.groupBy(run.faults, (fault) => fault.plan.family);
-          assert.ok(run.timeLimitMs <= limitMs && listFamilies(turn).every((name) => byFamily.has(name)));
-          for (const own of byFamily.values())
-            assert.ok(own.every(({ end }, at) => end <= (own[at + 1]?.start ?? run.timeLimitMs)));
-        }
+    const round = plan();
+    for (const timeLimitMs of [500, 25_000])
+      for (const [index, run] of drawRounds({}, { timeLimitMs, rounds: 20 }).entries()) {
+        const byFamily = Map.groupBy(run.faults, (fault) => fault.plan.family);
+        assert.ok(run.timeLimitMs <= timeLimitMs);
+        assert.ok(listFamilies(round[index % round.length]).every((name) => byFamily.has(name)));
+        for (const own of byFamily.values())
+          assert.ok(own.every(({ end }, at) => end <= (own[at + 1]?.start ?? run.timeLimitMs)));
+      }
   });
 });
 
 describe('the round of a cluster whose leader can be attacked', () => {
   const planWith = (parts, changes = {}) => plan({ parts, attacks: { parts }, ...changes });
-  const draw = ({ inSteps }, seed, limitMs = 25_000) =>
-    drawRealSteps(inSteps, { nodes: NODES, limitMs, isSteady: false }, createRandom(seed));
+  const drawWith = (parts, changes = {}, times = {}) =>
+    drawRounds({ parts, attacks: { parts }, ...changes }, times);
 
   it('should have only steps and a calm run, unless the system has no elections', () => {
     const parts = named('partition', 'kill', 'pause', 'power');
@@ -108,7 +112,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
 
   it('should crash a smaller cluster right after the first run, if the target allows one', () => {
     const listSizes = (fewestNodes) =>
-      planWith(named('partition', 'kill'), { fewestNodes }).map(({ nodes }) => nodes.length);
+      drawWith(named('partition', 'kill'), { fewestNodes }).map(({ nodes }) => nodes.length);
     assert.deepEqual(listSizes(['n1']).slice(0, 3), [3, 1, 3]);
     assert.ok(!listSizes(NODES).includes(1));
   });
@@ -116,7 +120,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
   it('should give each fault type a turn in the first run, except those that need a cluster of their own', () => {
     const round = planWith(ALL);
     assert.equal(new Set(round.flatMap(listFamilies)).size, ALL.length);
-    const { faults: planned, steps } = draw(round[0], 1, 1000);
+    const [{ faults: planned, steps }] = drawWith(ALL, {}, { timeLimitMs: 1000 });
     const certain = planned.slice(0, steps.stepsMin).map((fault) => fault.plan.family);
     const later = ALL.map(({ family }) => family.name).filter((name) => !certain.includes(name));
     assert.deepEqual(later.sort(), ['bit-flip', 'clock', 'files', 'membership']);
@@ -124,7 +128,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
 
   it('should keep to the kinds and nodes that the user has named', () => {
     const parts = [{ ...named('kill')[0], kinds: ['leader', 'n1'] }];
-    const planned = planWith(parts, { isNamed: true }).flatMap((run, seed) => draw(run, seed).faults);
+    const planned = drawWith(parts, { isNamed: true }).flatMap((run) => run.faults);
     const kinds = planned.map(
       ({ plan: { family, kind }, keepsNodes }) => `${family}:${kind}${kind === 'n1' ? ` ${keepsNodes}` : ''}`,
     );
@@ -132,7 +136,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
   });
 
   it('should take the majority away from the leader in some steps', () => {
-    const { faults: planned } = draw(planWith(named('pause'))[0], 1);
+    const [{ faults: planned }] = drawWith(named('pause'));
     assert.deepEqual(planned.find((fault) => fault.plan.kind === 'majority').plan.parameters.toSorted(), [
       'n2',
       'n3',
