@@ -7,7 +7,8 @@
  * - poll the remaining nodes for the latest keys all through the election;
  * - queue reads at a paused node just before it wakes.
  *
- * Each node has its own group of clients (node-clients.ts), and key-pool.ts chooses the keys.
+ * Each node has an equal *group* of the clients, so a node that hangs takes no client from its successor. key-pool.ts
+ * chooses the keys.
  */
 import { createRandom } from '../../../base/random.ts';
 import { Bell, type Interruption, NANOS_PER_MS } from '../../../base/time.ts';
@@ -18,11 +19,11 @@ import type { NodeId } from '../../../node/program.ts';
 import type { StepSettings } from '../../../store/step-settings.ts';
 import { findVictims } from '../faults.ts';
 import type { LiveRun } from '../live-run.ts';
-import { StepClients, type TakeOperation } from './clients.ts';
+import { StepClients } from './clients.ts';
 import type { Key } from './key.ts';
 import { KeyPool } from './key-pool.ts';
+import { Keys } from './keys.ts';
 import type { Load, ServiceWait } from './load.ts';
-import { NodeClients, ROLES, type Role } from './node-clients.ts';
 
 /**
  * A node's clients form *teams* of this size. One client of a team keeps reading, one keeps updating, and two stay idle
@@ -39,6 +40,23 @@ const SENDING_MS = 10;
 const EXERCISE_MS = 200;
 /** The number of reads that each node gets in the time of one failover, if the step watches the election closely. */
 const POLLS_PER_FAILOVER = 2000;
+/** A node is *failing* at reads, or at updates, after this many failures of that kind in a row. */
+const FAILURES_MAX = 3;
+
+const ROLES = ['read', 'update'] as const;
+type Role = (typeof ROLES)[number];
+
+/** The clients of one node, and what their outcomes say about it. */
+interface Group {
+  readonly node: NodeId;
+  /** The number of clients without an open operation. */
+  idle: number;
+  /** When the latest operation at the node ended. */
+  respondedNs: number;
+  readonly failuresInARow: Record<Role, number>;
+}
+
+const isFailing = (group: Group, role: Role): boolean => group.failuresInARow[role] >= FAILURES_MAX;
 
 export class BurstLoad implements Load {
   /** The pause between two reads at a node that refuses them. */
@@ -46,9 +64,9 @@ export class BurstLoad implements Load {
   readonly #run: LiveRun;
   readonly #stopped: Interruption;
   readonly #settings: StepSettings;
-  readonly #clients: StepClients;
-  readonly #keys: KeyPool;
-  readonly #groups: readonly NodeClients[];
+  readonly #keys: Keys;
+  readonly #pool: KeyPool;
+  readonly #groups: readonly Group[];
   /** Each client's pause between operations during a burst. It is 0 unless the plan limits the rate. */
   readonly #burstGapMs: number;
   readonly #teamsPerNode: number;
@@ -70,9 +88,14 @@ export class BurstLoad implements Load {
     this.#run = run;
     this.#stopped = stopped;
     this.#settings = settings;
-    this.#clients = new StepClients(run, stopped);
-    this.#keys = new KeyPool(operationsOnKey, createRandom(settings.seed).fork('keys'));
-    this.#groups = nodes.map((node) => new NodeClients(node, clientsPerNode));
+    this.#keys = new Keys(new StepClients(run, stopped), operationsOnKey);
+    this.#pool = new KeyPool(this.#keys, createRandom(settings.seed).fork('keys'));
+    this.#groups = nodes.map((node) => ({
+      node,
+      idle: clientsPerNode,
+      respondedNs: 0,
+      failuresInARow: { read: 0, update: 0 },
+    }));
     this.#teamsPerNode = Math.floor(clientsPerNode / TEAM_SIZE);
     // The rate counts the operations per second of all readers and writers together.
     const workingClients = ROLES.length * this.#teamsPerNode * nodes.length;
@@ -84,7 +107,7 @@ export class BurstLoad implements Load {
     this.#run.faults.listeners.add({
       onInjected: ({ logged, leading }) => {
         this.#victims = findVictims(logged.record, leading);
-        this.#keys.noteFault(this.#victims);
+        this.#pool.noteFault(this.#victims);
       },
       beforeHealing: ({ logged: { record } }) =>
         this.#readAtReturningNodes(record.hold?.victims ?? findVictims(record, [])),
@@ -120,9 +143,7 @@ export class BurstLoad implements Load {
     this.#isBursting = false;
   }
 
-  /**
-   * A paused node wakes to reads of keys that it has missed.
-   */
+  /** A paused node wakes to reads of keys that it has missed. */
   async #readAtReturningNodes(nodes: readonly NodeId[]): Promise<void> {
     if (this.#stopped.aborted) return;
     this.#victims = this.#victims.filter((node) => !nodes.includes(node));
@@ -131,29 +152,30 @@ export class BurstLoad implements Load {
   }
 
   /** The loop of one reader or writer. While a node is failing, only its first team keeps trying. */
-  async #runClient(group: NodeClients, role: Role, { isFirstTeam }: { isFirstTeam: boolean }): Promise<void> {
+  async #runClient(group: Group, role: Role, { isFirstTeam }: { isFirstTeam: boolean }): Promise<void> {
     while (!this.#stopped.aborted) {
-      const isResting = group.idle === 0 || (group.isFailing(role) && !isFirstTeam);
+      const isResting = group.idle === 0 || (isFailing(group, role) && !isFirstTeam);
       const completion = isResting ? undefined : await this.#performNext(group, role);
       const gapMs = completion === undefined ? RELAXED_GAP_MS : this.#chooseGapMs(group, role);
       if (gapMs > 0) await this.#run.time.sleep(gapMs, this.#wake);
     }
   }
 
-  #performNext(group: NodeClients, role: Role): Promise<Operation | undefined> {
-    const keys = this.#keys;
-    const isFailing = group.isFailing(role);
+  #performNext(group: Group, role: Role): Promise<Operation | undefined> {
+    const pool = this.#pool;
+    const refusesReads = isFailing(group, 'read');
     if (role === 'read')
-      return this.#read(group, isFailing ? keys.pickLatest() : keys.pickToRead(group.node));
+      return this.#read(group, refusesReads ? pool.pickLatest() : pool.pickToRead(group.node));
+    if (!isFailing(group, 'update')) return this.#updateOrVerify(group, pool.pickOpen(), []);
     // Even a refused update uses up a value of its key's generator, and later updates refer to recent values. So a node
     // that refuses everything gets updates only on the few keys that all clients contend for.
-    const key = isFailing && group.isFailing('read') ? keys.pickHot() : keys.pickOpen();
+    const key = refusesReads ? pool.pickHot() : pool.pickOpen();
     // The refusal of an operation such as `cas` would not show whether the node is still failing.
-    return this.#updateOrVerify(group, key, isFailing ? this.#run.service.mayFail : []);
+    return this.#updateOrVerify(group, key, this.#run.service.mayFail);
   }
 
-  #chooseGapMs(group: NodeClients, role: Role): number {
-    if (!group.isFailing(role))
+  #chooseGapMs(group: Group, role: Role): number {
+    if (!isFailing(group, role))
       return this.#isBursting ? this.#burstGapMs : Math.max(this.#burstGapMs, RELAXED_GAP_MS);
     const mayBeElected = !this.#victims.includes(group.node);
     return role === 'read' && mayBeElected ? this.#pollGapMs : RELAXED_GAP_MS;
@@ -163,7 +185,7 @@ export class BurstLoad implements Load {
    * Sends new requests to a silent node. A follower may have forwarded all its open requests to a victim, and those
    * requests end only at their timeout.
    */
-  async #watchForSilence(group: NodeClients): Promise<void> {
+  async #watchForSilence(group: Group): Promise<void> {
     const { time } = this.#run;
     while (!this.#stopped.aborted) {
       await time.sleep(SILENCE_MS, this.#wake);
@@ -174,28 +196,28 @@ export class BurstLoad implements Load {
   }
 
   /** Reads and updates in place of the hanging clients, until a read fails or their requests have timed out. */
-  async #replaceHangingClients(group: NodeClients): Promise<void> {
+  async #replaceHangingClients(group: Group): Promise<void> {
     const { time, request } = this.#run;
     const deadlineNs = group.respondedNs + request.plan.operationTimeoutMs * NANOS_PER_MS;
     do {
-      if ((await this.#read(group, this.#keys.pickLatest()))?.type !== 'ok') return;
-      await this.#updateOrVerify(group, this.#keys.pickOpen(), []);
+      if ((await this.#read(group, this.#pool.pickLatest()))?.type !== 'ok') return;
+      await this.#updateOrVerify(group, this.#pool.pickOpen(), []);
       await time.sleep(this.#chooseGapMs(group, 'update'), this.#wake);
     } while (time.now() < deadlineNs);
   }
 
   /** Sends a read of a recently updated key on every idle client of the node. */
-  #readLatestKeys(group: NodeClients): void {
-    for (let left = group.idle; left > 0; left--) this.#run.spawn(this.#read(group, this.#keys.pickLatest()));
+  #readLatestKeys(group: Group): void {
+    for (let left = group.idle; left > 0; left--) this.#run.spawn(this.#read(group, this.#pool.pickLatest()));
   }
 
-  async #read(group: NodeClients, key: Key): Promise<Operation | undefined> {
-    const wasFailing = group.isFailing('read');
-    const completion = await this.#perform(group, 'read', key, (draw) => key.takeRead(draw));
+  async #read(group: Group, key: Key): Promise<Operation | undefined> {
+    const wasFailing = isFailing(group, 'read');
+    const completion = await this.#perform(group, 'read', () => this.#keys.read(group.node, key));
     const hasResponse =
       completion !== undefined && (completion.type === 'ok' || this.#isExpectedRefusal(completion));
     // An exhausted key may have no read left. If the pool waited for a response, it would never replace that key.
-    if (hasResponse || key.isExhausted) this.#keys.markVerified(key);
+    if (hasResponse || key.isExhausted) this.#pool.markVerified(key);
     // The node has begun to serve, so look for lost updates at once. These reads also connect the idle clients, which a
     // later pause of the node would prevent.
     if (wasFailing && completion?.type === 'ok') this.#readLatestKeys(group);
@@ -207,33 +229,29 @@ export class BurstLoad implements Load {
    *
    * @param avoided the operations, by their `f`, that should not be picked
    */
-  #updateOrVerify(group: NodeClients, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
-    return this.#keys.needsRead(key) ? this.#read(group, key) : this.#update(group, key, avoided);
-  }
-
-  async #update(group: NodeClients, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
-    const completion = await this.#perform(group, 'update', key, (draw) => key.takeUpdate(draw, avoided));
-    if (completion !== undefined) this.#keys.noteUpdate(key, completion.type);
+  async #updateOrVerify(group: Group, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
+    if (this.#pool.needsRead(key)) return this.#read(group, key);
+    const completion = await this.#perform(group, 'update', () =>
+      this.#keys.update(group.node, key, avoided),
+    );
+    if (completion?.type === 'ok') this.#pool.noteAcknowledged(key);
     return completion;
   }
 
-  /**
-   * Performs one operation, and counts its outcome. Undefined if no client is idle, or the key has no such operation.
-   */
+  /** Sends an operation, and counts its outcome. Undefined if no client is idle, or the key has no such operation. */
   async #perform(
-    group: NodeClients,
+    group: Group,
     role: Role,
-    key: Key,
-    take: TakeOperation,
+    send: () => Promise<Operation | undefined>,
   ): Promise<Operation | undefined> {
     if (group.idle === 0) return undefined;
     group.idle--;
-    const completion = await this.#clients.perform(group.node, key, take);
+    const completion = await send();
     group.idle++;
     if (completion === undefined) return undefined;
     group.respondedNs = completion.time;
-    if (completion.type === 'ok') group.countSuccess(role);
-    else if (!this.#isExpectedRefusal(completion)) group.countFailure(role);
+    if (completion.type === 'ok') group.failuresInARow[role] = 0;
+    else if (!this.#isExpectedRefusal(completion)) group.failuresInARow[role]++;
     return completion;
   }
 

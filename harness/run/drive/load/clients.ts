@@ -1,6 +1,6 @@
 /**
  * Performs one read or update of a key at a chosen node, on any client that is idle. In a run in steps, the
- * loads (key-requests.ts, burst-load.ts) choose each operation's key and node, instead of the workload's main
+ * loads choose each operation's key and node (keys.ts), instead of the workload's main
  * generator. This class finds a client thread, takes the operation from the key's generators, and sends it.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
@@ -11,9 +11,6 @@ import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Draw, Key } from './key.ts';
-
-/** Takes the next read or the next update from a key. Returns undefined if the key has no such operation left. */
-export type TakeOperation = (draw: Draw) => Invocation | undefined;
 
 /**
  * Each simulated operation begins at a time of its own, so that a list of the recorded times repeats the run: `min`
@@ -36,8 +33,12 @@ export class StepClients {
     this.#random = createRandom(run.request.plan.seed).fork('step-operations');
   }
 
-  /** Returns the operation's completion. Undefined if no client is idle, or if there is no such operation left. */
-  async perform(node: NodeId, key: Key, take: TakeOperation): Promise<Operation | undefined> {
+  /** Returns the operation's completion. Undefined if no client is idle, or if `take` finds no operation. */
+  async perform(
+    node: NodeId,
+    key: Key,
+    take: (draw: Draw) => Invocation | undefined,
+  ): Promise<Operation | undefined> {
     const thread = this.#findIdleThread(node);
     if (thread === undefined) return undefined;
     const invocation = take(this.#createDraw(thread));

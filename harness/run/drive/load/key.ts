@@ -1,12 +1,13 @@
 /**
  * One key of the workload in a run *in steps*. In such a run, the harness picks the key and the node of each
  * operation. For every key, the workload supplies two generators: one of reads, and one of updates. A `Key` takes
- * operations from these generators, and counts its updates to know when it should be replaced by a new key.
+ * operations from these generators, and keys.ts keeps its counts.
  */
 import { equal } from '../../../base/json.ts';
 import type { Invocation } from '../../../client/client.ts';
 import type { Generator, OperationStep } from '../../../generator/generator.ts';
 import type { KeyOperations } from '../../../generator/steppable.ts';
+import type { NodeId } from '../../../node/program.ts';
 
 /** A key is used up after this many updates, or this many unknown outcomes. More would be slow to check. */
 const KEY_LIFE = { updates: 30, unknownOutcomes: 4 };
@@ -22,58 +23,31 @@ const SKIP_PERIOD = 4;
 export type Draw = (generator: Generator) => OperationStep | undefined;
 
 export class Key {
-  #operations: KeyOperations;
-  #updatesToSkip: number;
+  /** The workload's name for this key, and its generators in their current state. */
+  operations: KeyOperations;
   /** The number of updates that may have taken effect. */
-  #updates = 0;
-  #unknownOutcomes = 0;
-  #isExhausted = false;
+  updates = 0;
+  unknownOutcomes = 0;
+  /** Whether the generator of reads or of updates has run out of operations. */
+  isExhausted = false;
+  /** The nodes that have returned the key since its latest update. */
+  readonly readAt = new Set<NodeId>();
+  #updatesToSkip: number;
 
   /** @param index the key's number in the run, from 0 */
   constructor(operations: KeyOperations, index: number) {
     this.#updatesToSkip = index % SKIP_PERIOD;
-    this.#operations = operations;
-  }
-
-  /** The workload's name for this key, and its generators in their current state. */
-  get operations(): KeyOperations {
-    return this.#operations;
-  }
-
-  /** Whether the generator of reads or of updates has run out of operations. */
-  get isExhausted(): boolean {
-    return this.#isExhausted;
-  }
-
-  get mayHaveData(): boolean {
-    return this.#updates > 0;
+    this.operations = operations;
   }
 
   /** Whether the key should get no more updates. */
   get isUsedUp(): boolean {
-    return (
-      this.#isExhausted ||
-      this.#updates >= KEY_LIFE.updates ||
-      this.#unknownOutcomes >= KEY_LIFE.unknownOutcomes
-    );
-  }
-
-  /** Counts an update that may take effect, or has taken effect. */
-  countUpdate(): void {
-    this.#updates++;
-  }
-
-  /** Takes `countUpdate` back, for an update that has certainly failed. */
-  uncountUpdate(): void {
-    this.#updates--;
-  }
-
-  countUnknownOutcome(): void {
-    this.#unknownOutcomes++;
+    const { isExhausted, updates, unknownOutcomes } = this;
+    return isExhausted || updates >= KEY_LIFE.updates || unknownOutcomes >= KEY_LIFE.unknownOutcomes;
   }
 
   takeRead(draw: Draw): Invocation | undefined {
-    return this.#advance('reads', draw(this.#operations.reads));
+    return this.#advance('reads', draw(this.operations.reads));
   }
 
   /**
@@ -83,8 +57,8 @@ export class Key {
    */
   takeUpdate(draw: Draw, avoided: readonly string[]): Invocation | undefined {
     for (; this.#updatesToSkip > 0; this.#updatesToSkip--)
-      this.#advance('updates', draw(this.#operations.updates));
-    const { reads, updates } = this.#operations;
+      this.#advance('updates', draw(this.operations.updates));
+    const { reads, updates } = this.operations;
     // Nothing marks an operation as a read. So this draws a sample from the reads, which is never sent, and treats an
     // operation that equals the sample as a read.
     const sampleRead = draw(reads)?.operation;
@@ -101,8 +75,8 @@ export class Key {
 
   /** Advances one of the two generators past this step, and returns the step's operation. */
   #advance(generator: 'reads' | 'updates', step: OperationStep | undefined): Invocation | undefined {
-    if (step === undefined) this.#isExhausted = true;
-    else this.#operations = { ...this.#operations, [generator]: step.next };
+    if (step === undefined) this.isExhausted = true;
+    else this.operations = { ...this.operations, [generator]: step.next };
     return step?.operation;
   }
 }

@@ -15,8 +15,8 @@ import type { Operation } from '../../../history/operation.ts';
 import { isRead } from '../../../history/reads.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
-import type { KeyRequests } from './key-requests.ts';
 import type { Key } from './key.ts';
+import type { Keys } from './keys.ts';
 import type { ServiceWait } from './load.ts';
 
 /** The number of polls in the time of one failover. More polls notice a new leader sooner, but cost CPU time. */
@@ -34,6 +34,10 @@ const BLIND_UPDATE_EVERY = 4;
 const SYNC_POLLS_MAX = 2;
 /** The delay between a node's sync and its extra poll. */
 const SYNC_POLL_DELAY_MS = { low: 0.5, high: 40 };
+/** A node that begins to serve gets reads of this many of the latest keys that it has not returned yet. */
+const LATEST_READS = 3;
+/** After a fault has hit a node, the node must return this many of the latest keys again. */
+const REREAD_KEYS = 4;
 
 /** A node that may serve, during one wait. */
 interface Candidate {
@@ -41,7 +45,7 @@ interface Candidate {
   /** Whether the node has responded, and so has been sent its reads of old keys. */
   hasResponded: boolean;
   /** When the open poll began. Undefined if no poll is open. */
-  openPollNs: number | undefined;
+  openPollNs?: number | undefined;
   polls: number;
   /** The number of extra polls that syncs have caused. */
   syncPolls: number;
@@ -51,15 +55,17 @@ export class ServicePoller {
   /** The node that has acknowledged the latest poll. */
   servingNode: NodeId | undefined;
   readonly #run: LiveRun;
-  readonly #requests: KeyRequests;
+  readonly #keys: Keys;
+  readonly #newKeyShare: number;
   /** The keys of the open updates that are polls. */
   readonly #polled = new Set<{ readonly node: NodeId; readonly key: Key }>();
   /** The latest wait, which may have ended. */
   #latest: { readonly wait: ServiceWait; readonly candidates: readonly Candidate[] } | undefined;
 
-  constructor(run: LiveRun, requests: KeyRequests) {
+  constructor(run: LiveRun, keys: Keys, newKeyShare: number) {
     this.#run = run;
-    this.#requests = requests;
+    this.#keys = keys;
+    this.#newKeyShare = newKeyShare;
   }
 
   isPoll(invoke: Operation): boolean {
@@ -71,16 +77,12 @@ export class ServicePoller {
 
   /** Polls in the background until the wait has ended. */
   begin(wait: ServiceWait): void {
-    const { victims, random } = wait;
-    const spared = random.shuffle(this.#run.listClientNodes().filter((node) => !victims.includes(node)));
-    const candidates = spared.map((node): Candidate => ({
-      node,
-      hasResponded: false,
-      openPollNs: undefined,
-      polls: 0,
-      syncPolls: 0,
-    }));
-    for (const node of victims) this.#requests.keys.forgetReads(node);
+    const { victims, random, firstAsked } = wait;
+    const candidates = random
+      .shuffle(this.#run.listClientNodes().filter((node) => !victims.includes(node)))
+      .toSorted((a, b) => Number(b === firstAsked) - Number(a === firstAsked))
+      .map((node): Candidate => ({ node, hasResponded: false, polls: 0, syncPolls: 0 }));
+    this.#keys.forgetReads(victims, REREAD_KEYS);
     this.#latest = { wait, candidates };
     this.#run.spawn(this.#pollInTurn(wait, candidates));
   }
@@ -102,12 +104,9 @@ export class ServicePoller {
 
   /** Polls one candidate after another until the wait ends. It does not wait for their responses. */
   async #pollInTurn(wait: ServiceWait, candidates: readonly Candidate[]): Promise<void> {
-    const { random, ended, failoverMs, firstAsked } = wait;
-    const order = candidates.toSorted(
-      (a, b) => Number(b.node === firstAsked) - Number(a.node === firstAsked),
-    );
-    for (let polls = 0; !ended.aborted && order.length > 0; polls++) {
-      this.#run.spawn(this.#poll(order[polls % order.length], wait));
+    const { random, ended, failoverMs } = wait;
+    for (let polls = 0; !ended.aborted && candidates.length > 0; polls++) {
+      this.#run.spawn(this.#poll(candidates[polls % candidates.length], wait));
       const gapMs = (failoverMs / POLLS_PER_FAILOVER) * Math.max(1, polls / QUICK_POLLS);
       await this.#run.time.sleep(random.between(POLL_JITTER.low, POLL_JITTER.high) * gapMs, ended);
     }
@@ -121,8 +120,8 @@ export class ServicePoller {
     candidate.polls++;
     const isBlindUpdate = candidate.polls % BLIND_UPDATE_EVERY === 0;
     if (!candidate.hasResponded && !isBlindUpdate) {
-      const hasRead = await this.#requests.read(node, this.#requests.keys.pickRecent(wait.random));
-      if (hasRead) this.#onFirstResponse(candidate, wait);
+      const completion = await this.#keys.read(node, this.#keys.pickRecent(wait.random));
+      if (completion?.type === 'ok') this.#onFirstResponse(candidate, wait);
     }
     const isServing = (candidate.hasResponded || isBlindUpdate) && (await this.#tryUpdate(node, wait));
     // If a blind update has ended the wait, the node has not had its reads of old keys yet.
@@ -135,24 +134,26 @@ export class ServicePoller {
     return openPollNs !== undefined && this.#run.time.now() - openPollNs < failoverMs * NANOS_PER_MS;
   }
 
-  /** Sends the reads of old keys. */
+  /** Reads the latest keys that the node has not returned since their update, and one older such key at random. */
   #onFirstResponse(candidate: Candidate, { random }: ServiceWait): void {
     candidate.hasResponded = true;
-    for (const key of this.#requests.keys.pickUnreadAt(candidate.node, random))
-      this.#run.spawn(this.#requests.read(candidate.node, key));
+    const older = this.#keys.updated.filter(({ readAt }) => !readAt.has(candidate.node));
+    const keys = older.splice(-LATEST_READS);
+    if (older.length > 0) keys.push(random.pick(older));
+    for (const key of keys) this.#run.spawn(this.#keys.read(candidate.node, key));
   }
 
   /** Sends an update, and returns whether a node other than a victim has acknowledged it. */
   async #tryUpdate(node: NodeId, wait: ServiceWait): Promise<boolean> {
     if (wait.ended.aborted) return false;
-    const key = this.#requests.pickKeyToUpdate(node, wait.random);
+    const key = this.#keys.pickToUpdate(node, this.#newKeyShare, wait.random);
     const poll = { node, key };
     this.#polled.add(poll);
-    const success = await this.#requests.update(node, key, this.#run.service.mayFail);
+    const completion = await this.#keys.update(node, key, this.#run.service.mayFail);
     this.#polled.delete(poll);
-    if (success === undefined) return false;
+    if (completion?.type !== 'ok') return false;
     // A client may have followed a redirect.
-    const servingNode = success.node ?? node;
+    const servingNode = completion.node ?? node;
     if (wait.victims.includes(servingNode)) return false;
     const mayBeStale = (member: NodeId): boolean =>
       member !== servingNode && (member === this.servingNode || wait.victims.includes(member));
@@ -164,6 +165,6 @@ export class ServicePoller {
 
   /** A paused node counts as alive. It gets the read as it wakes up, before it has learned of the new leader. */
   async #readIfAlive(node: NodeId, key: Key): Promise<void> {
-    if ((await this.#run.cluster.state(node)) !== 'down') await this.#requests.read(node, key);
+    if ((await this.#run.cluster.state(node)) !== 'down') await this.#keys.read(node, key);
   }
 }

@@ -15,7 +15,6 @@ import type { StepSettings } from '../../../store/step-settings.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
 import { StepClients } from './clients.ts';
-import { KeyRequests } from './key-requests.ts';
 import type { Key } from './key.ts';
 import { Keys } from './keys.ts';
 import type { Load, ServiceWait } from './load.ts';
@@ -23,7 +22,7 @@ import { ServicePoller } from './service-poller.ts';
 
 /**
  * The operations that run while no fault is active, before the first step and after the last. Each follower gets
- * `rounds` updates and a read, which is enough for the refusals that reveal a leader (faults/inferred-leader.ts). The
+ * `rounds` updates and a read, which is enough for the refusals that reveal a leader. The
  * serving node gets `updates` updates for each key, so that an operation that depends on an earlier update, such as a
  * `cas`, can succeed too.
  */
@@ -49,10 +48,7 @@ export class SparseLoad implements Load {
   readonly #stopped: Interruption;
   readonly #settings: StepSettings;
   readonly #keys: Keys;
-  readonly #requests: KeyRequests;
   readonly #poller: ServicePoller;
-  /** The operations, by their `f`, that even a healthy node may refuse, such as `cas`. */
-  readonly #mayFail: readonly string[];
 
   constructor(
     run: LiveRun,
@@ -63,10 +59,8 @@ export class SparseLoad implements Load {
     this.#run = run;
     this.#stopped = stopped;
     this.#settings = settings;
-    this.#mayFail = run.service.mayFail;
-    this.#keys = new Keys(operationsOnKey);
-    this.#requests = new KeyRequests(this.#keys, new StepClients(run, stopped), settings.newKeyShare);
-    this.#poller = new ServicePoller(run, this.#requests);
+    this.#keys = new Keys(new StepClients(run, stopped), operationsOnKey);
+    this.#poller = new ServicePoller(run, this.#keys, settings.newKeyShare);
   }
 
   /** The followers get requests too, because the audit expects of each node only what that node has served before. */
@@ -74,8 +68,8 @@ export class SparseLoad implements Load {
     const otherNodes = this.#run.listClientNodes().filter((node) => node !== servingNode);
     const key = this.#keys.pickNew();
     for (let round = 0; round < EXERCISE.rounds; round++)
-      await Promise.all(otherNodes.map((node) => this.#requests.update(node, key, this.#mayFail)));
-    await Promise.all(otherNodes.map((node) => this.#requests.read(node, key)));
+      await Promise.all(otherNodes.map((node) => this.#keys.update(node, key, this.#run.service.mayFail)));
+    await Promise.all(otherNodes.map((node) => this.#keys.read(node, key)));
     // Two keys are updated, because a workload may alternate between two types of key.
     await this.#tryEachUpdate(servingNode, key);
     await this.#tryEachUpdate(servingNode, this.#keys.pickNew());
@@ -85,9 +79,9 @@ export class SparseLoad implements Load {
   async #tryEachUpdate(servingNode: NodeId, key: Key): Promise<void> {
     const succeeded: string[] = [];
     for (let update = 0; update < EXERCISE.updates; update++) {
-      const avoided = update === 0 ? this.#mayFail : succeeded;
-      const success = await this.#requests.update(servingNode, key, avoided);
-      if (success !== undefined) succeeded.push(success.f);
+      const avoided = update === 0 ? this.#run.service.mayFail : succeeded;
+      const completion = await this.#keys.update(servingNode, key, avoided);
+      if (completion?.type === 'ok') succeeded.push(completion.f);
     }
   }
 
@@ -95,7 +89,7 @@ export class SparseLoad implements Load {
   sendUpdates(node: NodeId, random: Random): void {
     const nodes = this.#run.listClientNodes();
     const receiver = nodes.includes(node) ? node : random.pick(nodes);
-    const key = this.#requests.pickKeyToUpdate(receiver, random);
+    const key = this.#keys.pickToUpdate(receiver, this.#settings.newKeyShare, random);
     if (random.chance(this.#settings.burstShare)) this.#run.spawn(this.#sendBurst(receiver, key, random));
     else this.#sendSingleUpdate(receiver, key, random);
   }
@@ -112,9 +106,8 @@ export class SparseLoad implements Load {
     const retry = async (): Promise<void> => {
       const nodes = this.#run.listClientNodes();
       for (let round = 0; !this.#stopped.aborted; round++) {
-        await this.exercise(
-          round === 0 ? (this.#poller.servingNode ?? nodes[0]) : nodes[round % nodes.length],
-        );
+        const servingNode = round === 0 ? this.#poller.servingNode : undefined;
+        await this.exercise(servingNode ?? nodes[round % nodes.length]);
         await this.#run.time.sleep(Math.min(RETRY_MS.first * 2 ** round, RETRY_MS.max), this.#stopped);
       }
     };
@@ -127,15 +120,17 @@ export class SparseLoad implements Load {
 
   async addData(node: NodeId): Promise<boolean> {
     // The latest key is reused, because each further key would cost a final read at each node.
-    return (await this.#requests.update(node, this.#keys.pickLatest(), this.#mayFail)) !== undefined;
+    const latest = this.#keys.updated.at(-1);
+    const key = latest?.isUsedUp === false ? latest : this.#keys.pickNew();
+    return (await this.#keys.update(node, key, this.#run.service.mayFail))?.type === 'ok';
   }
 
   #sendSingleUpdate(node: NodeId, key: Key, random: Random): void {
-    this.#run.spawn(this.#requests.update(node, key));
+    this.#run.spawn(this.#keys.update(node, key));
     if (!random.chance(EARLY_READ.chance)) return;
     // This read shows whether the node returns an update that no other node has.
     const delay = this.#run.time.sleep(logBetween(random, EARLY_READ.delayMs));
-    this.#run.spawn(delay.then(() => this.#requests.read(node, key)));
+    this.#run.spawn(delay.then(() => this.#keys.read(node, key)));
   }
 
   async #sendBurst(node: NodeId, contended: Key, random: Random): Promise<void> {
@@ -143,9 +138,11 @@ export class SparseLoad implements Load {
     const gapMs = logBetween(random, BURST.gapMs);
     const count = Math.floor(logBetween(random, BURST.operations));
     for (let sent = 0; sent < count; sent++) {
-      const key = contended.isUsedUp ? this.#requests.pickKeyToUpdate(node, random) : contended;
-      if (random.chance(BURST.readShare)) this.#run.spawn(this.#requests.read(random.pick(nodes), key));
-      else this.#run.spawn(this.#requests.update(random.pick(nodes), key));
+      const key = contended.isUsedUp
+        ? this.#keys.pickToUpdate(node, this.#settings.newKeyShare, random)
+        : contended;
+      if (random.chance(BURST.readShare)) this.#run.spawn(this.#keys.read(random.pick(nodes), key));
+      else this.#run.spawn(this.#keys.update(random.pick(nodes), key));
       await this.#run.time.sleep(random.exponential(gapMs));
     }
   }
