@@ -79,11 +79,8 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
   const { reference, runtime, kind, options, values, nodes, fixed } = plan;
   const [workload] = plan.workloads;
-  const ofParts = listRequiredParts(plan.testbed.target, [workload], runtime);
   const ofClaims = listClaimRequirements(plan);
-  const faultSets = planFaults(plan).map((planned) =>
-    planFaultSet(plan, withRequirements(planned, [...selectForRun(ofClaims, plan, planned), ...ofParts])),
-  );
+  const faultSets = planFaults(plan).map((planned) => planFaultSet(plan, planned, ofClaims));
   const findFaultSet = (seed: string): FaultSet =>
     faultSets[(countSeed(seed) + faultSets.length - 1) % faultSets.length];
   if ((values.spares ?? 0) > 0 && !runtime.abilities.has('spares'))
@@ -132,27 +129,25 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   };
 }
 
-/** The requirements that a run with these faults can meet, and those that no run can meet, which each run reports. */
-function selectForRun(
-  ofClaims: readonly Requirement[],
-  plan: Plan,
-  { requested }: PlannedFaults,
-): Requirement[] {
-  const run = { ...plan.fixed, workload: plan.workloads[0].name };
-  const reachable = listClaimsMet(plan.testbed.target, run, listFamilyNames(requested.nemesis));
-  return ofClaims.filter((one) => reachable.includes(one) || parseClaimRequirement(one)?.whyImpossible);
-}
-
-function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
-  const { runtime, kind, values, nodes, fixed } = plan;
+function planFaultSet(plan: Plan, planned: PlannedFaults, ofClaims: readonly Requirement[]): FaultSet {
+  const { runtime, kind, values, nodes, fixed, workloads } = plan;
+  const { target } = plan.testbed;
   const { nemesis } = planned;
+  const families = listFamilyNames(planned.requested.nemesis);
   const attacks = planAttacks(plan, planned);
-  const { requested } = withRequirements(planned, attacks ? [FAILOVER] : []);
+  const reachable = listClaimsMet(target, { ...fixed, workload: workloads[0].name }, families);
+  const added = [
+    // Each run reports the requirements that no run can meet.
+    ...ofClaims.filter((one) => reachable.includes(one) || parseClaimRequirement(one)?.whyImpossible),
+    ...listRequiredParts(target, workloads, runtime),
+    ...(attacks ? [FAILOVER] : []),
+  ];
+  const required = [...listRunRequirements(planned.requested), ...added];
+  const requested = { ...planned.requested, ...(added.length > 0 && { requires: required }) };
   const { intervalMs } = requested;
   // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
   const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
-  const required = listRunRequirements(requested);
   const claimedParts = nemesis.filter(({ family }) =>
     required.some((one) => parseClaimRequirement(one)?.family === family.name),
   );
@@ -168,12 +163,11 @@ function planFaultSet(plan: Plan, planned: PlannedFaults): FaultSet {
       faults,
     };
   };
-  const families = listFamilyNames(requested.nemesis);
   return {
     requested,
     planSchedule,
     spares: values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(nemesis) : 0),
-    checksResponses: listMainClaims(plan, plan.workloads[0]).some((claim) =>
+    checksResponses: listMainClaims(plan, workloads[0]).some((claim) =>
       isClaimed(claim, families, values.claims),
     ),
   };
@@ -196,12 +190,6 @@ function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefi
     hasNoElections: target.hasNoElections,
   };
   return planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
-}
-
-function withRequirements(planned: PlannedFaults, more: readonly string[]): PlannedFaults {
-  const { requested } = planned;
-  if (more.length === 0) return planned;
-  return { ...planned, requested: { ...requested, requires: [...listRunRequirements(requested), ...more] } };
 }
 
 /** The test with other required faults. Without a list, one fault of any kind is enough for a pass. */

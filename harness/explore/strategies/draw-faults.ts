@@ -51,52 +51,36 @@ function hasSearchShare({ family }: NemesisPart): boolean {
   return getFamilyWeights(family).searchShare !== undefined;
 }
 
-/**
- * A schedule that only repeats one kind of fault which is a sequence of actions, such as a rolling restart
- * (`FaultFamily.takesMs`). Undefined if this run is not picked for that, or if the search has no such kind.
- */
-export function drawSequence(
-  { parts, hasNoElections, fixed: { timeLimitMs: limitMs } }: SearchSpace,
+/** A schedule of one sort of fault that nothing else disturbs. Undefined for most runs. */
+export function drawSoloSchedule(
+  { parts, hasNoElections, isTimely, fixed: { timeLimitMs: limitMs } }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): ScheduledFault[] | undefined {
-  const sequences = parts.flatMap((part) =>
-    part.kinds.flatMap((kind) => {
-      const takesMs = part.family.takesMs?.[kind];
-      return takesMs === undefined ? [] : [{ part: { ...part, kinds: [kind] }, takesMs }];
-    }),
+  const { sequenceChance, outages } = WEIGHTS.faults;
+  const repeat = (family: FaultFamily, kinds: readonly string[], intervalMs: number): ScheduledFault[] =>
+    generateSchedule([{ family, kinds }], nodes, random, { limitMs, intervalMs });
+
+  // Some kinds are a sequence of actions, such as a rolling restart.
+  const sequences = parts.flatMap(({ family, kinds }) =>
+    Object.entries(family.takesMs ?? {}).flatMap(([kind, takesMs]) =>
+      kinds.includes(kind) ? { family, kind, takesMs } : [],
+    ),
   );
-  if (sequences.length === 0 || !random.chance(WEIGHTS.faults.sequenceChance)) return undefined;
-  const { part, takesMs } = random.pick(sequences);
-  // A family that cannot be aimed at nodes picks its own victims: one leader after another.
-  const waitsForElections = part.family.aimed === undefined;
-  if (waitsForElections && hasNoElections === true) return undefined;
-  const lastsForWholeRun = takesMs === Infinity;
-  if (lastsForWholeRun) {
-    const intervalMs = limitMs / EARLY_START_DIVISOR;
-    const [firstFault] = generateSchedule([part], nodes, random, { limitMs, intervalMs });
+  if (sequences.length > 0 && random.chance(sequenceChance)) {
+    const { family, kind, takesMs } = random.pick(sequences);
+    // A family that cannot be aimed at nodes picks its own victims: one leader after another.
+    if (family.aimed === undefined && hasNoElections === true) return undefined;
+    if (takesMs < Infinity) return repeat(family, [kind], INTERVAL_PER_FAULT_DURATION * takesMs);
+    const [firstFault] = repeat(family, [kind], limitMs / EARLY_START_DIVISOR);
     return [{ ...firstFault, end: limitMs }];
   }
-  const intervalMs = INTERVAL_PER_FAULT_DURATION * takesMs;
-  return generateSchedule([part], nodes, random, { limitMs, intervalMs });
-}
 
-/**
- * A schedule of only long crashes, or undefined if this run is not picked for that. A target that needs timely messages
- * treats a long silence as a crash. Its code for that case runs only if one node stays down for seconds while the other
- * nodes stay up, which hardly happens among other faults.
- */
-export function drawOutages(
-  { parts, isTimely, fixed: { timeLimitMs: limitMs } }: SearchSpace,
-  nodes: readonly NodeId[],
-  random: Random,
-): ScheduledFault[] | undefined {
-  const { aims, intervalMs, chance } = WEIGHTS.faults.outages;
-  const part = parts.find(({ family, kinds }) => family.name === 'crash-point' && kinds.includes('any'));
-  if (isTimely !== true || part === undefined) return undefined;
-  if (limitMs < intervalMs || !random.chance(chance)) return undefined;
-  const kinds = aims.map((aim) => `any@${aim}`);
-  return generateSchedule([{ ...part, kinds }], nodes, random, { limitMs, intervalMs });
+  // A target that needs timely messages treats a long silence as a crash. Its code for that case runs only if one node
+  // stays down for seconds while the other nodes stay up, which hardly happens among other faults.
+  const crashes = parts.find(({ family, kinds }) => family.name === 'crash-point' && kinds.includes('any'));
+  const wantsOutages = isTimely === true && limitMs >= outages.intervalMs && random.chance(outages.chance);
+  return wantsOutages && crashes ? repeat(crashes.family, outages.kinds, outages.intervalMs) : undefined;
 }
 
 /** The random subset of the search's families that an ordinary run mixes. It may be empty. */

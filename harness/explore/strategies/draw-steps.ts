@@ -94,12 +94,13 @@ export function drawRealSteps(
   };
 
   const faults = cards.flatMap(play);
-  let stepsMin = settings?.stepsMin ?? DECK_DEFAULTS.stepsMin;
-  for (const [index, { family }] of triesEveryFamily ? parts.entries() : []) {
-    const firstStep = 1 + faults.findIndex(({ plan }) => plan.family === family.name);
-    if (firstStep === 0) faults.push(turns[index]());
-    stepsMin = Math.max(stepsMin, firstStep || faults.length);
-  }
+  const isMissed = ({ family }: NemesisPart): boolean =>
+    faults.every(({ plan }) => plan.family !== family.name);
+  if (triesEveryFamily)
+    faults.push(...turns.flatMap((planTurn, index) => (isMissed(parts[index]) ? planTurn() : [])));
+  const families = triesEveryFamily ? faults.map(({ plan }) => plan.family) : [];
+  const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
+  const stepsMin = Math.max(DECK_DEFAULTS.stepsMin, lastNewFamilyIndex + 1);
   // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
   const lacksAttacks = (): boolean =>
     attacks.length > 0 && faults.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
@@ -108,7 +109,7 @@ export function drawRealSteps(
     faults.push(...play(dealCard()));
   return {
     faults: scheduleSteps(faults.map((fault) => [fault])),
-    steps: { ...drawStepSettings(space, random), ...DECK_DEFAULTS, ...settings, stepsMin },
+    steps: { ...drawStepSettings(space, random), ...DECK_DEFAULTS, stepsMin, ...settings },
     timeLimitMs,
   };
 }

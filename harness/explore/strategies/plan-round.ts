@@ -64,9 +64,7 @@ type SharedRecipes = Readonly<Record<'early' | 'long' | 'middle' | 'last', reado
 
 /** The runs of a round, in order. The workloads alternate. */
 export function planRound(space: RoundSpace): (Recipe & { readonly workload: string })[] {
-  const attacks = listAttackParts({ parts: [], ...space.attacks, nodes: space.nodes });
-  const { early, long, middle, last } =
-    attacks.length > 0 ? planWithSteps(space, attacks) : planWithoutSteps(space);
+  const { early, long, middle, last } = planSharedRecipes(space);
   const faultless: Recipe = { stretches: [], isPlain: true };
   // The run without faults is never the first of several.
   const faultlessIndex = Math.max(1, early.length + long.length);
@@ -81,24 +79,33 @@ export function planRound(space: RoundSpace): (Recipe & { readonly workload: str
   return interleave(runsByWorkload);
 }
 
-/** Steps try most families. Scheduled runs are only for what steps cannot do. */
-function planWithSteps(space: RoundSpace, attacks: readonly NemesisPart[]): SharedRecipes {
-  const inSteps = (deck: DeckName): Recipe => planSteps(deck, attacks, filterKinds(space.parts, suitsSteps));
-  // Steps have the short faults already, so a scheduled run must add a smaller cluster or a longer stretch.
-  const planLonger = (listed: readonly ListedStretch[]): Recipe[] =>
-    planListed(listed, space).filter(({ stretches }) => stretches.some(({ length }) => length !== undefined));
-  const smallCrashes = planSmallCrashes(space);
+function planSharedRecipes(space: RoundSpace): SharedRecipes {
+  const { crashRun, stuckSyncRun, bitFlipRun, upgradeRun, longPartitionRun, longFaultRuns } = ROUND_WEIGHTS;
+  const { parts, nodes, fewestNodes: fewerNodes } = space;
+  const plan = (...runs: (readonly ListedStretch[])[]): Recipe[] =>
+    runs.flatMap((run) => planListed(run, space));
+  const smallCrashes =
+    fewerNodes.length < nodes.length ? plan(crashRun).map((recipe) => ({ ...recipe, fewerNodes })) : [];
+  const fullCrashRun = smallCrashes.length > 0 ? [] : crashRun;
+  const attacks = listAttackParts({ parts: [], ...space.attacks, nodes });
+  if (attacks.length === 0) {
+    // Runs with one long fault take the place of the attacks. But a single node serves nothing during a long fault.
+    const early = plan(fullCrashRun, longPartitionRun, stuckSyncRun, bitFlipRun, upgradeRun);
+    const middle = planRemainingFamilies(parts, early, space);
+    return {
+      early: [...smallCrashes, ...early],
+      long: [],
+      middle,
+      last: nodes.length > 1 ? plan(...longFaultRuns) : [],
+    };
+  }
+  const inSteps = (deck: DeckName): Recipe => planSteps(deck, attacks, filterKinds(parts, suitsSteps));
   // Bits are flipped in steps, so that all keys are read back after each damage.
-  const bitFlips = planLonger(ROUND_WEIGHTS.bitFlipRun).map(({ stretches: [{ part }] }) =>
-    planSteps('damaging', [], [part]),
-  );
-  const upgrades = planLonger(ROUND_WEIGHTS.upgradeRun);
-  // The first run in steps has tried the main faults of these runs, so they can wait.
-  const later = [
-    ...(smallCrashes.length > 0 ? [] : planLonger(ROUND_WEIGHTS.crashRun)),
-    ...planLonger(ROUND_WEIGHTS.stuckSyncRun),
-  ];
-  const unsuitedToSteps = filterKinds(space.parts, (family, kind) => !suitsSteps(family, kind));
+  const bitFlips = plan(bitFlipRun).map(({ stretches: [{ part }] }) => planSteps('damaging', [], [part]));
+  const upgrades = plan(upgradeRun);
+  // The first run has tried the faults of these runs, so they can wait, and are needed only for their longer stretches.
+  const later = plan(fullCrashRun, stuckSyncRun).filter(({ stretches }) => stretches[0].length !== undefined);
+  const unsuitedToSteps = filterKinds(parts, (family, kind) => !suitsSteps(family, kind));
   return {
     early: [inSteps('opening'), ...smallCrashes, ...bitFlips, ...upgrades, inSteps('lagging'), ...later],
     long: [inSteps('long')],
@@ -107,40 +114,8 @@ function planWithSteps(space: RoundSpace, attacks: readonly NemesisPart[]): Shar
   };
 }
 
-/** All runs are scheduled. Runs with one long fault take the place of the attacks on the leader. */
-function planWithoutSteps(space: RoundSpace): SharedRecipes {
-  const { crashRun, longPartitionRun, stuckSyncRun, bitFlipRun, upgradeRun, longKillRun, longPauseRun } =
-    ROUND_WEIGHTS;
-  const plan = (...runs: (readonly ListedStretch[])[]): Recipe[] =>
-    runs.flatMap((run) => planListed(run, space));
-  const smallCrashes = planSmallCrashes(space);
-  const fullSize = plan(
-    smallCrashes.length > 0 ? [] : crashRun,
-    longPartitionRun,
-    stuckSyncRun,
-    bitFlipRun,
-    upgradeRun,
-  );
-  return {
-    early: [...smallCrashes, ...fullSize],
-    long: [],
-    middle: planRemainingFamilies(space.parts, fullSize, space),
-    // A single node serves nothing during a long fault.
-    last: space.nodes.length === 1 ? [] : plan(longKillRun, longPauseRun),
-  };
-}
-
 function planSteps(deck: DeckName, attacks: readonly NemesisPart[], parts: readonly NemesisPart[]): Recipe {
   return { stretches: parts.map((part) => ({ part })), inSteps: { deck, attacks, parts } };
-}
-
-/** The crashes on a smaller cluster, if the target allows one. */
-function planSmallCrashes(space: RoundSpace): Recipe[] {
-  if (space.fewestNodes.length === space.nodes.length) return [];
-  return planListed(ROUND_WEIGHTS.crashRun, space).map((recipe) => ({
-    ...recipe,
-    fewerNodes: space.fewestNodes,
-  }));
 }
 
 /** The recipe with the listed stretches that the search allows. Empty if it allows none of them. */

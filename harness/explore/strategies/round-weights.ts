@@ -21,8 +21,10 @@ export const ROUND_WEIGHTS = {
   upgradeRun: [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
   /** These three runs are only for a system that gets no runs in steps. */
   longPartitionRun: [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
-  longKillRun: [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
-  longPauseRun: [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
+  longFaultRuns: [
+    [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
+    [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
+  ],
   /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
   soloFamilies: ['bit-flip', 'membership', 'files'],
   /** The length of the stretch of a solo family, and that of a stretch which states no length. */

@@ -16,14 +16,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { planFirstAttacks } from './attacks.ts';
 import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenario.ts';
-import {
-  drawFamilies,
-  drawFocus,
-  drawOutages,
-  drawSchedule,
-  drawSequence,
-  isFocusSeed,
-} from './draw-faults.ts';
+import { drawFamilies, drawFocus, drawSchedule, drawSoloSchedule, isFocusSeed } from './draw-faults.ts';
 import { drawClusterSettings, drawTcpSegments } from './draw-settings.ts';
 import { drawSimulatedSteps } from './draw-steps.ts';
 import type { SearchSpace, Strategy } from './strategy.ts';
@@ -101,9 +94,7 @@ function drawScheduledRun(
   const timeLimitMs = Math.min(fixed.timeLimitMs, isShort ? shortServerRun.timeLimitMs : Infinity);
   const space = { ...searchSpace, fixed: { ...fixed, timeLimitMs } };
   // Nothing else disturbs a solo fault, not even a bad network.
-  const solo = focusParts
-    ? undefined
-    : (drawSequence(space, nodes, random) ?? drawOutages(space, nodes, random));
+  const solo = focusParts ? undefined : drawSoloSchedule(space, nodes, random);
   const settings = solo === undefined ? drawClusterSettings(space, random) : {};
   let faults = solo ?? drawSchedule(focusParts ?? drawFamilies(space, random), space, nodes, random);
   // If chance has left a server without faults, it usually gets one fault type after all.

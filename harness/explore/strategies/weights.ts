@@ -63,8 +63,8 @@ const FAULTS = {
   faultlessServerChance: 0.1,
   /** The chance that a run has only one kind of fault, which is a sequence such as a rolling restart. */
   sequenceChance: 0.25,
-  /** Runs with only long crashes in the middle of a protocol. `aims` are the nodes that crash. */
-  outages: { chance: 0.25, aims: ['leader', 'leader', 'one'], intervalMs: 7000 },
+  /** Runs with only long crashes in the middle of a protocol. */
+  outages: { chance: 0.25, kinds: ['any@leader', 'any@leader', 'any@one'], intervalMs: 7000 },
   /** The chance that the partitions of a run are chosen to cover a goal (covering.ts). */
   coveringChance: 0.5,
   /** One run in `everyRuns` tests one pair of workload and family, together with a few weighted families. */

@@ -28,7 +28,9 @@ function drawRounds(changes, { timeLimitMs = 25_000, rounds = 1 } = {}) {
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
     const { soloFamilies, nestedFamilies, backgroundFamilies } = ROUND_WEIGHTS;
-    const listed = Object.entries(ROUND_WEIGHTS).flatMap(([name, run]) => (name.endsWith('Run') ? run : []));
+    const listed = Object.entries(ROUND_WEIGHTS).flatMap(([name, run]) =>
+      /Runs?$/.test(name) ? run.flat() : [],
+    );
     for (const name of [...soloFamilies, ...nestedFamilies, ...backgroundFamilies])
       assert.equal(named(name).length, 1, name);
     for (const { family, kind = 'one' } of listed)
