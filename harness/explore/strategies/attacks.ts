@@ -1,6 +1,6 @@
 /**
  * Plans *attacks* on the leader, which make sure that a test has seen a failover. An attack is an ordinary partition,
- * pause, kill or power loss that is held until another node has taken over (run/drive/loop/holds.ts). So claims, reports and
+ * pause, kill or power loss that is held until another node has taken over. So claims, reports and
  * shrinking treat it like any other fault. The clock of the schedule stops during that wait, which is why the planned
  * times here can be so short.
  *

@@ -255,7 +255,7 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
 }
 
 /**
- * A *run in steps* injects a few faults, waits until some node serves, and repeats that (drive/loop/steps.ts). Returns the
+ * A *run in steps* injects a few faults, waits until some node serves, and repeats that. Returns the
  * faults of each step, in order. The faults of one step have the same `start`.
  */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {

@@ -50,7 +50,7 @@ interface Layout {
   readonly countRounds: (lengthMs: number) => number;
   /** The stretches before the long fault. Those that have faults share the time equally. */
   readonly order: readonly Exclude<FaultClass, 'long'>[];
-  /** The time before a long fault in which instances restart and workers catch up, so that it meets a system at rest. */
+  /** The time before a long fault in which instances restart and workers catch up, so it meets a system at rest. */
   readonly quietMs: number;
   /** The length of the long fault, from its family's range. With 0, the round has none. */
   readonly pickLongMs: (range: readonly [number, number], roundMs: number, random: Random) => number;
