@@ -11,7 +11,7 @@ export type Card = keyof typeof CARDS | 'any';
 
 export type DeckName = 'opening' | 'long' | 'mixed' | 'lagging' | 'damaging';
 
-export interface Deck {
+interface Deck {
   readonly cards: readonly Card[];
   /** Whether the run tries every fault type that its cards have missed, even if that outlasts its time limit. */
   readonly triesEveryFamily?: boolean;
