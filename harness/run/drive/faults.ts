@@ -90,8 +90,13 @@ export class Faults {
       if (logged)
         for (const listener of this.listeners) await listener.beforeHealing?.({ ...active, logged });
       await this.#awaitOwnInstant();
-      this.active.delete(id);
-      await this.#request('stop', scripted, details, () => nemesis.stop(scripted));
+      await this.#request('stop', scripted, details, async () => {
+        this.active.delete(id);
+        const outcome = await nemesis.stop(scripted);
+        // A fault must never outlive its test, so the next `healAll` tries again.
+        if (outcome.error !== undefined) this.active.set(id, active);
+        return outcome;
+      });
     });
   }
 
