@@ -164,6 +164,7 @@ export class Holds {
     });
     const stop = (): void => ended.ring();
     this.#ended.addEventListener('abort', stop);
+    if (this.#ended.aborted) stop();
     await this.#run.until(isOver, ended, {
       limitMs,
       pollMs: event === 'update' ? limitMs : this.pollMs,

@@ -149,7 +149,7 @@ export class Steps {
       if (isReached && victims.length > 0) failovers.survivals++;
       if (isReached && wasServing && this.#servingNode !== this.victim) failovers.addFailover(waitedMs);
     }
-    if (isReached) return;
+    if (isReached || this.#clock.ended.aborted) return;
     const hasStalled = (): boolean =>
       this.#missesInARow >= pacing.missesMax ||
       time.now() - this.#servedNs >= UNSERVED_FAILOVERS_MAX * failovers.usualMs * NANOS_PER_MS;
