@@ -76,7 +76,7 @@ export class MainPhase implements Director {
     const stalls = this.#healStalls();
     run.spawn(stalls);
     await this.#loop.play(
-      steps ? compileSteps(schedule, steps, run.pacing) : compileSchedule(schedule),
+      steps ? compileSteps(schedule, steps, run.pacing) : compileSchedule(schedule, run.isSimulated),
       this,
     );
     const endMs = steps || mainPhaseTimeUp?.aborted ? run.time.now() / NANOS_PER_MS : this.#findEndMs();

@@ -13,12 +13,18 @@ const injected = ({ id }: ScheduledFault): Condition => ({ for: 'injected', id }
 const healed = ({ id }: ScheduledFault): Condition => ({ for: 'healed', id });
 const at = (atMs: number): Condition => ({ for: 'time', atMs });
 
-export function compileSchedule(schedule: readonly ScheduledFault[]): Script {
+/** @param probesAside whether the nemesis goes on with other faults while it confirms one */
+export function compileSchedule(schedule: readonly ScheduledFault[], probesAside: boolean): Script {
   const timed = schedule.filter(({ trigger }) => !trigger).toSorted((a, b) => a.start - b.start);
   const lastByStart = new Map(timed.map((fault) => [fault.start, fault]));
+  const latestByFamily = new Map<string, ScheduledFault>();
   const faults = timed.map((fault, index): ScriptedFault => {
     const { id, plan, until, standIn, keepsLength } = fault;
     const start = [...timed.slice(Math.max(0, index - 1), index).map(injected), at(fault.start)];
+    // A slow injection or probe delays a healing, and two minorities that then overlap may add up to a majority.
+    const previous = probesAside ? latestByFamily.get(plan.family) : timed[index - 1];
+    if (previous && previous.end < fault.start && !previous.until) start.push(healed(previous));
+    latestByFamily.set(plan.family, fault);
     const end = [at(fault.end)];
     // A fault that begins just when this one ends comes first, so that no gap lies between the two.
     const successor = lastByStart.get(fault.end);
