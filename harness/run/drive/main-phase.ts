@@ -60,6 +60,10 @@ export class MainPhase implements Director {
     const stop = (): void => this.#stopped.ring();
     this.#stopped.addEventListener('abort', () => clock.ended.ring());
     for (const signal of [run.clientsStopped, run.earlyStopper.tooManyCrashes]) whenAborted(signal, stop);
+    // The nemesis may still be busy, but a list of the recorded operations ends at the time limit.
+    clock.ended.addEventListener('abort', () => {
+      if (!this.#recovery.canWait) stop();
+    });
     // A search ends the script early if its budget runs out.
     if (mainPhaseTimeUp !== undefined) whenAborted(mainPhaseTimeUp, () => clock.ended.ring());
     // A fixed list of operations, as in a shrunk repro, replaces the steps that once chose them.
