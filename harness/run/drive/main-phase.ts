@@ -165,7 +165,7 @@ export class MainPhase implements Director {
       await this.#loop.suspend(async () => {
         // The time of the stall is made up for too, and gives the system a rest before the next fault.
         const makeUp = (): number => {
-          clock.setBack(stallMs * NANOS_PER_MS);
+          clock.setBack(Math.round(Math.min(stallMs, clock.nowMs) * NANOS_PER_MS));
           this.#lostMs += (clock.behindNs - behindNs) / NANOS_PER_MS;
           return this.#findEndMs();
         };
