@@ -56,19 +56,20 @@ export class Tally {
   failing: Streak | undefined;
   /** The longest streak that a success has ended. */
   longestStreakNs = 0;
-  #succeededNs = 0;
+  /** When the latest success ended. */
+  succeededNs = 0;
 
   /** Takes a response that shows that the system works. */
   addResponse({ completion }: Call): void {
     if (this.failing) this.longestStreakNs = Math.max(this.longestStreakNs, measureStreakNs(this.failing));
     this.failing = undefined;
-    this.#succeededNs = completion.time;
+    this.succeededNs = completion.time;
   }
 
   /** @param faultChangedNs when a fault last began or ended, or 0 before the first that could break something */
   addFailure(call: Call, { kind, message }: { kind: string; message: string }, faultChangedNs: number): void {
     const streak = (this.failing ??= {
-      sinceNs: Math.max(call.invoke.time, this.#succeededNs),
+      sinceNs: Math.max(call.invoke.time, this.succeededNs),
       count: 0,
       latest: call,
       firstByMessage: new Map<string, Operation>(),

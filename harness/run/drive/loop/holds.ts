@@ -77,7 +77,7 @@ export class Holds {
       if (service.total.successes < WARM_UP.successes) return false;
       const { healedNs } = service.faults;
       // Until something succeeds after a healing, a leader from before that time may be deposed.
-      const hasServed = service.activities.some(({ served }) => served && served.time >= healedNs);
+      const hasServed = service.total.succeededNs >= healedNs;
       if (leaders.listLeading(hasServed ? -Infinity : healedNs).length > 0) return true;
       const hadTimeToShowLeader = time.now() - service.firstSuccessNs >= WARM_UP.leaderlessMs * NANOS_PER_MS;
       return !isRequired && leaders.seemsLeaderless && hasServed && hadTimeToShowLeader;
