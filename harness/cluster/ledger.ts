@@ -204,6 +204,8 @@ interface DiskTracker {
    * node may crash long after its disk was repaired, if it was paused or slow until then. Returns the restarted nodes.
    */
   revive(nodes: readonly NodeId[]): Promise<readonly NodeId[]>;
+  /** Whether the node's disk was broken at some time since the node last started. */
+  isShaken(node: NodeId): boolean;
 }
 
 function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTracker): DiskTracker {
@@ -241,6 +243,7 @@ function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTr
     trust: (node) => distrusted.remove(node),
     leaveDamage: (node, repair) => void repairs.set(node, [repair, ...(repairs.get(node) ?? [])]),
     restart,
+    isShaken: (node) => shaken.has(node),
     async revive(nodes) {
       const suspects = nodes.filter((node) => shaken.has(node) && tracker.healthy().includes(node));
       const states = await Promise.all(suspects.map((node) => cluster.state(node)));

@@ -133,7 +133,8 @@ export function confirmAnswering(
   state = 'answering again',
 ): Promise<Confirmation> {
   const { cluster } = ledger;
-  if (cluster.record !== undefined)
+  // A node that has just resumed may still die of an earlier disk error, which only a request waits for.
+  if (cluster.record !== undefined && !nodes.some((node) => ledger.isShaken(node)))
     return confirmHealed(nodes, 'running', ledger, async (node) => (await cluster.state(node)) === 'running');
   return confirmHealed(nodes, state, ledger, (node) => probeHealth(cluster, node, RECOVERY_MS));
 }
