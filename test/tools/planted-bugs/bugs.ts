@@ -29,14 +29,14 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: '|| successes.before + successes.during +',
   },
   'audit-asks-no-node': {
-    file: 'harness/run/phases/audit/demands.ts',
-    correct: 'const isServedByAll = nodes.length > 1 &&',
-    wrong: 'const isServedByAll = nodes.length > 9 &&',
+    file: 'harness/run/drive/closing/demands.ts',
+    correct: '(one) => nodes.length > 1 &&',
+    wrong: '(one) => nodes.length > 9 &&',
   },
   'audit-owes-no-failover': {
-    file: 'harness/run/drive/audit/necessity.ts',
-    correct: 'owed.length === 0 && mustFailOver',
-    wrong: 'owed.length > 0 && mustFailOver',
+    file: 'harness/run/drive/closing/necessity.ts',
+    correct: 'owed.length === 0 && plan.mustFailOver',
+    wrong: 'owed.length > 0 && plan.mustFailOver',
   },
   'partly-confirmed-fault': {
     file: 'nemesis/common/confirm.ts',
@@ -74,14 +74,14 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'Array.from({ length: count - 1 },',
   },
   'slow-failover-not-awaited': {
-    file: 'harness/run/faults/failover-times.ts',
-    correct: '!this.#hasTimedOut && !hasLearned) return',
-    wrong: '!this.#hasTimedOut && hasLearned) return',
+    file: 'harness/run/drive/loop/failovers.ts',
+    correct: 'wait.isLikely && !this.#hasMissedFullLimit) return',
+    wrong: 'wait.isLikely && this.#hasMissedFullLimit) return',
   },
   'clients-stay-with-old-leader': {
-    file: 'harness/run/drive/failovers.ts',
-    correct: 'if (leavesRequestsHanging) this.#victimsByFault.set(',
-    wrong: 'if (!leavesRequestsHanging) this.#victimsByFault.set(',
+    file: 'harness/run/drive/sides.ts',
+    correct: 'victimsById.set(scripted.id, findVictims(record, leaders.listLeading()));',
+    wrong: 'victimsById.set(scripted.id, []);',
   },
   'no-attack-counts-as-failover': {
     file: 'harness/run/checks/failovers.ts',
@@ -94,8 +94,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: '[]',
   },
   'regression-without-neighbours': {
-    file: 'harness/tasks/suite/regressions.ts',
-    correct: 'runs: replays + neighbours,',
+    file: 'harness/explore/regression/regression.ts',
+    correct: 'runs: replays + neighbours * (isOutdated ? effort : 1),',
     wrong: 'runs: replays,',
   },
   'regression-needs-no-fault': {
