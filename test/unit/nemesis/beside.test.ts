@@ -4,7 +4,16 @@ import type { Fault, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import type { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { ALL, begin, familyOf, NODES, settle, started, startedNumb } from './simulated-nodes.ts';
+import {
+  ALL,
+  begin,
+  familyOf,
+  NODES,
+  settle,
+  started,
+  startedNumb,
+  startedProbed,
+} from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
 
 describe('overlapping faults', () => {
@@ -153,8 +162,7 @@ describe('overlapping faults', () => {
       ['descriptors', 'all', undefined],
       ['clients', 'all', undefined],
     ] as const) {
-      const cluster = await started();
-      const ledger = createLedger(cluster);
+      const ledger = createLedger(await startedProbed());
       const fault = await begin(ledger, name, kind, 1, parameters);
       const kill = await begin(ledger, 'kill', 'all');
       const { confirmed, masked, evidence } = await fault.confirm();

@@ -9,7 +9,7 @@ import type { Confirmation, Fault } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { countPings } from '../../../harness/cluster/probe.ts';
 import type { SimCluster } from '../../../harness/simulator/cluster.ts';
-import { ALL, begin, FIRST, NODES, started, startedNumb } from './simulated-nodes.ts';
+import { ALL, begin, FIRST, NODES, started, startedNumb, startedProbed } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
 
 /** So slow that no answer comes in time. */
@@ -120,7 +120,7 @@ describe('faults that others hide', () => {
 
   it('should see links carry again, except those of nodes that are too slow to answer', async () => {
     for (const isKnown of [true, false]) {
-      const cluster = await started();
+      const cluster = await startedProbed();
       const ledger = createLedger(cluster);
       const partition = await begin(ledger, 'partition', 'n1/n2-n3');
       if (isKnown) await begin(ledger, 'slow-node', 'all', 1, FOR_EVER);

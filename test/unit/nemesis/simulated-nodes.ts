@@ -98,6 +98,10 @@ async function start<Kind extends SimCluster>(cluster: Kind): Promise<Kind> {
 export const started = (module?: string): Promise<SimCluster> => start(new SimCluster(planOf(module)));
 export const startedNumb = (module?: string): Promise<NumbCluster> => start(new NumbCluster(planOf(module)));
 
+/** A cluster without the simulator's record, whose faults must be confirmed by probes, as on real nodes. */
+export const startedProbed = async (): Promise<SimCluster> =>
+  Object.assign(await started(), { record: undefined });
+
 export function familyOf(name: string): FaultFamily {
   const family = faults.find((candidate) => candidate.name === name);
   assert.ok(family);

@@ -65,7 +65,7 @@ describe('faults that go on by themselves', () => {
       return restart(node);
     };
     const fault = await begin(ledger, 'hunt', 'deserted', 1, { order: NODES });
-    assert.match((await fault.confirm()).evidence, /cut links silent; 1 of 1 nodes down/);
+    assert.match((await fault.confirm()).evidence, /links cut; 1 of 1 nodes down/);
     await fault.heal();
     assert.deepEqual(restarts[0], [follower, 4]);
   });

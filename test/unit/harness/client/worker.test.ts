@@ -108,11 +108,11 @@ describe('client worker', () => {
     assert.equal(await nodeFor(4), 'n3');
   });
 
-  for (const [visitsHome, expected] of [
-    [true, ['n3', 'n2', 'n2', 'n2', 'n1']],
-    [false, ['n3', 'n3', 'n1', 'n3', 'n1']],
+  for (const [title, faultMs, expected] of [
+    ['visit its own node in a long fault, for three timeouts', 5000, ['n3', 'n2', 'n2', 'n2', 'n1']],
+    ['not visit its own node in a shorter fault', 4999, ['n3', 'n3', 'n1', 'n3', 'n1']],
   ] as const)
-    it(`should ${visitsHome ? '' : 'not '}visit its own node in a long fault, for three timeouts`, async () => {
+    it(`should ${title}`, async () => {
       let nowMs = 0;
       const cluster = new FakeCluster(NODES);
       Object.assign(cluster, { time: { now: () => nowMs * NANOS_PER_MS, sleep: cluster.time.sleep } });
@@ -122,12 +122,11 @@ describe('client worker', () => {
         random: createRandom(1),
         factory: ({ node }) => ({ invoke: () => Promise.resolve({ type: 'ok', value: node }) }),
         mayReturn: () => false,
-        visitsHome,
       });
       const nodes = [];
       const perform = async () => nodes.push((await worker.perform({ ...READ, key: nodes.length })).value);
       worker.avoid(['n2']);
-      for (nowMs of [4999, 5000]) await perform();
+      for (nowMs of [4999, faultMs]) await perform();
       for (const process of [4, 7, 10]) {
         worker.become(process);
         await perform();

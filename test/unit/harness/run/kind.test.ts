@@ -77,10 +77,10 @@ describe('the target of an external system', () => {
 /** Users keep seeds in commands and suites. `npm run tool -- scenarios` compares many more, with another checkout. */
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
-    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'b49879c4904d']],
-    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '3035d8fa1f71']],
-    ['a server', TALLY, { runtime: 'process' }, ['e1c763eb3e2e', '4b719525ff45']],
-    ['an application', ...COMPOSED, ['1597e04d8b5e', '6a035d1bdabd']],
+    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', '8b3e5f1c3933']],
+    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', 'da3fc02e2387']],
+    ['a server', TALLY, { runtime: 'process' }, ['e1c763eb3e2e', 'f406556c8b9a']],
+    ['an application', ...COMPOSED, ['1597e04d8b5e', '56e6282bf7a2']],
   ];
 
   /** The last bit of a power depends on the version of Node.js and on the C library (see `logBetween`). */
@@ -101,7 +101,6 @@ describe('the scenarios of 200 seeds', () => {
                 ...createScenario(String(seed)),
                 target: '',
                 environment: undefined,
-                followsLeader: undefined,
                 audit: undefined,
               },
               roundFractions,

@@ -6,11 +6,11 @@ import { NANOS_PER_MS, sleep as realSleep } from '../../../../harness/base/time.
 
 const HOUR_MS = 3_600_000;
 
-/** The order of five events at the same moment. */
+/** The order of five events at the same moment, each at its own node. */
 async function orderOf(seed: string): Promise<string> {
   const world = new World(seed);
   let order = '';
-  for (const name of 'abcde') world.after(1, EVENT.timer, () => void (order += name));
+  for (const name of 'abcde') world.after(1, EVENT.timer, () => void (order += name), subjectOf(name));
   await world.time.sleep(2);
   return order;
 }

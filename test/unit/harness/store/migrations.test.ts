@@ -84,6 +84,20 @@ describe('a migration', () => {
     assert.deepEqual(migrateScenario(own), own);
   });
 
+  it('should drop the switches of the older engines from scenarios and plans', () => {
+    const switches = { rules: 2, probesAside: true, awaitsInjections: true, followsLeader: true };
+    assert.deepEqual(migrateScenario({ ...switches, stallMs: 5 }), { stallMs: 5 });
+    assert.deepEqual(migratePlan({ ...switches, stallMs: 5 }), migratePlan({ stallMs: 5 }));
+  });
+
+  it('should turn the links of a chain into faults that are only held', () => {
+    const fault = { id: 0, start: 1, end: 2, plan: { family: 'kill', parameters: [] } };
+    const held = [{ ...fault, until: { event: 'failover' } }, fault];
+    const chain = [{ ...fault, until: { event: 'failover', unitMs: 500, needsAllReady: true } }, fault];
+    assert.deepEqual(migrateScenario({ faults: chain }).faults, held);
+    assert.deepEqual(migratePlan({ schedule: chain }).schedule, held);
+  });
+
   it("should follow an example that has moved, but no file of the user's", () => {
     const follow = (name) => migrateScenario({ target: `../targets/outside/${name}` }).target;
     assert.equal(follow('etcd.ts'), '../targets/external/etcd.ts');

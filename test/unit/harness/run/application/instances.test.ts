@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ServiceRecord } from '../../../../../harness/history/service/record.ts';
 import { Instances } from '../../../../../harness/run/application/instances.ts';
 
 const SECOND = 1e9;
@@ -7,12 +8,13 @@ const OUTAGE = { family: 'outage', nodes: ['db'], start: 2 * SECOND, end: 3 * SE
 /** Both instances have run a job and served a request before the outage. */
 function createInstances(disturb) {
   const nodes = { instances: ['app-1', 'app-2'], databases: ['db'], disturb };
-  const instances = new Instances(nodes, { background: { recurring: { ran: 'ran no job' } } }, 1000);
+  const record = new ServiceRecord();
+  const instances = new Instances(nodes, record, { background: { recurring: { ran: 'ran no job' } } }, 1000);
   const ran = (node, at) =>
     instances.add({ process: 'nemesis', type: 'info', f: 'ran', node, time: at * SECOND });
   const call = (node, at, type = 'ok') => {
-    instances.add({ process: 0, type: 'invoke', f: 'buy', time: at * SECOND });
-    instances.add({ process: 0, type, f: 'buy', node, time: at * SECOND + 1 });
+    record.add({ process: 0, type: 'invoke', f: 'buy', time: at * SECOND });
+    record.add({ process: 0, type, f: 'buy', node, time: at * SECOND + 1 });
   };
   for (const node of nodes.instances) for (const act of [ran, call]) act(node, 1);
   return {
@@ -33,7 +35,7 @@ describe("the recovery of an application's instances", () => {
     ran('app-1', 4);
     call('app-1', 4);
     call('app-2', 4, 'info');
-    assert.deepEqual(lags(), ['app-2 ran no job', 'app-2 completed no buy']);
+    assert.deepEqual(lags(), ['app-2 completed no buy', 'app-2 ran no job']);
     ran('app-2', 4);
     call('app-2', 4);
     assert.deepEqual(lags(), []);

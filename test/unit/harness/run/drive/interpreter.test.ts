@@ -4,30 +4,21 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import type { Completion } from '../../../../../harness/client/client.ts';
 import { ClientWorker } from '../../../../../harness/client/worker.ts';
-import { Workers } from '../../../../../harness/generator/context.ts';
 import type { Generator } from '../../../../../harness/generator/generator.ts';
-import {
-  clients,
-  clientsAndNemesis,
-  limit,
-  op,
-  repeat,
-  untilOk,
-} from '../../../../../harness/generator/index.ts';
+import { clients, limit, op, repeat, untilOk } from '../../../../../harness/generator/index.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { memoryRecorder, recordTo, type Recorder } from '../../../../../harness/history/recorder.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { interpret, type NemesisWorker } from '../../../../../harness/run/drive/interpreter.ts';
+import { interpret } from '../../../../../harness/run/drive/interpreter.ts';
+import { Threads } from '../../../../../harness/run/drive/threads.ts';
 import { fromNow, realTime } from '../../../../../harness/base/time.ts';
 import { FakeCluster } from '../../../../support/fake-cluster.ts';
 
 const OK: Completion = { type: 'ok', value: 1 };
-const IDLE: NemesisWorker = { perform: () => Promise.resolve({ value: 'done' }) };
 
 interface Setup {
   readonly concurrency?: number;
   readonly invoke?: () => Promise<Completion>;
-  readonly nemesis?: NemesisWorker;
   readonly signal?: AbortSignal;
   readonly recorder?: Recorder;
   readonly inBatches?: boolean;
@@ -35,20 +26,19 @@ interface Setup {
 
 /** Runs the generator with these clients and returns the history. */
 async function run(generator: Generator, setup: Setup = {}): Promise<readonly Operation[]> {
-  const { concurrency = 2, invoke = () => Promise.resolve(OK), nemesis = IDLE } = setup;
+  const { concurrency = 2, invoke = () => Promise.resolve(OK) } = setup;
   const { signal = new AbortController().signal, recorder = memoryRecorder() } = setup;
   const cluster = new FakeCluster(['n1'], realTime());
   const options = { cluster, timeoutMs: 60_000, random: createRandom(1), factory: () => ({ invoke }) };
-  await interpret({
-    generator,
-    workers: new Workers(concurrency, '1'),
-    time: fromNow(cluster.time),
-    sink: recorder,
+  const time = fromNow(cluster.time);
+  const threads = new Threads({
+    seed: '1',
+    time,
+    record: (entry) => recorder.record(entry),
     batches: setup.inBatches === true ? recorder : undefined,
     clients: Array.from({ length: concurrency }, (_, thread) => new ClientWorker(thread, options)),
-    nemesis,
-    signal,
   });
+  await interpret(generator, { threads, time, signal });
   return recorder.operations;
 }
 
@@ -137,27 +127,6 @@ describe('interpreter', () => {
       ),
       { numRuns: 20 },
     );
-  });
-
-  it('should record the actions of the nemesis between those of the clients', async () => {
-    const calls: unknown[] = [];
-    const nemesis: NemesisWorker = {
-      perform(f, value) {
-        calls.push([f, value]);
-        return Promise.resolve({ value: 'broken', error: 'no' });
-      },
-    };
-    const history = await run(clientsAndNemesis(limit(1, op('read')), limit(1, op('break', 7))), { nemesis });
-    assert.deepEqual(calls, [['break', 7]]);
-    const own = history.filter(({ process }) => process === 'nemesis');
-    assert.deepEqual(
-      own.map(({ type, value, error }) => [type, value, error]),
-      [
-        ['info', 7, undefined],
-        ['info', 'broken', 'no'],
-      ],
-    );
-    assert.equal(history.length, 4);
   });
 
   for (const inBatches of [false, true]) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { splitClients, withRestingClients } from '../../../../../harness/run/drive/sides.ts';
+import { followSides, withRestingClients } from '../../../../../harness/run/drive/sides.ts';
 import { ClientWorker } from '../../../../../harness/client/worker.ts';
 import { Workers } from '../../../../../harness/generator/context.ts';
 import { fromSteps } from '../../../../../harness/generator/wrapper.ts';
@@ -22,6 +22,15 @@ function createWorkers(delayMs, nodes = ['n1', 'n2', 'n3']) {
       return node ?? type;
     });
   return { workers, performAll: () => Promise.all(workers.map(perform)) };
+}
+
+/** Tells the clients of a pause of these nodes, or of another fault. */
+function splitClients(workers, nodes, effect = { by: 'pause' }): void {
+  const listeners = new Set();
+  const kind = { routing: { takesSides: true } };
+  followSides({ kind, faults: { listeners }, clients: { workers }, leaders: { listLeading: () => [] } });
+  for (const listener of listeners)
+    listener.onInjected({ scripted: { id: 0, end: [] }, logged: { record: { nodes, effect } } });
 }
 
 describe('the sides of clients', () => {
@@ -47,6 +56,13 @@ describe('the sides of clients', () => {
       splitClients(workers, victims);
       assert.deepEqual(await calls, ['n1', 'n1', 'n1', 'n1']);
     }
+  });
+
+  it('should let all clients stay at a dead node, which they leave by themselves', async () => {
+    const { workers, performAll } = createWorkers(10);
+    const calls = performAll();
+    splitClients(workers, ['n1'], { by: 'kill', stops: true });
+    assert.deepEqual(await calls, ['n1', 'n1', 'n1', 'n1']);
   });
 
   it('should keep a client of the old leader idle while its successor is awaited', async () => {

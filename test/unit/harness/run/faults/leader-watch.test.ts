@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../../harness/cluster/ledger.ts';
+import { ServiceRecord } from '../../../../../harness/history/service/record.ts';
 import { LeaderWatch } from '../../../../../harness/run/faults/leader-watch.ts';
 import { FakeCluster } from '../../../../support/fake-cluster.ts';
 
@@ -8,32 +9,49 @@ const NODES = ['n1', 'n2', 'n3'];
 function createWatch(source) {
   const cluster = Object.assign(new FakeCluster(NODES), { system: { entries: NODES } });
   const ledger = createLedger(cluster);
-  const run = { hasHadFault: false, isFaultFree: true };
-  const { time } = cluster;
-  const faults = { hasHadFault: () => run.hasHadFault, isFaultFree: () => run.isFaultFree };
-  const watch = new LeaderWatch({ ledger, time, source, timeoutMs: 3000, mayFail: ['cas'], ...faults });
-  return { cluster, ledger, run, watch, listLeaders: () => watch.leaderships.map(({ node }) => node) };
+  const service = new ServiceRecord();
+  const options = { ledger, time: cluster.time, source, timeoutMs: 3000, service, entriesPerSurvey: 1 };
+  const watch = new LeaderWatch(options);
+  const add = (entry) => {
+    for (const follower of [service, watch]) follower.add({ process: 0, time: 0, value: null, ...entry });
+  };
+  return {
+    cluster,
+    ledger,
+    watch,
+    beginFault: () =>
+      service.add({ process: 'nemesis', type: 'info', f: 'start-kill', time: 0, value: { id: 0 } }),
+    /** Each step is a node, and `+` for a success or `-` for a refusal. */
+    play(f, steps) {
+      for (const [node, outcomes] of steps.split(' ').map((step) => [step.slice(0, 2), step.slice(2)]))
+        for (const sign of outcomes) {
+          add({ f, type: 'invoke' });
+          add({ f, node, type: sign === '+' ? 'ok' : 'fail' });
+        }
+    },
+    listLeaders: () => watch.leaderships.map(({ node }) => node),
+  };
 }
 
 describe('LeaderWatch', () => {
   describe('on nodes that say who leads', () => {
     it('should count a successor once, although the deposed leader still claims to lead', async () => {
-      const { cluster, run, watch, listLeaders } = createWatch('roles');
+      const { cluster, beginFault, watch, listLeaders } = createWatch('roles');
       cluster.statuses.set('n1', { role: 'leader' });
       assert.equal((await watch.find()).node, 'n1');
-      run.hasHadFault = true;
+      beginFault();
       cluster.statuses.set('n2', { role: 'leader' });
       for (let times = 0; times < 3; times++) assert.equal((await watch.find()).node, 'n2');
       assert.deepEqual(listLeaders(), ['n1', 'n2']);
     });
 
     it('should not count the same node in a later epoch, or the first leaders of several groups', async () => {
-      const { cluster, run, watch, listLeaders } = createWatch('roles');
+      const { cluster, beginFault, watch, listLeaders } = createWatch('roles');
       for (const node of ['n1', 'n2']) {
         cluster.statuses.set(node, { role: 'leader', epoch: 1 });
         await watch.find();
       }
-      run.hasHadFault = true;
+      beginFault();
       cluster.statuses.set('n2', { role: 'leader', epoch: 2 });
       assert.deepEqual(await watch.find(), { node: 'n2', epoch: 2 });
       assert.deepEqual(listLeaders(), ['n1']);
@@ -65,55 +83,48 @@ describe('LeaderWatch', () => {
   });
 
   describe('on the outcomes of clients', () => {
-    /** Each step is a node, and `+` for a success or `-` for a refusal. */
-    const play = (watch, f, steps) => {
-      for (const [node, outcomes] of steps.split(' ').map((step) => [step.slice(0, 2), step.slice(2)]))
-        for (const sign of outcomes)
-          watch.add({ process: 0, time: 0, f, node, type: sign === '+' ? 'ok' : 'fail' });
-    };
-
     it('should take the node that acknowledges what all others refuse, and follow its successor', async () => {
-      const { run, watch, listLeaders } = createWatch('outcomes');
-      play(watch, 'read', 'n1+ n2+ n3+');
-      play(watch, 'write', 'n1--- n2+ n3--- n2+');
+      const { beginFault, watch, listLeaders, play } = createWatch('outcomes');
+      play('read', 'n1+ n2+ n3+');
+      play('write', 'n1--- n2+ n3--- n2+');
       assert.equal((await watch.find()).node, 'n2');
-      run.hasHadFault = true;
-      play(watch, 'write', 'n1--- n3+ n2+-+ n3+ n2+');
+      beginFault();
+      play('write', 'n1--- n3+ n2+-+ n3+ n2+');
       assert.equal((await watch.find()).node, 'n3');
       assert.deepEqual(listLeaders(), ['n2', 'n3']);
     });
 
     it('should not call a system leaderless while only one node has acknowledged what another refuses', () => {
-      const { watch } = createWatch('outcomes');
-      play(watch, 'write', 'n1- n2+');
+      const { watch, play } = createWatch('outcomes');
+      play('write', 'n1- n2+');
       assert.equal(watch.seemsLeaderless, false);
-      play(watch, 'write', 'n3+');
+      play('write', 'n3+');
       assert.equal(watch.seemsLeaderless, true);
     });
 
     it('should see a successor by a rarely refused function, but not by one that followers serve', () => {
-      const { run, watch, listLeaders } = createWatch('outcomes');
-      play(watch, 'write', 'n1--- n3--- n2+');
-      play(watch, 'read', 'n2+ n1-');
-      play(watch, 'scan', 'n2+');
-      run.hasHadFault = true;
-      play(watch, 'scan', 'n3+');
-      play(watch, 'read', 'n1+');
+      const { beginFault, listLeaders, play } = createWatch('outcomes');
+      play('write', 'n1--- n3--- n2+');
+      play('read', 'n2+ n1-');
+      play('scan', 'n2+');
+      beginFault();
+      play('scan', 'n3+');
+      play('read', 'n1+');
       assert.deepEqual(listLeaders(), ['n2', 'n1']);
     });
 
     it("should add up a node's refusals of different functions", () => {
-      const { watch, listLeaders } = createWatch('outcomes');
-      play(watch, 'write', 'n1-- n3-- n2+');
+      const { listLeaders, play } = createWatch('outcomes');
+      play('write', 'n1-- n3-- n2+');
       assert.deepEqual(listLeaders(), []);
-      play(watch, 'read', 'n1- n3- n2+');
+      play('read', 'n1- n3- n2+');
       assert.deepEqual(listLeaders(), ['n2']);
     });
 
     it('should learn nothing from refusals under a fault', () => {
-      const { run, watch, listLeaders } = createWatch('outcomes');
-      run.isFaultFree = false;
-      play(watch, 'write', 'n1--- n3--- n2+');
+      const { beginFault, listLeaders, play } = createWatch('outcomes');
+      beginFault();
+      play('write', 'n1--- n3--- n2+');
       assert.deepEqual(listLeaders(), []);
     });
 
@@ -124,8 +135,8 @@ describe('LeaderWatch', () => {
       ['the other nodes were only slow to start', 'write', 'n1--- n3--- n2+ n1+ n3+ n2+'],
     ])
       it(`should see no leader if ${title}`, async () => {
-        const { watch, listLeaders } = createWatch('outcomes');
-        play(watch, f, steps);
+        const { watch, listLeaders, play } = createWatch('outcomes');
+        play(f, steps);
         assert.deepEqual(listLeaders(), []);
         assert.equal(await watch.find(), undefined);
       });

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../../harness/cluster/ledger.ts';
-import { type NemesisFamily, Nemesis, type PlannedFault } from '../../../../../harness/run/faults/nemesis.ts';
+import { type NemesisFamily, Nemesis } from '../../../../../harness/run/faults/nemesis.ts';
 import type { FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
 import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
@@ -30,18 +30,13 @@ describe('nemesis', () => {
 
   beforeEach(() => {
     cluster = new FakeCluster(NODES);
-    nemesis = nemesisFor([KILL, CUT]);
+    nemesis = nemesisFor();
   });
 
-  function nemesisFor(
-    schedule: readonly PlannedFault[],
-    families: readonly NemesisFamily[] = faults,
-    probesAside = false,
-  ): Nemesis {
+  function nemesisFor(families: readonly NemesisFamily[] = faults, probesAside = false): Nemesis {
     const ledger = createLedger(cluster);
     return new Nemesis({
       families,
-      schedule,
       ledger,
       time: cluster.time,
       abilities: FAKE_ABILITIES,
@@ -50,18 +45,13 @@ describe('nemesis', () => {
     });
   }
 
-  const healAll = async (): Promise<void> => {
-    for (const { f, id } of nemesis.healingOperations) await nemesis.perform(f, id);
-  };
-
   it('should record a fault from its injection to its end', async () => {
-    const started = await nemesis.perform('start-kill', 0);
+    const started = await nemesis.start(KILL);
     assert.deepEqual(started, { value: 'n1 n2 killed (confirmed: 2 of 2 nodes down)' });
     assert.deepEqual(nemesis.inForce, ['n1 n2 killed']);
-    assert.deepEqual(nemesis.healingOperations, [{ f: 'stop-kill', id: 0 }]);
-    const ended = await nemesis.perform('stop-kill', 0);
+    const ended = await nemesis.stop(KILL);
     assert.deepEqual(ended, { value: 'healed: n1 n2 killed (confirmed: 2 of 2 nodes answering again)' });
-    assert.deepEqual([nemesis.inForce, nemesis.healingOperations, nemesis.failures], [[], [], []]);
+    assert.deepEqual([nemesis.inForce, nemesis.failures], [[], []]);
     const [record] = nemesis.records;
     assert.ok(record !== undefined && record.end !== undefined && record.end > record.start);
     assert.deepEqual([record.confirmed, record.healed], [true, true]);
@@ -70,19 +60,19 @@ describe('nemesis', () => {
   it('should skip the faults that need a second node if there is none, and no others', async () => {
     cluster = new FakeCluster(['n1']);
     const pause = (id, kind) => ({ id, plan: { family: 'pause', kind, parameters: ['n1'] } });
-    nemesis = nemesisFor([pause(0, 'past-lease'), CUT, pause(2, 'one')]);
+    nemesis = nemesisFor();
     const skipped = { value: 'skipped: this fault needs at least two nodes' };
-    assert.deepEqual(await nemesis.perform('start-pause', 0), skipped);
-    assert.deepEqual(await nemesis.perform('start-partition', 1), skipped);
-    assert.match((await nemesis.perform('start-pause', 2)).value, /^n1 paused \(confirmed/);
+    assert.deepEqual(await nemesis.start(pause(0, 'past-lease')), skipped);
+    assert.deepEqual(await nemesis.start(CUT), skipped);
+    assert.match((await nemesis.start(pause(2, 'one'))).value, /^n1 paused \(confirmed/);
   });
 
   it('should skip a fault that cannot apply, and not count or heal it', async () => {
     for (const node of NODES) cluster.states.set(node, 'down');
-    assert.deepEqual(await nemesis.perform('start-kill', 0), {
+    assert.deepEqual(await nemesis.start(KILL), {
       value: 'skipped: n1 n2 already down',
     });
-    assert.deepEqual(await nemesis.perform('stop-kill', 0), { value: 'nothing to heal' });
+    assert.deepEqual(await nemesis.stop(KILL), { value: 'nothing to heal' });
     assert.deepEqual([nemesis.records, nemesis.failures], [[], []]);
   });
 
@@ -97,8 +87,9 @@ describe('nemesis', () => {
         heal: () => Promise.resolve({ confirmed: true, evidence: 'gone' }),
         ...methods(ledger),
       });
-    nemesis = nemesisFor([KILL], [{ name: 'kill', aim }]);
-    for (const f of ['start-kill', 'stop-kill']) await nemesis.perform(f, 0);
+    nemesis = nemesisFor([{ name: 'kill', aim }]);
+    await nemesis.start(KILL);
+    await nemesis.stop(KILL);
     assert.deepEqual(nemesis.failures, []);
     return nemesis.records[0];
   }
@@ -167,45 +158,45 @@ describe('nemesis', () => {
         confirm: () => probe.promise,
         heal: () => Promise.resolve({ confirmed: true, evidence: 'gone' }),
       };
-      nemesis = nemesisFor([KILL], [{ name: 'kill', aim: () => Promise.resolve(fault) }], true);
-      await nemesis.perform('start-kill', 0);
-      assert.deepEqual(nemesis.probing, ['kill']);
-      if (isOvertaken) await nemesis.perform('stop-partition', 1);
+      nemesis = nemesisFor([{ name: 'kill', aim: () => Promise.resolve(fault) }], true);
+      assert.deepEqual(await nemesis.start(KILL), { value: 'slow to show (injected)' });
+      if (isOvertaken) await nemesis.stop(CUT);
       // The fault's own end waits for the probe, so it does not come between.
-      const ended = nemesis.perform('stop-kill', 0);
+      const ended = nemesis.stop(KILL);
       probe.resolve({ confirmed, evidence: 'looked' });
       await ended;
       const [record] = nemesis.records;
-      assert.deepEqual([record.confirmed, record.masked, nemesis.probing], [confirmed, masked, []]);
+      assert.deepEqual([record.confirmed, record.masked], [confirmed, masked]);
     }
   });
 
   it('should not heal a fault before its probe aside has ended', async () => {
-    nemesis = nemesisFor([KILL], faults, true);
-    for (const f of ['start-kill', 'stop-kill']) await nemesis.perform(f, 0);
+    nemesis = nemesisFor(faults, true);
+    await nemesis.start(KILL);
+    await nemesis.stop(KILL);
     assert.equal(nemesis.records[0].evidence, '2 of 2 nodes down');
   });
 
   it('should heal a fault once', async () => {
-    await nemesis.perform('start-kill', 0);
-    await nemesis.perform('stop-kill', 0);
-    assert.deepEqual(await nemesis.perform('stop-kill', 0), { value: 'nothing to heal' });
+    await nemesis.start(KILL);
+    await nemesis.stop(KILL);
+    assert.deepEqual(await nemesis.stop(KILL), { value: 'nothing to heal' });
   });
 
   it('should try a second time to heal, and record that as evidence, not as a failure', async () => {
-    await nemesis.perform('start-kill', 0);
+    await nemesis.start(KILL);
     cluster.mishaps.set('restart n1', 1);
-    const { value, error } = await nemesis.perform('stop-kill', 0);
+    const { value, error } = await nemesis.stop(KILL);
     assert.match(JSON.stringify(value), /confirmed: 2 of 2 .* at the second try, after: restart n1 failed/);
     assert.deepEqual([error, nemesis.failures], [undefined, []]);
     assert.equal(nemesis.records[0]?.healed, true);
   });
 
   it('should keep a fault in force that cannot be healed, heal the others, and report a failure', async () => {
-    await nemesis.perform('start-partition', 1);
-    await nemesis.perform('start-kill', 0);
+    await nemesis.start(CUT);
+    await nemesis.start(KILL);
     cluster.mishaps.set('restart n1', 99);
-    await healAll();
+    for (const fault of [KILL, CUT]) await nemesis.stop(fault);
     assert.deepEqual(nemesis.inForce, ['n1 n2 killed']);
     assert.equal(cluster.states.get('n2'), 'running');
     assert.equal(cluster.cutNow.size, 0);
@@ -213,25 +204,25 @@ describe('nemesis', () => {
     const kill = nemesis.records.find(({ family }) => family === 'kill');
     assert.deepEqual([kill?.healed, kill?.end], [false, undefined]);
     cluster.mishaps.clear();
-    await healAll();
+    await nemesis.stop(KILL);
     assert.deepEqual([nemesis.inForce, cluster.states.get('n1')], [[], 'running']);
   });
 
   it('should record and heal a fault whose injection failed half-way', async () => {
     cluster.mishaps.set('kill n2', 1);
-    const { error } = await nemesis.perform('start-kill', 0);
+    const { error } = await nemesis.start(KILL);
     assert.equal(error, 'kill n2 failed');
     assert.deepEqual(nemesis.failures, ['start-kill failed: kill n2 failed']);
     assert.equal(nemesis.records[0]?.confirmed, false);
     assert.equal(cluster.states.get('n1'), 'down');
-    await healAll();
+    await nemesis.stop(KILL);
     assert.deepEqual([cluster.states.get('n1'), nemesis.inForce], ['running', []]);
   });
 
   it('should accept the end of a fault when the cluster is healthy, but not while the fault is in force', async () => {
-    await nemesis.perform('start-partition', 1);
-    await nemesis.perform('start-kill', 0);
-    const { value } = await nemesis.perform('stop-partition', 1);
+    await nemesis.start(CUT);
+    await nemesis.start(KILL);
+    const { value } = await nemesis.stop(CUT);
     assert.match(JSON.stringify(value), /NOT confirmed: 0 of 0 links carry again/);
     assert.deepEqual(
       nemesis.records.map(({ healed }) => healed),
@@ -246,7 +237,7 @@ describe('nemesis', () => {
 
   it('should never count a fault as confirmed that did not happen', async () => {
     cluster.leaky = true;
-    const { value } = await nemesis.perform('start-partition', 1);
+    const { value } = await nemesis.start(CUT);
     assert.match(JSON.stringify(value), /NOT confirmed: 0 of 1 cut links silent/);
     assert.equal(nemesis.records[0]?.confirmed, false);
   });
@@ -270,31 +261,26 @@ describe('nemesis', () => {
       };
       return { family: { name: 'shy', aim: () => Promise.resolve(fault) }, looks: () => looks };
     };
-    const planned = (end: number): PlannedFault => ({
-      id: 0,
-      start: 0,
-      end,
-      plan: { family: 'shy', kind: 'x', parameters: null },
-    });
+    const SHY = { id: 0, plan: { family: 'shy', kind: 'x', parameters: null } };
 
     it('should confirm a fault at the second look, while it is in force', async () => {
       const { family, looks } = shy(2);
-      nemesis = nemesisFor([planned(60_000)], [family]);
-      await nemesis.perform('start-shy', 0);
+      nemesis = nemesisFor([family]);
+      await nemesis.start(SHY);
       const [record] = nemesis.records;
       assert.deepEqual([record?.confirmed, looks()], [true, 2]);
       assert.equal(record?.evidence, 'look 2, at the second look, after: look 1');
     });
 
     it('should not look after the fault has ended, nor more than twice, nor if other faults mask it', async () => {
-      for (const [end, nth, masked, expected] of [
-        [0, 2, undefined, 1],
-        [60_000, 3, undefined, 2],
-        [60_000, 2, true, 1],
+      for (const [isEnding, nth, masked, expected] of [
+        [true, 2, undefined, 1],
+        [false, 3, undefined, 2],
+        [false, 2, true, 1],
       ] as const) {
         const { family, looks } = shy(nth, masked);
-        nemesis = nemesisFor([planned(end)], [family]);
-        await nemesis.perform('start-shy', 0);
+        nemesis = nemesisFor([family]);
+        await nemesis.start(SHY, () => void (isEnding && nemesis.awaitProbe(SHY.id)));
         const [record] = nemesis.records;
         assert.deepEqual([record?.confirmed, record?.masked, looks()], [false, masked, expected]);
       }
@@ -316,9 +302,9 @@ describe('nemesis', () => {
       };
       const plan = { family: 'clinging', kind: 'x', parameters: null };
       const family: NemesisFamily = { name: 'clinging', aim: () => Promise.resolve(fault) };
-      nemesis = nemesisFor([{ id: 0, start: 0, end: 60_000, plan }], [family]);
-      await nemesis.perform('start-clinging', 0);
-      await nemesis.perform('stop-clinging', 0);
+      nemesis = nemesisFor([family]);
+      await nemesis.start({ id: 0, plan });
+      await nemesis.stop({ id: 0, plan });
       const [record] = nemesis.records;
       assert.deepEqual([record?.healed, looks], [healed, 2]);
       assert.equal(record?.healEvidence, 'look 2, at the second try, after: look 1');
@@ -326,8 +312,7 @@ describe('nemesis', () => {
   });
 
   it('should record how the runtime injects the fault, and what it waited for', async () => {
-    nemesis = nemesisFor([{ ...CUT, trigger: { state: 'new-leader' } }]);
-    await nemesis.perform('start-partition', 1);
+    await nemesis.start({ ...CUT, trigger: { state: 'new-leader' } });
     const [record] = nemesis.records;
     assert.ok(record !== undefined);
     assert.deepEqual(record.way, { means: 'native', how: 'said to be there' });
@@ -335,9 +320,9 @@ describe('nemesis', () => {
   });
 
   it('should return the faults that happened as a schedule', async () => {
-    await nemesis.perform('start-kill', 0);
-    await nemesis.perform('start-partition', 1);
-    await nemesis.perform('stop-kill', 0);
+    await nemesis.start(KILL);
+    await nemesis.start(CUT);
+    await nemesis.stop(KILL);
     const [kill, cut] = nemesis.injectedSchedule;
     assert.ok(kill !== undefined && cut !== undefined);
     assert.deepEqual(kill, { ...KILL.plan, kind: 'n1-n2', start: kill.start, end: kill.end });

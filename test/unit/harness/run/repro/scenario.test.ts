@@ -12,7 +12,14 @@ function record(lateMs: number) {
     { ms: 3000, process: 0, type: 'invoke', f: 'read', value: null },
   ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: (ms + lateMs) * 1e6 }));
   const faults = [{ id: 0, start: 1000, end: 1500, plan }];
-  const planned = { ...madeUp('1'), operations: undefined, timeLimitMs: 4000, stallMs: 5000, faults };
+  const planned = {
+    ...madeUp('1'),
+    operations: undefined,
+    timeLimitMs: 4000,
+    stallMs: 5000,
+    recoveryLimitMs: 8000,
+    faults,
+  };
   const recorded = withRecordedOperations(planned, history);
   const [{ start, end }] = recorded.faults;
   return [start, end, ...recorded.operations.map(({ at }) => at), recorded.timeLimitMs];
@@ -20,8 +27,8 @@ function record(lateMs: number) {
 
 describe('a recorded scenario', () => {
   it('should move faults and the time limit that waited for the first response', () =>
-    assert.deepEqual(record(3000), [4000, 4500, 6000, 7000]));
+    assert.deepEqual(record(3000), [4000, 4500, 6000, 6001]));
 
-  it('should keep the planned times if the nemesis was only a little late', () =>
-    assert.deepEqual(record(20), [1000, 1500, 3020, 4000]));
+  it('should keep the planned time limit if the run has ended before it', () =>
+    assert.deepEqual(record(20), [1020, 1520, 3020, 4000]));
 });

@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { quickOutcomes, simulate } from '../../../../../harness/generator/index.ts';
-import { canonical } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { type ScheduledFault, generateSchedule } from '../../../../../harness/run/script/schedule.ts';
-import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
-import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -16,45 +12,6 @@ function draw(seed: number, names: readonly string[], limitMs = 30_000): Schedul
     .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
   return generateSchedule(parts, NODES, createRandom(seed), { limitMs, intervalMs: 5000 });
 }
-
-describe('scheduleGenerator', () => {
-  it('should keep the lengths and gaps of faults that begin late, if they ask for it', () => {
-    const timesOf = (keepsLength: boolean): number[] => {
-      const plan = { family: 'kill', kind: 'one', parameters: ['n1'] };
-      const schedule = [100, 500].map((start, id) => ({ id, start, end: start + 200, keepsLength, plan }));
-      const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: 1000 * NANOS_PER_MS };
-      return simulate(scheduleGenerator(schedule, { recovery }), quickOutcomes)
-        .filter((_, index) => index % 2 === 0)
-        .map(({ time }) => Math.round(time / NANOS_PER_MS));
-    };
-    assert.deepEqual(timesOf(true), [1000, 1200, 1400, 1600]);
-    assert.deepEqual(timesOf(false), [1000, 1000, 1000, 1000]);
-  });
-
-  it('should begin faults by their times, and by their places in the schedule if they are due together', () => {
-    const starts = [
-      ['kill', 300],
-      ['pause', 200],
-      ['kill', 100],
-      ['pause', 300],
-      ['kill', 400],
-    ] as const;
-    const schedule = starts.map(([family, start], id) => ({
-      id,
-      start,
-      end: 2000,
-      plan: { family, kind: 'one', parameters: [] },
-    }));
-    const orderAfter = (peaceMs: number): unknown[] => {
-      const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: peaceMs * NANOS_PER_MS };
-      return simulate(scheduleGenerator(schedule, { recovery }), quickOutcomes)
-        .filter(({ f }, index) => index % 2 === 0 && f.startsWith('start-'))
-        .map(({ value }) => (value as { id: number }).id);
-    };
-    assert.deepEqual(orderAfter(0), [2, 1, 0, 3, 4]);
-    assert.deepEqual(orderAfter(1000), [0, 1, 2, 3, 4]);
-  });
-});
 
 describe('generateSchedule', () => {
   it('should give the same faults at the same times for the same seed, and others for another', () => {
@@ -93,14 +50,6 @@ describe('generateSchedule', () => {
       handovers.length > 0 && handovers.length < schedule.length / 2,
       `${handovers.length} of ${schedule.length}`,
     );
-    const asked = simulate(scheduleGenerator(schedule), quickOutcomes).filter((_, index) => index % 2 === 0);
-    for (const { id, start } of handovers) {
-      const names = asked
-        .filter(({ time }) => time === start * NANOS_PER_MS)
-        .map(({ f, value }) => `${f} ${canonical(value)}`);
-      assert.match(names[0] ?? '', new RegExp(`^start-partition .*"id":${id},`));
-      assert.match(names[1] ?? '', new RegExp(`^stop-partition .*"id":${id - 1}}`));
-    }
   });
 
   it('should draw every kind before any is repeated, and favourites twice as often', () => {

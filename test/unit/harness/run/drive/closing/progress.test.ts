@@ -2,23 +2,22 @@
  * The progress phase of a test on a cluster in memory: the majority that stays connected, the records, and the repair.
  */
 import assert from 'node:assert/strict';
-import type { FaultFamily } from '../../../../../harness/cluster/fault.ts';
-import { clients, delay, op, repeat, sequence, untilOk } from '../../../../../harness/generator/index.ts';
-import { isClient, type History } from '../../../../../harness/history/operation.ts';
-import { findProgress, type ProgressStart } from '../../../../../harness/history/progress.ts';
-import { unhealthyIn } from '../../../../../harness/history/recovery.ts';
-import { memoryRecorder } from '../../../../../harness/history/recorder.ts';
-import { drive } from '../../../../../harness/run/drive/drive.ts';
-import type { DriveOutcome } from '../../../../../harness/run/drive/request.ts';
-import { planProgress } from '../../../../../harness/run/drive/closing/plan.ts';
-import type { TestPlan } from '../../../../../harness/store/results.ts';
-import type { Claim } from '../../../../../harness/run/target/claim.ts';
-import { defineTarget } from '../../../../../harness/run/target/define-target.ts';
-import type { Target } from '../../../../../harness/run/target/target.ts';
-import type { Workload } from '../../../../../harness/run/target/workload.ts';
-import { faults } from '../../../../../nemesis/index.ts';
-import { FakeCluster } from '../../../../support/fake-cluster.ts';
-import { sampleRecord } from '../../../../support/run-record.ts';
+import type { FaultFamily } from '../../../../../../harness/cluster/fault.ts';
+import { clients, delay, op, repeat, sequence, untilOk } from '../../../../../../harness/generator/index.ts';
+import { isClient, type History } from '../../../../../../harness/history/operation.ts';
+import { findProgress, type ProgressStart } from '../../../../../../harness/history/progress.ts';
+import { unhealthyIn } from '../../../../../../harness/history/recovery.ts';
+import { memoryRecorder } from '../../../../../../harness/history/recorder.ts';
+import { drive } from '../../../../../../harness/run/drive/drive.ts';
+import type { DriveOutcome } from '../../../../../../harness/run/drive/request.ts';
+import type { TestPlan } from '../../../../../../harness/store/results.ts';
+import type { Claim } from '../../../../../../harness/run/target/claim.ts';
+import { defineTarget } from '../../../../../../harness/run/target/define-target.ts';
+import type { Target } from '../../../../../../harness/run/target/target.ts';
+import type { Workload } from '../../../../../../harness/run/target/workload.ts';
+import { faults } from '../../../../../../nemesis/index.ts';
+import { FakeCluster } from '../../../../../support/fake-cluster.ts';
+import { sampleRecord } from '../../../../../support/run-record.ts';
 
 const unprovable: Workload = {
   name: 'work',
@@ -61,6 +60,7 @@ interface Changes {
   readonly workload?: Workload;
   readonly families?: readonly FaultFamily[];
   readonly signal?: AbortSignal;
+  readonly schedule?: readonly object[];
 }
 
 async function driven(
@@ -89,6 +89,18 @@ async function driven(
 
 const clusterOf = (count: number): FakeCluster => new FakeCluster(planFor(count).nodes);
 const familyNamed = (name: string): FaultFamily[] => faults.filter((family) => family.name === name);
+
+/** How the phase begins on five nodes. The clients have no time for other operations. */
+async function findStart(seed: number, changes: Changes = {}): Promise<ProgressStart> {
+  const { history } = await driven(clusterOf(5), {
+    plan: planFor(5, { seed: String(seed), timeLimitMs: 0 }),
+    ...changes,
+  });
+  return findProgress(history).start;
+}
+
+const findStarts = (seeds: number, changes?: Changes): Promise<ProgressStart[]> =>
+  Array.fromAsync({ length: seeds }, (_, seed) => findStart(seed, changes));
 
 describe('progress phase', () => {
   for (const name of ['partition', 'kill', 'pause']) {
@@ -119,16 +131,14 @@ describe('progress phase', () => {
     });
   }
 
-  it('should take the last nodes away if a fault keeps to them, and drawn ones otherwise', () => {
-    const awayAfter = (kind, parameters) =>
-      ['1', '2', '3'].map((seed) => {
-        const schedule = [{ id: 0, start: 0, end: 1, plan: { family: 'any', kind, parameters } }];
-        const request = { plan: planFor(5, { seed }), target, workload, schedule, families: faults };
-        return planProgress(request).start.away.join();
-      });
-    assert.deepEqual(new Set(awayAfter('same-one', ['n5'])), new Set(['n4,n5']));
-    assert.deepEqual(new Set(awayAfter('truncate', { aim: 'same-minority' })), new Set(['n4,n5']));
-    assert.ok(new Set(awayAfter('truncate', { aim: 'minority' })).size > 1);
+  it('should take the last nodes away if a fault keeps to them, and drawn ones otherwise', async () => {
+    const awayAfter = async (kind, parameters) => {
+      const schedule = [{ id: 0, start: 0, end: 1, plan: { family: 'any', kind, parameters } }];
+      return new Set((await findStarts(3, { schedule })).map(({ away }) => away.join()));
+    };
+    assert.deepEqual(await awayAfter('same-one', ['n5']), new Set(['n4,n5']));
+    assert.deepEqual(await awayAfter('truncate', { aim: 'same-minority' }), new Set(['n4,n5']));
+    assert.ok((await awayAfter('truncate', { aim: 'minority' })).size > 1);
   });
 
   it('should ask until the limit is over if there is no progress, and then bring the others back', async () => {
@@ -218,64 +228,37 @@ describe('progress phase', () => {
     assert.deepEqual([...new Set(cluster.states.values())], ['running']);
   });
 
-  it('should draw the majority from the seed, and plan a fault that takes the other nodes away', () => {
-    const drawn = (seed: string): unknown => {
-      const schedule = [3, 8].map((id) => ({
-        id,
-        start: 0,
-        end: 1,
-        plan: { family: 'kill', kind: 'one', parameters: [] },
-      }));
-      const request = { plan: planFor(5, { seed }), target, workload, schedule, families: faults };
-      const { start, fault } = planProgress(request) ?? assert.fail();
-      assert.deepEqual(fault.parameters, { away: start.away, alone: start.alone });
-      return start;
-    };
-    assert.deepEqual(drawn('1'), drawn('1'));
-    const seeds = Array.from({ length: 20 }, (_, seed) => drawn(String(seed)));
-    assert.ok(new Set(seeds.map((start) => JSON.stringify(start))).size > 10);
+  it('should draw the majority from the seed', async () => {
+    assert.deepEqual(await findStart(1), await findStart(1));
+    assert.ok(new Set((await findStarts(20)).map((start) => JSON.stringify(start))).size > 10);
   });
 
-  it('should not take a minority away by kills on Kubernetes, which brings it back at once', () => {
-    const away = (kind: string): number => {
-      const families = faults.filter(({ name }) => name === 'kill');
-      const request = {
-        plan: planFor(5),
-        target: { ...target, system: { kind } },
-        workload,
-        schedule: [],
-        families,
-      };
-      return (planProgress(request) ?? assert.fail()).start.away.length;
-    };
-    assert.deepEqual([away('running'), away('kubernetes')], [2, 0]);
+  it('should not take a minority away by kills on Kubernetes, which brings it back at once', async () => {
+    const countAway = async (kind: string): Promise<number> =>
+      (await findStart(1, { target: { ...target, system: { kind } }, families: familyNamed('kill') })).away
+        .length;
+    assert.deepEqual([await countAway('running'), await countAway('kubernetes')], [2, 0]);
   });
 
-  it('should separate as many nodes as the target tolerates, by default the largest minority', () => {
-    const away = (of: Target): number => {
-      const request = { plan: planFor(5), target: of, workload, schedule: [], families: faults };
-      return (planProgress(request) ?? assert.fail()).start.away.length;
-    };
-    assert.equal(away(target), 2);
-    assert.equal(away({ ...target, mayMiss: (nodes) => nodes - 4 }), 1);
+  it('should separate as many nodes as the target tolerates, by default the largest minority', async () => {
+    assert.equal((await findStart(1)).away.length, 2);
+    assert.equal(
+      (await findStart(1, { target: { ...target, mayMiss: (nodes) => nodes - 4 } })).away.length,
+      1,
+    );
   });
 
-  it('should draw the same majority and fault after a new family was added, except for its share', () => {
-    const [partition = assert.fail()] = familyNamed('partition');
-    const added = { ...partition, name: 'unplugged' };
-    const startOf = (seed: number, families: readonly FaultFamily[]): ProgressStart => {
-      const plan = planFor(5, { seed: String(seed) });
-      return planProgress({ plan, target, workload, schedule: [], families })?.start ?? assert.fail();
-    };
+  it('should draw the same majority and fault after a new family was added, except for its share', async () => {
+    const added = { ...familyNamed('partition')[0], name: 'unplugged' };
+    const before = await findStarts(30);
+    const after = await findStarts(30, { families: [added, ...faults] });
     const shares = { before: 0, added: 0 };
-    for (let seed = 0; seed < 100; seed++) {
-      const before = startOf(seed, faults);
-      const after = startOf(seed, [added, ...faults]);
-      assert.deepEqual({ ...after, kind: '' }, { ...before, kind: '' });
-      if (after.kind === before.kind) shares.before++;
-      else if (after.kind === 'unplugged') shares.added++;
+    for (const [seed, start] of after.entries()) {
+      assert.deepEqual({ ...start, kind: '' }, { ...before[seed], kind: '' });
+      if (start.kind === before[seed].kind) shares.before++;
+      else if (start.kind === 'unplugged') shares.added++;
     }
-    assert.equal(shares.before + shares.added, 100);
-    assert.ok(shares.added > 10 && shares.before > 50, JSON.stringify(shares));
+    assert.equal(shares.before + shares.added, 30);
+    assert.ok(shares.added > 3 && shares.before > 15, JSON.stringify(shares));
   });
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { createRandom } from '../../../../../harness/base/random.ts';
-import { clients, invocationsOf, limit, simulate } from '../../../../../harness/generator/index.ts';
-import { Keys } from '../../../../../harness/run/drive/steps/keys.ts';
-import { register } from '../../../../../targets/workloads/register.ts';
+import { createRandom } from '../../../../../../harness/base/random.ts';
+import { clients, invocationsOf, limit, simulate } from '../../../../../../harness/generator/index.ts';
+import { Keys } from '../../../../../../harness/run/drive/load/keys.ts';
+import { register } from '../../../../../../targets/workloads/register.ts';
 
 describe('the keys of a run in steps', () => {
   const createKeys = () => new Keys(register.generator({ concurrency: 1 }).operationsOnKey);
@@ -31,12 +31,12 @@ describe('the keys of a run in steps', () => {
     assert.equal(countUnshown('n1'), 1);
   });
 
-  it('should outlast refusals under a steady load too, unless the run has older rules', () => {
-    const countKeys = (type, sparesKeys) => {
-      const generator = clients(limit(400, register.generator({ concurrency: 1, sparesKeys })));
+  it('should outlast refusals under a steady load too', () => {
+    const countKeys = (type) => {
+      const generator = clients(limit(400, register.generator({ concurrency: 1 })));
       const history = simulate(generator, ({ value }) => ({ type, value, tookNs: 1000 }), { clients: 1 });
       return new Set(invocationsOf(history).map(({ key }) => key)).size;
     };
-    assert.deepEqual([countKeys('fail', true), countKeys('ok', true), countKeys('fail', false)], [1, 3, 3]);
+    assert.deepEqual([countKeys('fail'), countKeys('ok')], [1, 3]);
   });
 });

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import type { Operation } from '../../../../harness/history/operation.ts';
-import { isError } from '../../../../harness/history/errors.ts';
-import { Stalls } from '../../../../harness/history/service/stalls.ts';
+import type { Operation } from '../../../../../harness/history/operation.ts';
+import { isError } from '../../../../../harness/history/errors.ts';
+import { ServiceRecord } from '../../../../../harness/history/service/record.ts';
+import { listOpenStalls } from '../../../../../harness/history/service/stalls.ts';
 
 /** Follows one call a second for `seconds`, each beside a read that succeeds. Returns the stalled functions. */
 function stalledAfter(seconds: number, f: string, type: Operation['type'], mayFail?: string[]) {
-  const stalls = new Stalls(5000, mayFail);
+  const record = new ServiceRecord(mayFail);
   for (let time = 0; time < seconds * 1e9; time += 1e9) {
     for (const entry of [
       { f, type: 'invoke' },
@@ -13,9 +14,9 @@ function stalledAfter(seconds: number, f: string, type: Operation['type'], mayFa
       { f: 'read', type: 'invoke' },
       { f: 'read', type: 'ok' },
     ])
-      stalls.add({ index: 0, process: 0, value: null, time, ...entry });
+      record.add({ index: 0, process: 0, value: null, time, ...entry });
   }
-  return stalls.present.map((streak) => streak.f);
+  return listOpenStalls(record, 5000).map(({ activity }) => activity?.f);
 }
 
 describe('stalls', () => {

@@ -1,61 +1,47 @@
 /** The events that faults can wait for, on nodes with scripted answers and in simulated runs. */
 import assert from 'node:assert/strict';
-import type { Reply } from '../../../../../harness/cluster/cluster.ts';
-import { parseSettings } from '../../../../../harness/simulator/options.ts';
-import { judge, simulate, type SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
-import { withActualFaultTimes } from '../../../../../harness/explore/evaluate/recorded.ts';
-import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
-import type { JsonObject } from '../../../../../harness/base/json.ts';
-import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
-import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
-import { describeTrigger, type Trigger } from '../../../../../harness/run/script/triggers.ts';
-import { Triggers } from '../../../../../harness/run/faults/trigger-watch.ts';
-import { Bell, NANOS_PER_MS, type Time } from '../../../../../harness/base/time.ts';
-import { quickOutcomes, simulate as generate } from '../../../../../harness/generator/index.ts';
-import { FakeCluster } from '../../../../support/fake-cluster.ts';
-import { testbedOf, scenarioOf } from '../../../../support/simulate.ts';
+import type { JsonObject } from '../../../../../../harness/base/json.ts';
+import { Bell, NANOS_PER_MS } from '../../../../../../harness/base/time.ts';
+import type { Reply } from '../../../../../../harness/cluster/cluster.ts';
+import { withListedOperations } from '../../../../../../harness/explore/evaluate/recorded.ts';
+import { judge, simulate, type SimulatedRun } from '../../../../../../harness/explore/evaluate/simulate.ts';
+import { formatLine } from '../../../../../../harness/history/formats/jsonl.ts';
+import { isClient } from '../../../../../../harness/history/operation.ts';
+import { awaitTrigger } from '../../../../../../harness/run/drive/loop/triggers.ts';
+import type { ScheduledFault } from '../../../../../../harness/run/script/schedule.ts';
+import { describeTrigger, type Trigger } from '../../../../../../harness/run/script/triggers.ts';
+import { parseSettings } from '../../../../../../harness/simulator/options.ts';
+import { FakeCluster } from '../../../../../support/fake-cluster.ts';
+import { testbedOf, scenarioOf } from '../../../../../support/simulate.ts';
+import { createToyRun, driveToy, listFaultTimes, toMs, toyFault } from '../../../../../support/toy-run.ts';
 
-/** Nodes with scripted answers. Each look advances the clock by a millisecond. */
+/** Nodes with scripted answers. */
 class Told extends FakeCluster {
   points = new Map<string, JsonObject>();
-  looks = 0;
-  /** Called before each answer. */
-  script: (look: number) => void = () => undefined;
 
   override call(node: string, path: string, body: JsonObject): Promise<Reply> {
-    this.script(this.looks++);
     if (path === '_/points') return Promise.resolve({ kind: 'answer', body: this.points.get(node) ?? {} });
     return super.call(node, path, body);
   }
 }
 
-/** Watches for at most `looks` looks. Returns whether the event happened. */
-async function watched(
-  trigger: Trigger,
-  script: (cluster: Told, look: number) => void,
-  { looks = 40, start = 0 } = {},
-): Promise<boolean> {
+const POLL_MS = 10;
+const POLLS = 40;
+
+/** Calls `script` before each poll. Returns whether the event happened. */
+async function watched(trigger: Trigger, script: (cluster: Told, look: number) => void): Promise<boolean> {
   const cluster = new Told(['n1', 'n2']);
-  let now = 0;
-  const over = new Bell();
-  const time: Time = {
-    now: () => now,
-    wall: () => 0,
-    sleep: (ms) => {
-      now += ms * NANOS_PER_MS;
-      return new Promise((resolve) => void setImmediate(resolve));
-    },
-  };
-  cluster.script = (look) => {
-    script(cluster, look);
-    if (look >= looks) over.ring();
-  };
-  const triggers = new Triggers([{ id: 7, start, trigger }], cluster, time, 1);
-  let woken = 0;
-  triggers.listen(() => woken++);
-  await triggers.watch(over);
-  assert.equal(woken, triggers.due(7) === undefined ? 0 : 1);
-  return triggers.due(7) !== undefined;
+  const ended = new Bell();
+  let hasHappened = false;
+  script(cluster, 0);
+  const awaited = awaitTrigger(createToyRun({ cluster }), trigger, POLL_MS, ended).then(
+    () => (hasHappened = !ended.aborted),
+  );
+  for (let look = 1; look < POLLS; look++)
+    await cluster.time.sleep(POLL_MS).then(() => script(cluster, look));
+  ended.ring();
+  await awaited;
+  return hasHappened;
 }
 
 const leads = (cluster: Told, node: string, epoch: number): void => {
@@ -104,20 +90,15 @@ describe('triggers', () => {
     assert.equal(await watched({ point: 'append', node: 'leader' }, atLeader), true);
   });
 
-  it('should count operations without asking nodes, and fire late by the given delay', async () => {
-    const cluster = new Told(['n1']);
-    const time = { now: () => 5 * NANOS_PER_MS, wall: () => 0, sleep: () => assert.fail('it waits') };
-    const faults = [
-      { id: 1, start: 0, trigger: { operations: 2, afterMs: 10 } },
-      { id: 2, start: 100, trigger: { operations: 2 } },
+  it('should count operations, and begin the given delay after them, but not before the start', async () => {
+    const schedule = [
+      toyFault(0, 0, 5, { trigger: { operations: 2, afterMs: 10 } }),
+      toyFault(1, 500, 520, { trigger: { operations: 2 } }),
+      toyFault(2, 0, 5, { trigger: { operations: 9999 } }),
     ];
-    const triggers = new Triggers(faults, cluster, time, 1);
-    await triggers.watch(new Bell());
-    triggers.countOperation();
-    assert.equal(triggers.due(1), undefined);
-    triggers.countOperation();
-    assert.deepEqual([triggers.due(1), triggers.due(2)], [15 * NANOS_PER_MS, 100 * NANOS_PER_MS]);
-    assert.equal(cluster.looks, 0);
+    const { history } = await driveToy({ schedule });
+    const secondMs = toMs(history.filter((entry) => isClient(entry) && entry.type === 'ok')[1].time);
+    assert.deepEqual(listFaultTimes(history).flat(), [secondMs + 10, secondMs + 15, 500, 520]);
   });
 
   it('should describe the event in words', () => {
@@ -133,26 +114,6 @@ describe('triggers', () => {
         '30 ms after time 2 of a new leader',
         'at nobody leading',
         'at the point after-append at leader',
-      ],
-    );
-  });
-
-  it('should begin faults when they are due, and let them last as planned', () => {
-    const plan = { family: 'kill', kind: 'leader', parameters: [] };
-    const schedule: ScheduledFault[] = [
-      { id: 0, start: 10, end: 20, plan },
-      { id: 1, start: 0, end: 5, trigger: { operations: 1 }, plan },
-      { id: 2, start: 0, end: 5, trigger: { operations: 99 }, plan },
-    ];
-    const due = (id: number): number | undefined => (id === 1 ? 12 * NANOS_PER_MS : undefined);
-    const asked = generate(scheduleGenerator(schedule.slice(0, 2), { triggers: { due } }), quickOutcomes);
-    assert.deepEqual(
-      asked.filter((_, index) => index % 2 === 0).map(({ f, time }) => [f, time / NANOS_PER_MS]),
-      [
-        ['start-kill', 10],
-        ['start-kill', 12],
-        ['stop-kill', 17],
-        ['stop-kill', 20],
       ],
     );
   });
@@ -194,13 +155,17 @@ describe('faults with triggers in the simulator', () => {
     );
     const { valid } = await judge(first, await testbedOf('raft'), 5000);
     assert.equal(valid, true);
-    const timed = withActualFaultTimes(first)?.faults ?? [];
+    const timed = withListedOperations(first).faults;
     assert.deepEqual(
       timed.map(({ id, trigger }) => [id, trigger]),
-      [0, 1, 2].map((id) => [id, undefined]),
+      [1, 0, 2].map((id) => [id, undefined]),
       'one that never began is left out',
     );
-    for (const { start, end } of timed.slice(1)) assert.ok(start > 0 && Math.abs(end - start - 300) < 1e-6);
+    // The length counts from the injection, which may first have to find the leader.
+    for (const at of [0, 2]) {
+      const { start, heldFrom = start } = first.faults[at];
+      assert.ok(start > 0 && Math.abs(timed[at].end - heldFrom / NANOS_PER_MS - 300) < 1e-3);
+    }
     const byTime = await run(timed);
     assert.deepEqual(
       byTime.faults.map(({ kind }) => kind),

@@ -1,25 +1,29 @@
 import assert from 'node:assert/strict';
-import { createRandom } from '../../../../../harness/base/random.ts';
-import { op, repeat } from '../../../../../harness/generator/index.ts';
-import { listRepeatable } from '../../../../../harness/run/target/define-workload.ts';
-import { readWrite, withKeys } from '../../../../../targets/workloads/index.ts';
-import { Demands } from '../../../../../harness/run/phases/audit/demands.ts';
-import { ServiceRecord } from '../../../../../harness/run/phases/audit/service-record.ts';
-
-const NODES = ['n1', 'n2', 'n3'];
-const REFUSED = { type: 'fail', error: 'sold out' };
-const TIMED_OUT = { type: 'info', error: 'timed out after 1000 ms' };
+import { createRandom } from '../../../../../../harness/base/random.ts';
+import { op, repeat } from '../../../../../../harness/generator/index.ts';
+import { listRepeatable } from '../../../../../../harness/run/target/define-workload.ts';
+import { readWrite, withKeys } from '../../../../../../targets/workloads/index.ts';
+import { ServiceRecord } from '../../../../../../harness/history/service/record.ts';
+import { Demands } from '../../../../../../harness/run/drive/closing/demands.ts';
+import { FinalOperations } from '../../../../../../harness/run/drive/closing/final.ts';
+import { NODES, REFUSED, TIMED_OUT } from '../../../../../support/toy-run.ts';
 
 /** A run in which one operation follows another. */
 function startRun(workload = { repeatable: ['write'] }) {
-  const state = { time: 0, hasHadFault: false, healedNs: 0 };
-  const record = new ServiceRecord(workload, {
-    isFaultFree: () => true,
-    hasHadFault: () => state.hasHadFault,
-  });
-  const add = (entry) => record.add({ value: null, ...entry, time: ++state.time, index: state.time });
+  const service = new ServiceRecord(workload.mayFail);
+  const records = [];
+  let time = 0;
+  const add = (entry) => service.add({ value: null, ...entry, time: ++time, index: time });
+  const listUnproven = ({ sample = 100, hasFixedRoles = false } = {}) => {
+    const run = {
+      service,
+      nemesis: { records },
+      request: { workload, target: { hasNoElections: hasFixedRoles } },
+    };
+    return new Demands(run, new FinalOperations(run), NODES).listUnproven(sample, createRandom('1'));
+  };
   return {
-    record,
+    listUnproven,
     perform(f, key, node, { times = 1, ...outcome } = {}) {
       for (let count = 0; count < times; count++) {
         add({ process: 0, type: 'invoke', f, key });
@@ -27,14 +31,14 @@ function startRun(workload = { repeatable: ['write'] }) {
       }
     },
     injectAndHeal() {
-      state.hasHadFault = true;
-      for (const f of ['start-kill', 'stop-kill']) add({ process: 'nemesis', type: 'info', f });
-      state.healedNs = state.time;
+      for (const f of ['start-kill', 'stop-kill'])
+        for (const value of [{ id: records.length }, 'done'])
+          add({ process: 'nemesis', type: 'info', f, value });
+      records.push({ start: time });
     },
     /** Each demand as `f key node`. */
-    listDemands({ sample = 100, hasFixedRoles = false } = {}) {
-      const demands = new Demands({ record, nodes: NODES, hasFixedRoles, sample, random: createRandom('1') });
-      const all = demands.listUnproven(state.healedNs);
+    listDemands(options) {
+      const all = listUnproven(options);
       return [
         ...new Set(all.map(({ invoke, node = 'anywhere' }) => `${invoke.f} ${invoke.key} ${node}`)),
       ].sort();
@@ -134,7 +138,6 @@ describe('the demands of the audit', () => {
       assert.deepEqual(run.listDemands(), []);
       run.perform('buy', 'x', 'n1', outcome);
       assert.deepEqual(run.listDemands(), ['buy x anywhere']);
-      assert.equal(run.record.hasStoppedWorking('buy'), true);
     });
 
   describe('on a key that keeps giving a normal refusal', () => {
@@ -180,7 +183,7 @@ describe('the demands of the audit', () => {
   });
 
   it('should have the inherited operations of a copy with another generator', () => {
-    const run = startRun({ inherited: ['write'] });
+    const run = startRun({ ...readWrite, generator: () => repeat(op('write', 1)) });
     for (const f of ['write', 'buy']) run.perform(f, 'x', 'n1');
     run.injectAndHeal();
     assert.deepEqual(run.listDemands(), ['write x anywhere']);
@@ -191,9 +194,8 @@ describe('the demands of the audit', () => {
     run.perform('write', 'x', 'n1');
     run.injectAndHeal();
     run.perform('write', 'x', 'n1', { ...TIMED_OUT, times: 3 });
-    const options = { record: run.record, nodes: NODES, sample: 0, random: createRandom('1') };
-    const [{ invoke, successfulInvoke }] = new Demands(options).listUnproven(0);
-    assert.deepEqual([successfulInvoke.index, invoke.index], [1, 9]);
+    const [{ invoke, successfulInvoke }] = run.listUnproven({ sample: 0 });
+    assert.deepEqual([successfulInvoke.index, invoke.index], [1, 11]);
   });
 
   it('should accept the refusals of an operation in mayFail, but not its errors', () => {
@@ -214,10 +216,6 @@ describe('the demands of the audit', () => {
       run.perform(f, 'x', 'n1', { ...REFUSED, times: 10 });
     }
     assert.deepEqual(run.listDemands(), ['write x anywhere']);
-    assert.deepEqual(
-      [run.record.hasStoppedWorking('buy'), run.record.hasStoppedWorking('write')],
-      [false, true],
-    );
   });
 
   it('should have a failing read only on a key that was written', () => {

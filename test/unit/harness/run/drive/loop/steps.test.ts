@@ -1,0 +1,48 @@
+/** Steps on a toy system that the engine takes for real. test/integration/sim/steps has those in the simulator. */
+import assert from 'node:assert/strict';
+import { FakeCluster } from '../../../../../support/fake-cluster.ts';
+import { NODES, OK, TIMED_OUT, driveToy, listRequests, toyFault } from '../../../../../support/toy-run.ts';
+
+const SHARES = { earlyShare: 0, overlapShare: 0, newKeyShare: 0, burstShare: 0, bulkShare: 0 };
+const STEPS = { seed: 1, isSteady: true, dwell: 0, ...SHARES };
+
+/** The next node leads 300 ms after the leader was hit, if the system fails over. */
+function driveSteps(cluster, { failsOver, ...options }) {
+  let leader = 'n1';
+  let hitMs;
+  const serve = ({ node, hit, ms }) => {
+    hitMs = hit.includes(leader) ? (hitMs ?? ms) : undefined;
+    if (failsOver && ms - hitMs >= 300) leader = NODES[(NODES.indexOf(leader) + 1) % NODES.length];
+    cluster.statuses.clear();
+    cluster.statuses.set(leader, { role: 'leader' });
+    return hit.includes(leader) || hit.includes(node) ? TIMED_OUT : OK;
+  };
+  const schedule = [0, 1, 2].map((id) => toyFault(id, id, id + 1, { parameters: { nodes: ['n1'] } }));
+  const plan = { steps: STEPS, timeLimitMs: 20_000 };
+  return driveToy({ cluster, serve, schedule, plan, isSimulated: false, ...options });
+}
+
+describe('the steps', () => {
+  it('should attack each new leader, and heal its predecessor only then', async () => {
+    const { faults, history, unhealed } = await driveSteps(new FakeCluster(NODES), { failsOver: true });
+    assert.deepEqual(
+      faults.flatMap(({ nodes }) => nodes),
+      NODES,
+    );
+    assert.equal(listRequests(history).join(', '), 'start 0, start 1, stop 0, start 2, stop 1, stop 2');
+    assert.equal(unhealed, 0);
+  });
+
+  it('should leave no wait behind if they are interrupted while they await a failover', async () => {
+    const cluster = new FakeCluster(NODES);
+    const { time } = cluster;
+    let sleepers = 0;
+    const sleep = (ms, signal) => (sleepers++, time.sleep(ms, signal).finally(() => sleepers--));
+    Object.assign(cluster, { time: { ...time, sleep } });
+    const stop = new AbortController();
+    void time.sleep(3000).then(() => stop.abort());
+    const { faults, unhealed } = await driveSteps(cluster, { failsOver: false, signal: stop.signal });
+    await time.sleep(5000);
+    assert.deepEqual([faults.length, unhealed, sleepers], [1, 0, 0]);
+  });
+});
