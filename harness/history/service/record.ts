@@ -3,6 +3,7 @@
  * whether the system serves asks this record: the waits for a failover or a recovery, the audit, and the verdict. It is
  * a function of the history alone, so `splitbrain check` builds the same record from a stored run.
  */
+import { NANOS_PER_MS } from '../../base/time.ts';
 import {
   Answers,
   describeErrorKind,
@@ -15,10 +16,21 @@ import { type Operation, type ProcessId, isClient } from '../operation.ts';
 import { isRead } from '../reads.ts';
 import { FaultState } from './fault-state.ts';
 import { NormalRefusals } from './normal-refusals.ts';
-import { Activity, type Call, KeyTally, NodeTally, type Streak, Tally, toKeyId } from './tally.ts';
+import {
+  Activity,
+  type Call,
+  KeyTally,
+  NodeTally,
+  type Streak,
+  Tally,
+  measureStreakNs,
+  toKeyId,
+} from './tally.ts';
 
 /** Operations that may fail in any workload: their success depends on luck and on the other operations. */
 const MAY_FAIL = ['cas', 'dequeue'];
+/** No stall is this brief. Under contention, all ended streaks together would take more memory than the history. */
+const KEPT_STREAK_NS_MIN = 100 * NANOS_PER_MS;
 
 /** A streak of one activity, or of all operations together, with the time of the success that has ended it. */
 export interface EndedStreak {
@@ -167,7 +179,7 @@ export class ServiceRecord {
 
   #addSuccess(call: Call, overall: readonly Tally[], onNode: readonly Tally[]): void {
     for (const tally of overall)
-      if (tally.failing)
+      if (tally.failing && measureStreakNs(tally.failing) >= KEPT_STREAK_NS_MIN)
         this.endedStreaks.push({ tally, streak: tally.failing, endedNs: call.completion.time });
     for (const tally of [...overall, ...onNode]) {
       tally.successes++;

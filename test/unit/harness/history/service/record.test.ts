@@ -44,6 +44,19 @@ describe('ServiceRecord', () => {
     }
   });
 
+  it('should keep a streak that has ended only if it was not brief', async () => {
+    for (const [ms, kept] of [
+      [10, 0],
+      [1000, 2],
+    ]) {
+      const run = createToyRun();
+      recordCalls(run, { ...WRITE, ...REFUSED });
+      await run.time.sleep(ms);
+      for (const outcome of [REFUSED, OK]) recordCalls(run, { ...WRITE, ...outcome });
+      assert.equal(run.service.endedStreaks.length, kept);
+    }
+  });
+
   it('should give a window only the accepted calls that begin while it is open', () => {
     const record = new ServiceRecord();
     const add = (process, type, node) => record.add({ process, type, node, f: 'write', value: 1, time: 0 });
@@ -78,7 +91,7 @@ describe('ServiceRecord', () => {
       for (const entry of history) record.add(JSON.parse(formatLine(entry)));
       return record;
     };
-    assert.ok(run.service.endedStreaks.length > 0);
+    assert.ok(run.service.total.errors > 0 && run.service.total.successes > 0);
     assert.deepEqual(rebuild(run.recorder.operations), run.service);
     assert.notDeepEqual(rebuild(run.recorder.operations.filter(({ f }) => f !== 'start-kill')), run.service);
   });
