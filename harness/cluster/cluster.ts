@@ -199,7 +199,12 @@ export interface Activity {
 /** What a simulator knows without asking the nodes. Reading it takes no time, so it can confirm the briefest fault. */
 export interface ClusterRecord {
   /** Returns the present faults of the link, and how often its connections were reset. */
-  readLink(link: Link): { readonly isCut: boolean; readonly delayMs: number; readonly resets: number };
+  readLink(link: Link): {
+    readonly isCut: boolean;
+    readonly delayMs: number;
+    readonly isUnresolved: boolean;
+    readonly resets: number;
+  };
   /** Calls `listener` after each activity of a node, in place of the previous listener. */
   watch(listener: ((activity: Activity) => void) | undefined): void;
 }

@@ -199,7 +199,7 @@ export class SimNetwork {
     return {
       readLink: (link) => {
         const { cut, shape, resets } = this.#find(link);
-        return { isCut: cut, delayMs: shape.delayMs ?? 0, resets };
+        return { isCut: cut, delayMs: shape.delayMs ?? 0, isUnresolved: shape.unresolved === true, resets };
       },
       watch: (listener) => (this.#world.onActivity = listener),
     };

@@ -259,10 +259,12 @@ export async function confirmCarrying(
     const stillCut = new Set(ledger.cutLinks().map(linkName));
     const conditions = ledger.conditions();
     return confirmByRecord(links, 'free of this fault', (link) => {
-      const { isCut, delayMs } = record.readLink(link);
+      const { isCut, delayMs, isUnresolved } = record.readLink(link);
+      const expected = effectOf('links', link, conditions);
       return (
         isCut === stillCut.has(linkName(link)) &&
-        delayMs === (effectOf('links', link, conditions).delayMs ?? 0)
+        delayMs === (expected.delayMs ?? 0) &&
+        isUnresolved === (expected.unresolved === true)
       );
     });
   }
