@@ -22,6 +22,7 @@ import {
   settle,
   started,
   startedNumb,
+  startedProbed,
   statesOf,
   whileWriting,
 } from './simulated-nodes.ts';
@@ -149,9 +150,9 @@ describe('fault families on simulated nodes', () => {
   ])
     it(`should confirm ${name}:${kind} of any size, but only while it has its effect`, async () => {
       for (const ms of sizes) {
-        const cluster = await startedNumb();
+        const cluster = Object.assign(await startedNumb(), { record: undefined });
         const ledger = createLedger(cluster);
-        const parameters = { ...familyOf(name).addedToGiven(parametersFor(ms)), ...parametersFor(ms) };
+        const parameters = parametersFor(ms);
         const idle = await begin(ledger, name, kind, 1, parameters);
         const { confirmed, masked } = await idle.confirm();
         assert.deepEqual([confirmed, masked], [false, undefined], `${ms} ms`);
@@ -172,7 +173,7 @@ describe('fault families on simulated nodes', () => {
   });
 
   it('should say when a delay is too short to tell from noise', async () => {
-    const fault = await begin(createLedger(await started()), 'slow-link', 'all', 1, {
+    const fault = await begin(createLedger(await startedProbed()), 'slow-link', 'all', 1, {
       delayMs: 1,
     });
     const { masked, evidence } = await fault.confirm();

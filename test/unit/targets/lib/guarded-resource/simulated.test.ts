@@ -57,7 +57,7 @@ describe('simulated runs of locks', () => {
       .filter(({ untested }) => !untested)
       .map(({ checker, valid, claimed }) => [checker, valid, claimed]);
 
-  for (const target of ['lease-lock', 'redlock']) {
+  for (const [target, seed] of Object.entries({ 'lease-lock': '2', redlock: '1' })) {
     it(`should find that every claim holds: ${target}`, async () => {
       const names = [
         'mutual-exclusion',
@@ -69,7 +69,8 @@ describe('simulated runs of locks', () => {
         'progress',
       ];
       const expected = names.map((name) => [name, true, 'yes']);
-      const verdict = await verdictOf(target);
+      // With these seeds, a client uses a stale token, which the claim about fencing needs.
+      const verdict = await verdictOf(target, { seed });
       assert.deepEqual(claimed(verdict), expected);
       assert.equal(verdict.valid, true);
     });

@@ -47,7 +47,7 @@ export class Shard {
     }
     const failures = valid ? undefined : ['linearizable: stale read'];
     const facts = { run, seed: String(run), ms: 1, valid, failures, workload: 'kv', families: [], directory };
-    this.journal.add({ line: 'run', entry: 0, ...facts } as RunLine);
+    this.journal.add({ line: 'run', entry: 0, shown: { met: ['run'] }, ...facts } as RunLine);
     this.sender.sendNew();
     return this;
   }
