@@ -44,7 +44,7 @@ describe('the proxy between instances and a database', () => {
     await assert.rejects(client.incr('n'), /closed/);
     assert.equal(await ask('GET', 'n'), '1');
     assert.partialDeepStrictEqual(latest(), { text: 'INCR n', outcome: '1', fault: 'reply lost' });
-    assert.deepEqual(proxy.end(1), { affected: 1, wasUsed: true });
+    assert.deepEqual(proxy.end(1), { affected: 1, doubtful: 0, hasWrites: true, wasUsed: true });
   });
 
   describe('with a breakpoint', () => {
