@@ -112,15 +112,17 @@ describe('batch engines', () => {
     testEngine(mapreduce);
 
     it('should finish sooner with a backup of a straggler than without', async () => {
-      await world.cluster.processors.throttle('n2', 0.002);
       const timeOf = async (backups) => {
+        // Each job gets a new cluster, because the straggler may be too slow to get any task of a second job.
+        await up(mapreduce);
+        await world.cluster.processors.throttle('n2', 0.002);
         await run('word-count', { id: backups, backups });
+        assert.equal(logged({ backup: true }).length > 0, backups === 'stragglers');
+        assert.equal(await verdict(), true);
         const [began, ended] = logged({ event: 'job', job: backups });
         return ended.time - began.time;
       };
       assert.ok((await timeOf('none')) > 3 * (await timeOf('stragglers')));
-      assert.deepEqual([...new Set(logged({ backup: true }).map(({ job }) => job))], ['stragglers']);
-      assert.equal(await verdict(), true);
     });
 
     it('should compute damaged map output again', async () => {
