@@ -3,7 +3,7 @@
  * nodes have taken over. The fault is *held* during the second wait, which means that it stays active.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
-import { Bell, type Interruption, NANOS_PER_MS } from '../../../base/time.ts';
+import { Bell, type Interruption, NANOS_PER_MS, whenAborted } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { Takeover } from '../../script/script.ts';
 import { type ActiveFault, findVictims, takesNodesAway } from '../faults.ts';
@@ -18,10 +18,6 @@ import { TakeoverWatch } from './takeover.ts';
  * after `limitAfterMissMs` if a failover has not come, because the system may then never have a leader again.
  */
 const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000, limitAfterMissMs: 3000 };
-/** The longest wait for some keys while other keys are served. Their shard may have no replica that could take over. */
-const KEYS_LIMIT_MS = 30_000;
-/** If nothing marks a load's updates, this many successes most likely include one. */
-const SUCCESSES_WITH_UPDATE = 4;
 /** The default limit of a failover that is in doubt, as a multiple of the usual length of a failover. */
 const LIMIT_FAILOVERS = 5;
 /** The time between two polls of simulated node programs, whose roles can be read without a request. */
@@ -105,87 +101,52 @@ export class Holds {
   async hold(request: HoldRequest): Promise<HoldOutcome> {
     const { event, victims, fault, firstAsked, ended = new Bell() } = request;
     const { leaders, time } = this.#run;
-    const load = this.#load;
-    const record = fault?.logged?.record;
-    const sinceNs = time.now();
-    const measureMs = (): number => (time.now() - sinceNs) / NANOS_PER_MS;
+    const { failovers } = this;
+    const logged = fault?.logged;
     const leader = this.#findHitLeader(request);
     const limitMs = request.limitMs ?? this.#chooseLimitMs(request, leader);
-    using watch = new TakeoverWatch(
-      this.#run,
+    const patienceMs = request.isPatient ? Math.max(PATIENCE_MS, failovers.findLearnedMs(0)) : 0;
+    using watch = new TakeoverWatch(this.#run, this.#load, {
+      event,
       victims,
-      (invoke) => event !== 'update' || (load.isPoll?.(invoke) ?? true),
-    );
-    // The successor of a single leader serves all keys, so the keys would show nothing more.
-    const watchesKeys = !leaders.hasSeenLeader || leaders.hasManyLeaders;
-    const findSuccessor = (): NodeId | undefined => leaders.findSuccessor(victims, record?.start ?? sinceNs);
-    // If a node that already leads one shard takes over another shard, only the keys show the failover.
-    const hasFailedOver = (): boolean =>
-      (leader !== undefined && findSuccessor() !== undefined) || (watchesKeys && watch.hasResumedKey);
-    const isReached = (): boolean => {
-      if (event === 'update')
-        return watch.served.total.successes >= (load.isPoll ? 1 : SUCCESSES_WITH_UPDATE);
-      if (leader !== undefined && event === 'new-leader') return hasFailedOver();
-      const isServing = watch.servesCommonOperations && (!watchesKeys || watch.servesAllKeys);
-      return isServing && (leader === undefined || hasFailedOver());
-    };
-    // Without a known leader, the clients may have abandoned the failing keys, or a node that is cut off may still be
-    // serving its keys. A success "at" a dead node only means that the client routes by key.
-    const patienceMs = request.isPatient ? Math.max(PATIENCE_MS, this.failovers.findLearnedMs(0)) : 0;
-    const isPartition = record?.family === 'partition';
-    const mayBeFailingOver = (): boolean =>
-      !leaders.hasSeenLeader &&
-      measureMs() < patienceMs &&
-      (watch.hasFailingKey || (isPartition && !watch.haveVictimsStopped));
-    const isOver = (): boolean => {
-      if (ended.aborted || isReached()) return ended.aborted || !mayBeFailingOver();
-      return (
-        leader === undefined &&
-        measureMs() >= KEYS_LIMIT_MS &&
-        event !== 'update' &&
-        watch.servesCommonOperations
-      );
-    };
+      leader,
+      patienceMs,
+      record: logged?.record,
+    });
+    const { served } = watch;
     // Asking the nodes costs as much as an operation, and cannot end a wait that still lacks its first success.
     const poll = (): void => {
-      if (event === 'new-leader' || (event === 'failover' && watch.served.total.successes > 0))
-        leaders.survey();
+      if (event === 'new-leader' || (event === 'failover' && served.total.successes > 0)) leaders.survey();
     };
 
     this.isHolding = true;
-    const random = request.random ?? createRandom(String(sinceNs));
-    load.seekService({
-      victims,
-      served: watch.served,
-      firstAsked,
-      failoverMs: this.failovers.usualMs,
-      random,
-      ended,
-    });
-    const stop = (): void => ended.ring();
-    this.#ended.addEventListener('abort', stop);
-    if (this.#ended.aborted) stop();
-    await this.#run.until(isOver, ended, {
-      limitMs,
-      pollMs: event === 'update' ? limitMs : this.pollMs,
-      poll,
-    });
-    this.#ended.removeEventListener('abort', stop);
+    const random = request.random ?? createRandom(String(time.now()));
+    this.#load.seekService({ victims, served, firstAsked, failoverMs: failovers.usualMs, random, ended });
+    whenAborted(this.#ended, () => ended.ring());
+    const pollMs = event === 'update' ? limitMs : this.pollMs;
+    await this.#run.until(() => watch.isOver(), ended, { limitMs, pollMs, poll });
     ended.ring();
     this.isHolding = false;
 
-    const waitedMs = measureMs();
-    const successor = findSuccessor();
-    const servingNode = watch.served.activities.findLast(({ servingNode }) => servingNode)?.servingNode;
-    const outcome = { isReached: isReached(), limitMs, waitedMs, servingNode, successor };
-    if (fault?.logged === undefined || event === 'update' || this.#ended.aborted) return outcome;
-    const isObserved = outcome.isReached && hasFailedOver();
-    const hold = { event, isReached: outcome.isReached, waitedMs: Math.round(waitedMs), leader, successor };
-    fault.logged.addHold({ ...hold, victims, isObserved });
+    const { isReached, waitedMs, successor } = watch;
+    const servingNode = served.activities.findLast((activity) => activity.servingNode)?.servingNode;
+    const outcome = { isReached, limitMs, waitedMs, servingNode, successor };
+    if (logged === undefined || event === 'update' || this.#ended.aborted) return outcome;
+    const isObserved = isReached && watch.hasFailedOver;
+    logged.addHold({
+      event,
+      isReached,
+      waitedMs: Math.round(waitedMs),
+      leader,
+      successor,
+      victims,
+      isObserved,
+    });
     // Without a known leader, a partition may have been kept for longer than its failover took.
-    if (isObserved && (leader !== undefined || !isPartition)) this.failovers.addFailover(waitedMs);
-    if (outcome.isReached) this.failovers.survivals++;
-    else this.failovers.addMiss(limitMs);
+    if (isObserved && (leader !== undefined || logged.record.family !== 'partition'))
+      failovers.addFailover(waitedMs);
+    if (isReached) failovers.survivals++;
+    else failovers.addMiss(limitMs);
     return outcome;
   }
 
@@ -198,13 +159,12 @@ export class Holds {
   }
 
   #chooseLimitMs(
-    { event, fault, limitFailovers = LIMIT_FAILOVERS }: HoldRequest,
+    { event, fault, limitFailovers: failovers = LIMIT_FAILOVERS }: HoldRequest,
     leader: NodeId | undefined,
   ): number {
     const { faults, leaders } = this.#run;
     const { count, misses } = this.failovers;
     const others = [...faults.active.values()].filter((other) => other !== fault);
-    const failovers = limitFailovers;
     // A simulated step has no need to wait for a slow failover, once the run has seen how long they take.
     if (event === 'update') {
       const isLikely = leader !== undefined && others.length === 0 && count === 0;

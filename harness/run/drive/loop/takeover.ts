@@ -9,7 +9,10 @@ import type { ServiceRecord } from '../../../history/service/record.ts';
 import { stallThresholdMs } from '../../../history/service/stalls.ts';
 import { type Call, type KeyTally, toKeyId } from '../../../history/service/tally.ts';
 import type { NodeId } from '../../../node/program.ts';
+import type { FaultRecord } from '../../../store/results.ts';
+import type { Takeover } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
+import type { Load } from '../load/load.ts';
 
 /** An operation is *common* if it has at least this share of all successes. A wait for a rarer one would be long. */
 const COMMON_SHARE = 0.05;
@@ -17,19 +20,43 @@ const COMMON_SHARE = 0.05;
 const INTERRUPTION_NS = 400 * NANOS_PER_MS;
 /** A failing key that has not been tried for this long is abandoned, and a request that is open for as long hangs. */
 const SILENCE_NS = 1500 * NANOS_PER_MS;
+/** The longest wait for some keys while other keys are served. Their shard may have no replica that could take over. */
+const KEYS_LIMIT_MS = 30_000;
+/** If nothing marks a load's updates, this many successes most likely include one. */
+const SUCCESSES_WITH_UPDATE = 4;
+
+interface Awaited {
+  readonly event: Takeover;
+  readonly victims: readonly NodeId[];
+  /** The victim that was leading. Without one, the system only has to serve. */
+  readonly leader: NodeId | undefined;
+  /** How long the wait goes on, although the system serves, if a failover may be under way that nothing shows. */
+  readonly patienceMs: number;
+  readonly record: FaultRecord | undefined;
+}
 
 export class TakeoverWatch implements Disposable {
+  /** Whether the event had come at the latest call of `isOver`. */
+  isReached = false;
   /** The successes at the other nodes, and the failures there on keys that those nodes should serve. */
   readonly served: ServiceRecord & Disposable;
   readonly #atVictims: ServiceRecord & Disposable;
   readonly #run: LiveRun;
+  readonly #awaited: Awaited;
   readonly #victims: readonly (NodeId | undefined)[];
   readonly #sinceNs: number;
+  readonly #updateSuccesses: number;
+  /** The successor of a single leader serves all keys, so the keys would show nothing more. */
+  readonly #watchesKeys: boolean;
 
-  /** @param counts whether a success shows a takeover */
-  constructor(run: LiveRun, victims: readonly NodeId[], counts: (invoke: Operation) => boolean) {
+  constructor(run: LiveRun, load: Load, awaited: Awaited) {
     this.#run = run;
-    this.#victims = victims;
+    this.#awaited = awaited;
+    this.#victims = awaited.victims;
+    this.#updateSuccesses = load.isPoll ? 1 : SUCCESSES_WITH_UPDATE;
+    this.#watchesKeys = !run.leaders.hasSeenLeader || run.leaders.hasManyLeaders;
+    const counts = (invoke: Operation): boolean =>
+      awaited.event !== 'update' || (load.isPoll?.(invoke) ?? true);
     this.#sinceNs = run.time.now();
     const isAtVictim = ({ completion }: Call): boolean => this.#victims.includes(completion.node);
     this.#atVictims = run.service.openWindow(isAtVictim);
@@ -45,8 +72,41 @@ export class TakeoverWatch implements Disposable {
     this.#atVictims[Symbol.dispose]();
   }
 
+  get waitedMs(): number {
+    return (this.#run.time.now() - this.#sinceNs) / NANOS_PER_MS;
+  }
+
+  /** A node that has led since before the injection is not a successor. */
+  get successor(): NodeId | undefined {
+    const { victims, record } = this.#awaited;
+    return this.#run.leaders.findSuccessor(victims, record?.start ?? this.#sinceNs);
+  }
+
+  /** If a node that already leads one shard takes over another shard, only a key that works again shows that. */
+  get hasFailedOver(): boolean {
+    if (this.#awaited.leader !== undefined && this.successor !== undefined) return true;
+    return (
+      this.#watchesKeys && this.#listKeys().some(({ longestStreakNs }) => longestStreakNs >= INTERRUPTION_NS)
+    );
+  }
+
+  isOver(): boolean {
+    const { event, leader, patienceMs, record } = this.#awaited;
+    if (event === 'update') return (this.isReached = this.served.total.successes >= this.#updateSuccesses);
+    const needsService = leader === undefined || event === 'failover';
+    const isServing =
+      !needsService || (this.#servesCommonOperations && (!this.#watchesKeys || this.#servesAllKeys));
+    this.isReached = isServing && (leader === undefined || this.hasFailedOver);
+    if (!this.isReached)
+      return leader === undefined && this.waitedMs >= KEYS_LIMIT_MS && this.#servesCommonOperations;
+    if (this.#run.leaders.hasSeenLeader || this.waitedMs >= patienceMs) return true;
+    // Without a known leader, the clients may have abandoned the failing keys, or a node that is cut off may still be
+    // serving its keys. A success "at" a dead node only means that the client routes by key.
+    return !this.#hasFailingKey && (record?.family !== 'partition' || this.#haveVictimsStopped);
+  }
+
   /** Whether each common operation has succeeded without the victims, or is no longer invoked by any client. */
-  get servesCommonOperations(): boolean {
+  get #servesCommonOperations(): boolean {
     const { service, time, request } = this.#run;
     // With no interval, the threshold of a stall is just over the timeout of one operation.
     const inUseSinceNs = time.now() - stallThresholdMs({ ...request.plan, intervalMs: 0 }) * NANOS_PER_MS;
@@ -62,7 +122,7 @@ export class TakeoverWatch implements Disposable {
   }
 
   /** Whether each known key that the clients still ask for has been served without the victims. */
-  get servesAllKeys(): boolean {
+  get #servesAllKeys(): boolean {
     const nowNs = this.#run.time.now();
     const isFailing = ({ successes, failing }: KeyTally): boolean =>
       successes === 0 && failing !== undefined && nowNs - failing.latest.completion.time <= SILENCE_NS;
@@ -73,13 +133,8 @@ export class TakeoverWatch implements Disposable {
     return !this.served.open.values().some(awaitsFirstSuccess);
   }
 
-  /** Whether a key has stopped working, and the other nodes have then served it. Slow successes do not count. */
-  get hasResumedKey(): boolean {
-    return this.#listKeys().some(({ longestStreakNs }) => longestStreakNs >= INTERRUPTION_NS);
-  }
-
   /** Whether some key has been tried since the fault, but no operation on it has succeeded. */
-  get hasFailingKey(): boolean {
+  get #hasFailingKey(): boolean {
     const isServed = (key: Operation['key']): boolean =>
       this.served.listOnKey(key).some(({ successes }) => successes > 0);
     return this.#listKeys().some(
@@ -88,7 +143,7 @@ export class TakeoverWatch implements Disposable {
   }
 
   /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
-  get haveVictimsStopped(): boolean {
+  get #haveVictimsStopped(): boolean {
     const { activities, open, total } = this.#atVictims;
     const hangs = ({ node, time }: Operation): boolean =>
       this.#victims.includes(node) && this.#run.time.now() - time > SILENCE_NS;
