@@ -7,12 +7,12 @@ import { ENGINE } from '../../../harness/store/migrations.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { Project } from '../../support/e2e/gate-project.ts';
 
-const STORED = join(ROOT, 'test/fixtures/stored/repros/two-phase-commit.silence-is-yes.json');
+const STORED = join(ROOT, 'test/fixtures/stored/repros/raft.volatile-vote.json');
 const FILE = 'regressions/old.json';
 
 describe('a repro that predates the engine', () => {
   let project: Project;
-  beforeEach(() => (project = new Project({ tests: [{ target: 'two-phase-commit', runs: 1 }] })));
+  beforeEach(() => (project = new Project({ tests: [{ target: 'raft', runs: 1 }] })));
   afterEach(() => project.remove());
 
   function store(changes: object = {}): void {
@@ -22,7 +22,7 @@ describe('a repro that predates the engine', () => {
       JSON.stringify({ ...repro, scenario: { ...repro.scenario, seed: 'other', ...changes } }),
     );
   }
-  const FIXED = { variant: undefined, final: true };
+  const FIXED = { variant: undefined };
   const readEngine = () => JSON.parse(project.read(FILE)).versions.engine;
 
   async function run(line: string, expectedCode: number): Promise<string> {
@@ -34,7 +34,7 @@ describe('a repro that predates the engine', () => {
   it('should fail in a similar run, and by itself once it is renewed', async () => {
     store();
     assert.match(await run(`replay ${FILE}`, 1), /similar run fails.* keep --renew regressions\/old.json/);
-    await assert.rejects(assertMended(join(project.path, FILE)), /atomic-commitment/);
+    await assert.rejects(assertMended(join(project.path, FILE)), /election-safety|assertions/);
     assert.equal(readEngine(), undefined);
     assert.match(await run(`keep --renew ${FILE} --budget 1s`, 0), /Its bug is still there/);
     assert.equal(readEngine(), ENGINE);

@@ -1,5 +1,6 @@
 /** A regression guards against its bug, and not against one timing. */
 import assert from 'node:assert/strict';
+import { ENGINE } from '../../../harness/store/migrations.ts';
 import { testCases } from '../../support/e2e/cases.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { COUNTING, FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
@@ -7,12 +8,12 @@ import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const SUITE = 'suite --jobs 1 --grep regression';
 
-/** As an earlier release kept it. Once `add` waits for its sync, the kill comes before it succeeds. */
+/** Once `add` waits for its sync, the kill comes before it succeeds. */
 const KEPT = {
   splitbrainRepro: 1,
   failure: { checker: 'linearizable', summary: 'No order.' },
   shrunk: { operations: 2, nodes: 1, faults: ['kill: n1 killed'], finished: true },
-  versions: { splitbrain: '0.1.0', node: '24.21.0' },
+  versions: { splitbrain: '0.1.0', node: '24.21.0', engine: ENGINE },
   scenario: {
     target: '../../flawed.ts',
     workload: 'counting',
