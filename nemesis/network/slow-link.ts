@@ -126,7 +126,7 @@ export const slowLink = defineNodeFamily({
   summary: 'adds network latency between some nodes and their peers',
   ...AIMED_KINDS,
   needs: ['delay'],
-  parameters: z.object({ delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
+  parameters: z.strictObject({ delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
   addedToGiven: (given) => ('to' in given ? { to: [] } : {}),
   draw: (kind, nodes, random) => ({
     delayMs: 200 + random.int(400),

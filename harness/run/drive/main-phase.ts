@@ -29,6 +29,7 @@ import { followSides } from './sides.ts';
 const EXTENSION_FACTOR_MAX = 2;
 /** The length of an overtime, as a share of the time limit. A verdict needs service for a smaller share than this. */
 const OVERTIME_SHARE = 0.5;
+const ALIGNMENT_NS = 10_000;
 /** A first response within this time does not delay the script of an application that starts cold. */
 const COLD_START_GRACE_MS = 500;
 
@@ -90,7 +91,7 @@ export class MainPhase implements Director {
     run.clients.impatience?.end();
     await run.threads.awaitIdle();
     // A list of this run's operations ends an instant earlier, and its closing phase must begin at the same time.
-    await run.time.sleep(1 - ((run.time.now() / NANOS_PER_MS) % 1));
+    await run.time.sleep((ALIGNMENT_NS - (run.time.now() % ALIGNMENT_NS)) / NANOS_PER_MS);
     run.hasGivenUp ||= run.earlyStopper.tooManyCrashes.aborted;
     if (steps !== undefined) this.#chooseAuditRemoval();
   }

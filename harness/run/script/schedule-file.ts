@@ -14,6 +14,7 @@ import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { parseDuration } from '../../base/time.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
+import { migrateFault } from '../../store/migrations.ts';
 import {
   findFamily,
   requireSupported,
@@ -78,7 +79,8 @@ export interface ScheduleEnvironment extends FaultEnvironment {
 
 /** Reads the faults in this file. Throws a UsageError that names the file, the field and what was expected. */
 export function readSchedule(file: string, environment: ScheduleEnvironment): GivenFault[] {
-  const result = scheduleShape.safeParse(readJson(file, `--schedule: ${file}`));
+  const content = readJson(file, `--schedule: ${file}`);
+  const result = scheduleShape.safeParse(Array.isArray(content) ? content.map(migrateFault) : content);
   if (!result.success) {
     const [issue] = result.error.issues;
     throw new UsageError(`--schedule: ${file}: ${formatFieldPrefix(issue.path)}${issue.message}`);

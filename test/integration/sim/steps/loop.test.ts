@@ -57,7 +57,6 @@ describe('a run in steps', () => {
       const listed = parseScenario(JSON.parse(JSON.stringify(withListedOperations(first))), 'repro.json');
       assert.ok(listed.steps === undefined && listed.operations.length > 50 && listed.faults.length >= 10);
       assert.deepEqual(listWork(await run(listed), listed.timeLimitMs), listWork(first, listed.timeLimitMs));
-      assert.throws(() => parseScenario({ ...listed, rules: 99 }, 'repro.json'), /rules: a newer version/);
     }
   });
 

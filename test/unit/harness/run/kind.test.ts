@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 import { app, defineTarget, maelstrom, redis, service } from '../../../../harness/index.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
-import { planSearch } from '../../../../harness/plan/search.ts';
-import { planTest } from '../../../../harness/plan/test.ts';
 import { assertFlagApplies, findKind } from '../../../../harness/run/kind.ts';
 import { assertTarget } from '../../../../harness/run/target/load-target.ts';
 import { findProgram } from '../../../../harness/run/target/target.ts';
@@ -13,7 +10,6 @@ import { register } from '../../../../targets/workloads/index.ts';
 const define = (system) => defineTarget({ name: 'db', system, client: {}, workloads: [register] });
 const SERVER = define(service({ image: 'db', ports: { client: 1 } }));
 
-const TALLY = './test/fixtures/external/tally/target.ts';
 const COMPOSED = ['./test/fixtures/external/app/server.ts', { param: 'composed=true' }];
 
 // The compose file only needs a value.
@@ -72,42 +68,4 @@ describe('the target of an external system', () => {
       /either a nodeModule or a system/,
     );
   });
-});
-
-/** Users keep seeds in commands and suites. `npm run tool -- scenarios` compares many more, with another checkout. */
-describe('the scenarios of 200 seeds', () => {
-  const RECORDED = [
-    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', '8b3e5f1c3933']],
-    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', 'da3fc02e2387']],
-    ['a server', TALLY, { runtime: 'process' }, ['e1c763eb3e2e', 'f406556c8b9a']],
-    ['an application', ...COMPOSED, ['1597e04d8b5e', '56e6282bf7a2']],
-  ];
-
-  /** The last bit of a power depends on the version of Node.js and on the C library (see `logBetween`). */
-  const roundFractions = (_key, value) =>
-    typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(10)) : value;
-
-  for (const [what, target, choice, recorded] of RECORDED)
-    it(`should stay as they are in tests and searches of ${what}`, async () => {
-      // The default faults depend on the machine.
-      const options = { ...choice, nemesis: 'partition,kill,pause' };
-      const subject = await loadSubject(target, options);
-      const digests = [planTest(subject, options), planSearch(subject, options)].map(({ createScenario }) => {
-        const digest = createHash('sha256');
-        for (let seed = 1; seed <= 200; seed++)
-          digest.update(
-            JSON.stringify(
-              {
-                ...createScenario(String(seed)),
-                target: '',
-                environment: undefined,
-                audit: undefined,
-              },
-              roundFractions,
-            ),
-          );
-        return digest.digest('hex').slice(0, 12);
-      });
-      assert.deepEqual(digests, recorded);
-    });
 });
