@@ -4,7 +4,6 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { withVariables } from '../base/environment.ts';
 import { assertNodeProgram } from '../run/target/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
@@ -13,7 +12,7 @@ import { createLocalEvaluator } from '../explore/evaluate/local-evaluator.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
 import { OUTDATED_NOTE, runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../run/repro/stored-run.ts';
-import { runtimeFieldForSimulation, writeRepro } from '../run/repro/repro.ts';
+import { formatCommand, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /**
@@ -31,8 +30,7 @@ export async function assertMended(file: string | URL): Promise<void> {
   const earlier = await readStoredRun(path);
   const testbed = await loadStoredTestbed(earlier);
   if (earlier.runtime !== 'sim') assertNodeProgram(testbed.target, 'assertMended()');
-  const regression = { ...earlier.repro, ...earlier };
-  const notFixed = await guardExit(() => runRegression(regression, createLocalEvaluator(testbed), testbed));
+  const notFixed = await guardExit(() => runRegression(earlier, createLocalEvaluator(testbed), testbed));
   if (notFixed === undefined) {
     const file = quoted(fromHere(path));
     if (earlier.isOutdated) process.stderr.write(`note: ${file} ${OUTDATED_NOTE} ${file}\n`);
@@ -46,9 +44,9 @@ export async function assertMended(file: string | URL): Promise<void> {
       : writeRepro(mkdtempSync(join(tmpdir(), 'splitbrain-neighbour-')), {
           scenario,
           failure: outcome.failure,
-          runtime: runtimeFieldForSimulation(testbed.target),
+          runtime: 'sim',
         });
-  const command = withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(replayed))}`);
+  const command = formatCommand('replay', replayed, { scenario });
   throw new AssertionError({
     message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\nTo replay the failure: ${command}`,
     stackStartFn: assertMended,

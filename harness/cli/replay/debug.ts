@@ -6,7 +6,6 @@
  * All runs stay in memory. So `store/latest` is the same at the next attempt, and Ctrl-C leaves nothing behind.
  */
 import inspector from 'node:inspector';
-import { join } from 'node:path';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
@@ -18,13 +17,12 @@ import { RUN_AWAY } from '../../explore/evaluate/death.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import { withSimulatedStatements } from '../../explore/evaluate/witness.ts';
 import { compareHistories } from '../../run/repro/compare-histories.ts';
-import { readStoredRun, type StoredRun } from '../../run/repro/stored-run.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
 import { assertTargetMatches } from '../../run/repro/replay.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
-import { RUN_FILES } from '../../store/directory.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { printLabelled } from '../common/print.ts';
 import { formatComparison, formatDebugged, formatFailure } from '../../tasks/replay/messages.ts';
@@ -66,7 +64,7 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
       '--break-at needs a run that ends, and a node in this run is stuck in an endless loop; use --debug',
     );
   }
-  const stored = point === undefined ? await preferShrunkRun(named, testbed) : named;
+  const stored = point === undefined ? preferShrunkRun(named, testbed) : named;
   say('replaying the run without a debugger first, to find where to stop');
   const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
@@ -102,10 +100,9 @@ async function debugEndless({ scenario }: StoredRun, testbed: Testbed, port: num
 }
 
 /** The shrunk run in a run's directory, if it has an event for the same failure. Else the named run. */
-async function preferShrunkRun(named: StoredRun, testbed: Testbed): Promise<StoredRun> {
-  const { path, file, repro, failure } = named;
-  if (path === file || repro?.certain === undefined || repro.failure.kind !== failure?.kind) return named;
-  const small = await readStoredRun(join(path, RUN_FILES.repro));
+function preferShrunkRun(named: StoredRun, testbed: Testbed): StoredRun {
+  const small = named.smaller;
+  if (small?.certain === undefined) return named;
   assertTargetMatches(small, testbed);
   say(`debugging the shrunk run of ${fromHere(small.path)}; --break-at debugs the whole original run`);
   return small;
@@ -127,11 +124,11 @@ function compareEarly(stored: StoredRun, run: SimulatedRun, point: Point | undef
   say(differs);
 }
 
-function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, judged: Judgement): Choice[] {
+function listChoices(stored: StoredRun, rehearsal: Rehearsal, judged: Judgement): Choice[] {
   const kind = findDecidingCheck(judged, false)?.kind;
   const first = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
   const problem = first && withSimulatedStatements(first, rehearsal.statements, rehearsal.run);
-  const certain = path === file && repro?.failure.kind === kind ? repro?.certain : undefined;
+  const certain = stored.failure?.kind === kind ? stored.certain : undefined;
   if (kind !== undefined && certain === undefined)
     say('the event that triggers this failure is not known yet; `splitbrain shrink` looks for one');
   const choices = chooseDefaultTurns(rehearsal, certain, problem);

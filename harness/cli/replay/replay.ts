@@ -15,8 +15,8 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { toFlag } from '../../plan/options.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
-import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Target } from '../../run/target/target.ts';
+import type { WrittenRun } from '../../run/write-run.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { findDecidingCheck } from '../../store/results.ts';
@@ -25,8 +25,13 @@ import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/replay/messages.ts';
-import { describeSearch, searchOutdated } from '../../tasks/failure/outdated.ts';
-import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
+import { type SearchResult, describeSearch, searchOutdated } from '../../tasks/failure/outdated.ts';
+import {
+  type Replay,
+  type StoredVerdict,
+  replayOnClusters,
+  replaySimulated,
+} from '../../tasks/replay/runs.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
@@ -57,26 +62,26 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
+  // The simulator can do all that a node program has met on any runtime.
+  if (!runtime.simulates || !findKind(testbed.target).prefersSimulator)
+    assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (testbed.changedVariables) printNote(printable(explainOtherEnvironment(testbed.changedVariables)));
+  // A rate holds only for the runtime on which it was measured.
+  const fails = stored.runtime === runtime.name ? stored.fails : undefined;
+  const isRepeatable = runtime.simulates === true || findRunTraits(stored.scenario).isExhaustive;
+  const times = given ?? (isRepeatable ? 1 : countRepeats(fails, realTimes));
+  const request = { stored, testbed, runtime, times, store: options.out };
   const watchOptions = { json: options.json, brief: !options.verbose, runtime };
-  if (options.debug === true) {
-    if (!stored.isOutdated) return debug(stored, testbed, options);
-    const context = { testbed, runtime, store: options.out };
-    const found = await withWatch(watchOptions, (watch) => searchOutdated(stored, { ...context, watch }));
-    if (found.failing) return debug(found.failing, testbed, options);
-    printLabelled('Repro', describeSearch(stored, found));
-    return EXIT.unknown;
+  if (options.debug !== true) {
+    const run = runtime.simulates ? runSimulated : runOnClusters;
+    return withWatch(watchOptions, (watch) => run({ ...request, watch }, options));
   }
-  const { isExhaustive, search } = findRunTraits(stored.scenario);
-  const times =
-    given ??
-    (runtime.simulates || isExhaustive ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
-  const run = runtime.simulates ? runSimulated : search ? runSearch : runOnClusters;
-  return withWatch(watchOptions, (watch) =>
-    run({ stored, testbed, runtime, times, store: options.out, watch }, options),
-  );
+  if (!stored.isOutdated) return debug(stored, testbed, options);
+  const found = await withWatch(watchOptions, (watch) => searchOutdated(stored, { ...request, watch }));
+  if (found.failing) return debug(found.failing, testbed, options);
+  printLabelled('Repro', describeSearch(stored, found));
+  return EXIT.unknown;
 }
 
 /** Of a search that has failed, only the findings are repeated. */
@@ -87,11 +92,6 @@ function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
   if (narrowed === undefined) return stored;
   const scenario = runKind.requireTested?.(narrowed.scenario, findings) ?? narrowed.scenario;
   return { ...stored, ...narrowed, scenario, requested: undefined };
-}
-
-/** A rate was measured for the repro on its runtime, and not for the whole run beside it. */
-function findFailureRate(stored: StoredRun, runtime: string): MeasuredFailureRate | undefined {
-  return stored.file === stored.path && stored.runtime === runtime ? stored.repro?.fails : undefined;
 }
 
 function findSimulatorFlag(options: ReplayOptions): string | undefined {
@@ -121,7 +121,7 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     await verifyDeterminism(stored.scenario, testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;
   }
-  const { directory, record, runs, comparison, repeated } = await replaySimulated(
+  const { directory, record, verdicts, comparison, repeated } = await replaySimulated(
     { ...request, stored },
     options.trace === true,
   );
@@ -133,94 +133,101 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     print(terminalSummary(record, summaryOptions(directory, options.verbose)));
     if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
-      printLabelled('Failure', messages.formatFailure(stored.failure, runs[0].failure));
+      printLabelled(
+        'Failure',
+        messages.formatFailure(stored.failure, findDecidingCheck(results, false, stored.failure.kind)),
+      );
     if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
     if (found) printLabelled('Repro', describeSearch(request.stored, found, directory));
   }
-  const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, results.harnessProblems.length > 0, watch.signal);
 }
 
-async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<number> {
-  const { stored, testbed, times, watch } = request;
-  const runtime = request.runtime.name;
-  assertRuntimeSupports(stored, testbed, request.runtime);
-  const { settings } = stored.scenario;
-  // An external system's repro has other timing in any case, so only what it may need is named.
-  const ignored = findKind(testbed.target).prefersSimulator
-    ? messages.listIgnoredSettings(settings)
-    : (['splits', 'joins', 'loss'] as const).filter((name) => (settings[name] ?? 0) > 0);
-  const slowed = slowDownForRealNodes(stored, request.runtime);
+async function runOnClusters(request: Replay, options: ReplayOptions): Promise<number> {
+  const { stored, runtime, watch } = request;
+  const { hasClients } = findRunTraits(stored.scenario);
+  const slowed = slowDownForRealNodes(stored, runtime);
   if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
-  if (ignored.length > 0)
-    printNote(
-      `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ` +
-        ignored.join(', '),
-    );
-  const fails = findFailureRate(stored, runtime);
-  const recipe = stored.runtime === runtime ? summarizeRecipe(stored.scenario) : undefined;
-  if (recipe) printNote(`this repro generates load: ${describeRecipe(recipe)}`);
-  if (fails) printNote(`during shrinking, this repro failed in ${fails.times} of ${plural(fails.of, 'run')}`);
+  if (hasClients) printClusterNotes(request);
   const { runs, error } = await replayOnClusters(
     { ...request, stored: { ...stored, scenario: slowed ?? stored.scenario } },
-    ({ directory, record: { plan, results } }, number) => {
-      const label = `run ${number} of ${times}`.padEnd(16);
-      const verdict =
-        verdictWords(results.valid).word.padEnd(9) +
-        (findDecidingCheck(results, false)?.kind ?? '').padEnd(16);
-      watch.observer.end();
-      print(
-        json
-          ? { directory, plan, results, replay: { number, runtime } }
-          : label + verdict + fromHere(directory),
-      );
-      if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + printable(results.summary));
-    },
+    (run, number) => printClusterRun(run, number, request, options),
   );
   if (error) printError(error);
-  if (!json) print(messages.formatFailureRate(stored.failure, runs, runtime));
+  if (hasClients && !options.json) print(messages.formatFailureRate(stored.failure, runs, runtime.name));
+  const needsSearch = stored.isOutdated === true && error === undefined && !watch.signal.aborted;
+  if (needsSearch && (await findOutdatedFailure(request, runs, options))) return EXIT.invalid;
   const verdicts = runs.map(({ valid }) => valid);
-  if (stored.isOutdated && error === undefined && !watch.signal.aborted) {
-    const failed = runs.find(({ valid }) => valid === false);
-    const found = failed
-      ? {
-          runs: times,
-          notFixed: undefined,
-          failing: stored,
-          isOwn: failed.failure?.kind === stored.failure?.kind,
-        }
-      : await searchOutdated(stored, request);
-    const { directory, failure } = { ...found.notFixed?.run?.outcome, ...failed };
-    if (failure) verdicts.push(false);
-    const lines = describeSearch(stored, found, directory);
-    if (failure && !failed) lines.splice(1, 0, `${failure.kind} fails in ${fromHere(directory ?? '')}`);
-    if (json) for (const line of lines) printNote(line);
-    else printLabelled('Repro', lines);
-  }
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }
 
-async function runSearch(request: Replay, { json, verbose }: ReplayOptions): Promise<number> {
-  const { stored, testbed, runtime, watch } = request;
-  assertRuntimeSupports(stored, testbed, runtime);
-  const { runs, error } = await replayOnClusters(request, ({ directory, record }, number) => {
-    const { plan, results } = withoutSecrets(record);
-    const found = findRunTraits(plan).search?.listFindings(record.history) ?? [];
-    const findings = (stored.findings ?? []).map(({ key }) => ({
-      name: formatName(key),
-      reproduced: found.some((finding) => isSameFinding(finding, key)),
-    }));
-    if (json) {
-      print({ directory, plan, results, replay: { number, runtime: runtime.name, findings } });
-      return;
-    }
+function printClusterNotes({ stored, testbed, runtime }: Replay): void {
+  const { scenario, fails } = stored;
+  // An external system's repro has other timing in any case, so only what it may need is named.
+  const ignored = findKind(testbed.target).prefersSimulator
+    ? messages.listIgnoredSettings(scenario.settings)
+    : (['splits', 'joins', 'loss'] as const).filter((name) => (scenario.settings[name] ?? 0) > 0);
+  if (ignored.length > 0)
+    printNote(
+      `${runtime.name} has a real network and real disks, so it ignores these settings of the simulator: ` +
+        ignored.join(', '),
+    );
+  if (stored.runtime !== runtime.name) return;
+  const recipe = summarizeRecipe(scenario);
+  if (recipe) printNote(`this repro generates load: ${describeRecipe(recipe)}`);
+  if (fails) printNote(`during shrinking, this repro failed in ${fails.times} of ${plural(fails.of, 'run')}`);
+}
+
+/** A test gets one line, because it is repeated many times. A search gets its summary, and a line for each finding. */
+function printClusterRun(
+  { directory, record }: WrittenRun,
+  number: number,
+  { stored, runtime, times }: Replay,
+  { json, verbose }: ReplayOptions,
+): void {
+  const { plan, results } = withoutSecrets(record);
+  const { search } = findRunTraits(plan);
+  const found = search?.listFindings(record.history) ?? [];
+  const findings = (stored.findings ?? []).map(({ key }) => ({
+    name: formatName(key),
+    reproduced: found.some((finding) => isSameFinding(finding, key)),
+  }));
+  if (json) {
+    print({
+      directory,
+      plan,
+      results,
+      replay: { number, runtime: runtime.name, ...(search && { findings }) },
+    });
+  } else if (search) {
     print(terminalSummary(record, summaryOptions(directory, verbose)));
     printLabelled(
       'Replay',
       findings.map(({ name, reproduced }) => `${reproduced ? '' : 'not '}reproduced: ${printable(name)}`),
     );
-  });
-  if (error) printError(error);
-  const verdicts = runs.map(({ valid }) => valid);
-  return toExitCode(verdicts, error !== undefined, watch.signal);
+  } else {
+    const label = `run ${number} of ${times}`.padEnd(16);
+    const check = findDecidingCheck(results, false)?.kind ?? '';
+    print(label + verdictWords(results.valid).word.padEnd(9) + check.padEnd(16) + fromHere(directory));
+    if (results.valid === 'unknown') print(' '.repeat(label.length) + printable(results.summary));
+  }
+}
+
+/** Tries similar runs if none of the replays has failed. Returns whether any run has failed. */
+async function findOutdatedFailure(
+  request: Replay,
+  runs: readonly StoredVerdict[],
+  { json }: ReplayOptions,
+): Promise<boolean> {
+  const { stored } = request;
+  const failed = runs.find(({ valid }) => valid === false);
+  const found: SearchResult = failed
+    ? { runs: runs.length, failing: stored, isOwn: failed.failure?.kind === stored.failure?.kind }
+    : await searchOutdated(stored, request);
+  const { directory = '', failure } = failed ?? found.notFixed?.run?.outcome ?? {};
+  const lines = describeSearch(stored, found, directory);
+  if (failure && !failed) lines.splice(1, 0, `${failure.kind} fails in ${fromHere(directory)}`);
+  if (json) for (const line of lines) printNote(line);
+  else printLabelled('Repro', lines);
+  return found.failing !== undefined;
 }

@@ -26,15 +26,13 @@ import { describeMissing } from '../../run/checks/missing-requirements.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Target } from '../../run/target/target.ts';
 import { countRepeats } from '../../run/repro/recipe.ts';
-import type { Repro } from '../../run/repro/repro.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 
-export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept' | 'fails'> &
-  Pick<StoredRun, 'failure' | 'isOutdated'>;
+export type Regression = Pick<StoredRun, 'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated'>;
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };

@@ -9,20 +9,15 @@ import { readJson } from '../../base/files/json-file.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { printable } from '../../base/words.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import type { Failure } from '../../store/results.ts';
+import type { Failure, Versions } from '../../store/results.ts';
 import { isPath } from '../target/reference.ts';
 import type { Scenario } from './scenario.ts';
 
-/** The test's timeout in milliseconds, as source code. An external system's runs cost far more than a program's. */
-const TIMEOUT_LITERALS = { nodeProgram: '60_000', externalSystem: '600_000' };
-
+/** The parts of a repro that the test mentions. */
 interface TestSubject {
   readonly scenario: Pick<Scenario, 'target' | 'variant'>;
   readonly failure: Failure;
-  readonly splitbrainVersion: string;
-  /** The command that replays the repro with more output than the test. */
-  readonly replayCommand: string;
-  readonly isNodeProgram: boolean;
+  readonly versions: Versions;
 }
 
 /** Writes the test into the directory that has the `repro.json`. */
@@ -41,21 +36,19 @@ function chooseFileName(directory: string): string {
   return type === 'module' ? 'repro.test.ts' : 'repro.test.mts';
 }
 
-function formatTest(subject: TestSubject, fileName: string): string {
-  const { scenario, failure, splitbrainVersion, replayCommand, isNodeProgram } = subject;
-  const timeout = isNodeProgram ? TIMEOUT_LITERALS.nodeProgram : TIMEOUT_LITERALS.externalSystem;
+function formatTest({ scenario, failure, versions }: TestSubject, fileName: string): string {
   const variant = scenario.variant === undefined ? '' : `, variant ${scenario.variant}`;
   const target = isPath(scenario.target) ? basename(scenario.target) : scenario.target;
   const title = `should pass the checker "${failure.kind}" in the run of ${RUN_FILES.repro}`;
   return `/**
  * Fails until this bug is fixed: ${toCommentLine(failure.summary)}
- * Found by splitbrain ${splitbrainVersion}.
- * Run it with \`npx mocha ${fileName}\`; \`${replayCommand}\` shows more.
+ * Found by splitbrain ${versions.splitbrain}.
+ * Run it with \`npx mocha ${fileName}\`; \`npx splitbrain replay ${RUN_FILES.repro}\` shows more.
  */
 import { assertMended } from 'splitbrain/explore';
 
 describe(${toStringLiteral(`${target}${variant}`)}, function () {
-  this.timeout(${timeout});
+  this.timeout(600_000);
 
   it(${toStringLiteral(title)}, async () => {
     await assertMended(new URL(${toStringLiteral(`./${RUN_FILES.repro}`)}, import.meta.url));

@@ -44,14 +44,11 @@ export function selectFindings(
  * has passed a `repro.json` that was shrunk on another runtime.
  */
 export function defaultReplayRuntime(
-  { path, file, repro, runtime }: StoredRun,
+  { shrunk, runtime }: StoredRun,
   { target }: Testbed,
 ): string | undefined {
   if (!findKind(target).prefersSimulator) return runtime;
-  // For a run directory, `file` is a file inside `path`.
-  const isReproFile = path === file;
-  const isShrunkRepro = isReproFile && repro?.shrunk !== undefined;
-  return isShrunkRepro ? (runtime ?? simRuntime.name) : simRuntime.name;
+  return shrunk === undefined ? simRuntime.name : (runtime ?? simRuntime.name);
 }
 
 /** Throws a UsageError if the scenario names a variant, workload or fault type that the target lacks. */

@@ -3,19 +3,18 @@
  * run's seed, faults and operations, see scenario.ts) and what is known about the failure. Users commit these files as
  * regressions, so the text is laid out for reading and diffing, with one operation or fault per line.
  */
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { withVariables } from '../../base/environment.ts';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
+import { fromHere, quoted } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
 import { decodeFinding, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../target/reference.ts';
 import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
-import { findKind } from '../kind.ts';
-import type { Target } from '../target/target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import { ENGINE, migrateRepro } from '../../store/migrations.ts';
 import type { Failure, Versions } from '../../store/results.ts';
@@ -23,12 +22,9 @@ import { versionsShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { hideInJson } from '../../base/secrets/hide.ts';
 import { noteOperation } from '../../base/secrets/operations.ts';
-import { RUN_FILES } from '../../store/directory.ts';
+import { RUN_FILES, makeDirectory } from '../../store/directory.ts';
 import { writeMochaFile } from './mocha-file.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
-
-/** The command that repeats the repro in the working directory. */
-const REPLAY_COMMAND = `npx splitbrain replay ${RUN_FILES.repro}`;
 
 /** Raise this when an older release could not read the file. */
 const FORMAT_VERSION = 1;
@@ -44,7 +40,7 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   /** The check that the scenario fails. */
   readonly failure: Failure;
-  /** The runtime to repeat the run on. Default: the simulator for a node program, or else the system's usual one. */
+  /** The runtime on which it has failed. Default: the simulator for a node program, or else the system's usual one. */
   readonly runtime?: string | undefined;
   /** How often the scenario has failed on fresh clusters of that runtime. Absent if that was not measured. */
   readonly fails?: MeasuredFailureRate;
@@ -128,11 +124,6 @@ const fileShape = z.looseObject({
   scenario: z.unknown(),
 });
 
-/** Returns the `runtime` for the repro of a simulated run: undefined if the simulator is the target's default. */
-export function runtimeFieldForSimulation(target: Target): Repro['runtime'] {
-  return findKind(target).prefersSimulator ? undefined : 'sim';
-}
-
 /** Completes a repro for a file in `directory`: adds the versions, and makes the target's path relative. */
 export function prepareRepro(directory: string, { scenario, ...otherFields }: ReproDraft): Repro {
   // With a path relative to the file, both the file and the target can be moved and committed with the project.
@@ -148,18 +139,15 @@ export function writeRepro(directory: string, draft: ReproDraft): string {
   const absoluteDirectory = resolve(directory);
   const repro = prepareRepro(absoluteDirectory, draft);
   writeRunFile(absoluteDirectory, RUN_FILES.repro, formatRepro(repro));
-  const { scenario, failure, versions, runtime } = repro;
-  // A simulated node program needs no `runtime`; see `runtimeFieldForSimulation`.
-  const isNodeProgram = runtime === undefined;
-  if (isNodeProgram || runtime === 'sim')
-    writeMochaFile(absoluteDirectory, {
-      scenario,
-      failure,
-      splitbrainVersion: versions.splitbrain,
-      replayCommand: REPLAY_COMMAND,
-      isNodeProgram,
-    });
+  if ((repro.runtime ?? 'sim') === 'sim') writeMochaFile(absoluteDirectory, repro);
   return join(absoluteDirectory, RUN_FILES.repro);
+}
+
+/** Writes a repro that has a name of its own, such as a regression. */
+export function writeReproAs(file: string, draft: ReproDraft): void {
+  const directory = dirname(file);
+  makeDirectory(directory);
+  writeRunFile(directory, basename(file), formatRepro(prepareRepro(directory, draft), file));
 }
 
 type FileContent = z.infer<typeof fileShape>;
@@ -209,23 +197,22 @@ export function readRepro(file: string): Repro {
   };
 }
 
-/** Returns the command that repeats the repro in the working directory on this runtime. */
-export function formatReplayCommand(scenario: Scenario, runtime = 'sim'): string {
-  return withVariables(
-    scenario,
-    runtime === 'sim' ? REPLAY_COMMAND : `${REPLAY_COMMAND} --runtime ${runtime}`,
-  );
+/** Returns the command that replays or shrinks the run or the repro at this path, with the variables that it needs. */
+export function formatCommand(
+  name: 'replay' | 'shrink',
+  path: string,
+  { scenario, runtime = 'sim' }: Pick<Repro, 'scenario' | 'runtime'>,
+): string {
+  const flag = runtime === 'sim' ? '' : ` --runtime ${runtime}`;
+  return withVariables(scenario, `npx splitbrain ${name} ${quoted(fromHere(path))}${flag}`);
 }
 
 /**
  * Returns the text of a `repro.json`: JSON with one line for each field, and one line for each fault and operation.
  *
- * @param command stored as `repeat`, to tell a person who opens the file how to run it
+ * @param path the file's name in the field `repeat`, which tells a person who opens the file how to run it
  */
-export function formatRepro(
-  repro: Repro,
-  command = formatReplayCommand(repro.scenario, repro.runtime),
-): string {
+export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   // Only a run knows whether its tokens are simulated. The repro of a real run may lack `runtime` too.
   for (const operation of scenario.operations ?? []) noteOperation(operation, { isListed: true });
@@ -234,17 +221,8 @@ export function formatRepro(
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));
   const findings = mapFindingsByName(({ requests }) => requests);
   const details = mapFindingsByName(({ tables, cause }) => ({ tables, cause: cause && formatName(cause) }));
-  const metadata = defined({
-    repeat: command,
-    runtime,
-    shrunk,
-    fails,
-    certain,
-    findings,
-    details,
-    kept,
-    versions,
-  });
+  const repeat = formatCommand('replay', path, repro);
+  const metadata = defined({ repeat, runtime, shrunk, fails, certain, findings, details, kept, versions });
   const lines = [
     '{',
     `  "splitbrainRepro": ${FORMAT_VERSION},`,

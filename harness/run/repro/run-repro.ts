@@ -19,7 +19,7 @@ import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
 import { listAddedFaults } from './added-faults.ts';
-import { type Repro, readRepro, formatReplayCommand, formatRepro } from './repro.ts';
+import { type Repro, readRepro, formatCommand, formatRepro } from './repro.ts';
 import { toScenario } from './stored-plan.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
@@ -49,7 +49,7 @@ export function loadRunRepro(
   };
   const target = relativeTargetPath(plan.cwd ?? process.cwd(), plan.target);
   const text = formatRepro({ ...metadata, scenario: { ...scenario, target } });
-  const command = formatReplayCommand(scenario, (stored ?? plan).runtime);
+  const command = formatCommand('replay', RUN_FILES.repro, { scenario, runtime: (stored ?? plan).runtime });
   const shrunk = stored && summarizeShrinking(stored, { plan, results });
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }

@@ -17,30 +17,25 @@ import { asksForFaults } from '../checks/requirements.ts';
 import { readRepro, type Repro } from './repro.ts';
 import { readStoredRepro } from './run-repro.ts';
 import { toScenario } from './stored-plan.ts';
-import type { RequestedFaults, Scenario } from './scenario.ts';
+import type { RequestedFaults } from './scenario.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
 
-/** The parts of an earlier run that a repetition needs. */
-export interface StoredRun {
+/** The parts of an earlier run that a repetition needs. Only a `repro.json` has `shrunk`, `fails`, `certain`, `kept`. */
+export interface StoredRun extends Omit<Repro, 'failure'> {
   /** The run's directory or the `repro.json`. Symbolic links are resolved, since each run changes `store/latest`. */
   readonly path: string;
   /** The file that the scenario was read from, for error messages. It equals `path` for a `repro.json`. */
   readonly file: string;
-  readonly scenario: Scenario;
-  /** The versions of splitbrain and Node that made the run. */
-  readonly versions: TestPlan['versions'];
   /** The recorded failure, if any. */
   readonly failure?: Failure | undefined;
   /** Whether the failure predates the engine, so that a repetition may pass although the bug is still there. */
   readonly isOutdated?: boolean;
-  /** The `repro.json` itself, or the one in the run's directory. */
-  readonly repro?: Repro | undefined;
-  /** For a run of `splitbrain races`: the findings that made it fail. */
-  readonly findings?: Repro['findings'];
+  /** The `repro.json` in the run's directory, if it was shrunk and has failed the same check as the run. */
+  readonly smaller?: StoredRun | undefined;
   /** The recorded results. Absent for a `repro.json`. */
   readonly results?: RunResults;
   /** The `test` or `explore` command that made the run, if it was simulated. */
@@ -51,8 +46,6 @@ export interface StoredRun {
   readonly history?: string | undefined;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
-  /** The runtime on which the run was recorded. Undefined for the repro of a simulated node program. */
-  readonly runtime?: string | undefined;
   /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
 }
@@ -63,20 +56,6 @@ export interface StoredRun {
  * to set if the run's settings had a secret.
  */
 export async function readStoredRun(path: string): Promise<StoredRun> {
-  const read = await readAsStored(path);
-  // An exhaustive search tries all interleavings again, so it depends on no timing.
-  const needsTiming = read.failure !== undefined && !findRunTraits(read.scenario).isExhaustive;
-  const stored = { ...read, isOutdated: needsTiming && read.versions.engine < ENGINE };
-  // The operations get their secrets when the cluster has started, because only then are those of its `env` known.
-  const { operations, known, ...settings } = stored.scenario;
-  const restored = restoreSecrets({ settings, findings: stored.findings });
-  const scenario = { ...restored.settings, ...defined({ operations, known }) };
-  return restored.settings === settings && restored.findings === stored.findings
-    ? stored
-    : { ...stored, scenario, findings: restored.findings };
-}
-
-async function readAsStored(path: string): Promise<StoredRun> {
   if (!existsSync(path)) {
     throw new UsageError(
       `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,
@@ -85,16 +64,24 @@ async function readAsStored(path: string): Promise<StoredRun> {
   const realPath = realpathSync(path);
   if (statSync(realPath).isDirectory()) return readRunDirectory(realPath);
   if (basename(realPath) === RUN_FILES.plan) return readRunDirectory(dirname(realPath));
-  return readReproFile(realPath, path);
+  return fromRepro(readRepro(realPath), realPath, path);
+}
+
+/** Restores the run's secrets, and tells whether it is outdated. */
+function prepareForRepetition(stored: StoredRun): StoredRun {
+  // An exhaustive search tries all interleavings again, so it depends on no timing.
+  const needsTiming = stored.failure !== undefined && !findRunTraits(stored.scenario).isExhaustive;
+  // The operations get their secrets when the cluster has started, because only then are those of its `env` known.
+  const { operations, known, ...fields } = stored.scenario;
+  const { settings, findings } = restoreSecrets({ settings: fields, findings: stored.findings });
+  const scenario = { ...settings, ...defined({ operations, known }) };
+  return { ...stored, scenario, findings, isOutdated: needsTiming && stored.versions.engine < ENGINE };
 }
 
 /** `givenPath` is the path as the user wrote it, for messages. */
-function readReproFile(realPath: string, givenPath: string): StoredRun {
-  const repro = readRepro(realPath);
-  // The fields that only a repro has stay available through `StoredRun.repro`.
-  const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...commonFields } = repro;
+function fromRepro(repro: Repro, path: string, givenPath = path): StoredRun {
   const requested = requestFaultsOfRepro(repro, givenPath);
-  return { ...commonFields, requested, path: realPath, file: realPath, repro, complete: true, notes: [] };
+  return prepareForRepetition({ ...repro, requested, path, file: path, complete: true, notes: [] });
 }
 
 /**
@@ -117,24 +104,27 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
   const { hasClients, search } = findRunTraits(plan);
   const hadRealClients = !wasSimulated && hasClients;
   const needsTimingNote = hadRealClients && plan.steps === undefined;
-  return {
+  const failure = findDecidingCheck(results, false);
+  const repro = readStoredRepro(directory);
+  // Shrinking a real run in the simulator may find another failure.
+  const isSmaller = repro?.shrunk !== undefined && repro.failure.kind === failure?.kind;
+  return prepareForRepetition({
     path: directory,
     file,
     scenario: { ...toScenario(plan, file, history), target: locateTarget(plan, directory) },
     versions: plan.versions,
     runtime: plan.runtime,
     results,
-    // The second argument is the verdict to look for.
-    failure: findDecidingCheck(results, false),
+    failure,
     findings: search?.listFindings(history),
     requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
     history: wasSimulated ? readHistoryText(directory) : undefined,
     // With another engine, the command would make another run.
     madeBy: wasSimulated && plan.versions.engine === ENGINE ? findOriginalCommand(plan) : undefined,
-    repro: readStoredRepro(directory),
+    smaller: isSmaller ? fromRepro(repro, join(directory, RUN_FILES.repro)) : undefined,
     complete: complete && results.gaps?.includes('history') !== true,
     notes: needsTimingNote ? [...notes, explainRealTiming(plan.runtime)] : notes,
-  };
+  });
 }
 
 /** Undefined if the run was itself a replay, whose command would not make the run anew. */

@@ -14,7 +14,6 @@ import { INVARIANTS } from '../../history/external/background.ts';
 import { failureName } from '../../history/failure-name.ts';
 import { isNamed } from '../../history/findings/finding.ts';
 import { formatFailure, formatName, hasFaults } from '../../history/findings/key.ts';
-import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/new-run.ts';
 import { loadRun } from '../../store/load.ts';
@@ -124,12 +123,7 @@ async function storeFinding(
   const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
   const own = stored.record && findDecidingCheck(stored.record.results, false);
   if (decides || own === undefined) return stored;
-  if (real === undefined)
-    keepRepro(stored.directory, {
-      scenario,
-      failure: own,
-      runtime: runtimeFieldForSimulation(testbed.target),
-    });
+  if (real === undefined) keepRepro(stored.directory, { scenario, failure: own, runtime: 'sim' });
   return { ...stored, failure: own };
 }
 

@@ -5,13 +5,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
-import { simulate } from '../../explore/evaluate/simulate.ts';
+import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import { abortOnClock, createLoadAdjustedClock, readRealTime } from '../../explore/shrink/clock.ts';
-import { CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';
-import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
+import { CHECK_LIMIT_MS } from '../../run/checks/check-run.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { RunRecord } from '../../store/reporter.ts';
+import type { RunResults } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import type { ShrunkFailure } from './shrink.ts';
 import { type FailureContext, type StoredFailure, failedChecks, updateReports } from './store.ts';
@@ -69,37 +69,27 @@ export async function followUp<Stored extends Omit<StoredFailure, 'file'>>(
 async function repeat(
   scenario: Scenario,
   record: RunRecord,
-  { testbed, watch }: FailureContext,
+  context: FailureContext,
 ): Promise<string[] | undefined> {
   if (record.results.gaps?.includes('history') === true) return undefined;
-  const { signal } = watch;
-  const checks = await withProgress(
-    'the run failed; repeating it to confirm the failure',
-    watch,
-    async () => {
-      const { history, logs, faults, startedMs, watched, misreports } = await simulate(scenario, testbed, {
-        signal,
-      });
-      signal.throwIfAborted();
-      // Checkers are pure functions, so the same history and logs need no second check.
-      if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
-      const { variant, workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-      const recorded = {
-        history,
-        logs: downgradeExpectedErrors(logs, faults),
-        faults,
-        startedMs,
-        watched,
-        misreports,
-      };
-      return checkRun(
-        { ...testbed.modules, plan: record.plan, variant, workload, ...recorded, timeoutMs },
-        signal,
-      );
-    },
-  );
-  signal.throwIfAborted();
-  return failedChecks(checks);
+  const phase = 'the run failed; repeating it to confirm the failure';
+  const rerun = await withProgress(phase, context.watch, () => simulateAgain(scenario, record, context));
+  return rerun && failedChecks(rerun.checks);
+}
+
+export type Rerun = Pick<RunResults, 'valid' | 'checks' | 'claims'> & Pick<RunRecord, 'history'>;
+
+/** Simulates the scenario of a stored run once more, in memory. Undefined after an interruption. */
+export async function simulateAgain(
+  scenario: Scenario,
+  { plan, history, logs, results }: RunRecord,
+  { testbed, watch: { signal } }: FailureContext,
+): Promise<Rerun | undefined> {
+  const run = await simulate(scenario, testbed, { signal });
+  if (signal.aborted) return undefined;
+  // Checkers are pure functions, so the same history and logs need no second check.
+  if (isDeepStrictEqual([run.history, run.logs], [history, logs])) return { ...results, history };
+  return { ...(await judge(run, testbed, plan.checkLimitMs ?? CHECK_LIMIT_MS)), history: run.history };
 }
 
 async function shrinkInTime(

@@ -1,5 +1,4 @@
 /** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
-import { withVariables } from '../../base/environment.ts';
 import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableIndented } from '../../base/words.ts';
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
@@ -9,7 +8,7 @@ import { countPerformed } from '../../explore/shrink/performed.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import type { ReproDraft } from '../../run/repro/repro.ts';
+import { type ReproDraft, formatCommand } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import { describeNeeds } from '../../../reports/cause.ts';
@@ -49,11 +48,6 @@ export interface ShrinkDetails {
   readonly recipe?: Recipe;
 }
 
-/** The end of a command that repeats or shrinks a failure on this runtime. */
-export function runtimeFlag(runtime = 'sim'): string {
-  return runtime === 'sim' ? '' : ` --runtime ${runtime}`;
-}
-
 export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string {
   const { failure, file, tookMs, unchanged, recipe } = details;
   const runtime = details.runtime === 'sim' ? undefined : details.runtime;
@@ -62,8 +56,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
   const tries = formatTries(shrunk, runtime === undefined ? 'scenario' : 'run');
-  const splitbrain = printable(withVariables(shrunk.scenario, 'npx splitbrain'));
-  const goOn = `${splitbrain} shrink ${quoted(path)}${runtimeFlag(runtime)}`;
+  const command = (name: 'replay' | 'shrink'): string =>
+    printable(formatCommand(name, file, { scenario: shrunk.scenario, runtime }));
   return [
     unchanged
       ? `Not shrunk: no smaller run failed in ${seconds} s. The repro has ${size}; ${tries}.`
@@ -74,7 +68,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
       ? isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined
         ? [STILL_LARGE]
         : []
-      : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${goOn}`]),
+      : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${command('shrink')}`]),
     '',
     printableIndented(`${failure.kind}: ${failure.summary}`),
     '',
@@ -83,11 +77,16 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
     '',
     ...(shrunk.diagnosis === undefined || runtime !== undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
-    runtime === undefined
-      ? `Written to ${path}. The mocha test next to it fails until the bug is fixed.`
-      : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
-    `To see more: ${splitbrain} replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
-    ...(runtime === undefined ? [`To debug it: ${splitbrain} replay ${quoted(path)} --debug`] : []),
+    ...(runtime === undefined
+      ? [
+          `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
+          `To see more: ${command('replay')} --trace`,
+          `To debug it: ${command('replay')} --debug`,
+        ]
+      : [
+          `Written to ${path}. "splitbrain keep" adds it to your suite.`,
+          `To see more: ${command('replay')}`,
+        ]),
   ].join('\n');
 }
 
@@ -110,7 +109,7 @@ export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: 
         : 'A smaller failing run may exist.';
   return [
     `${size} ${why} To replace it with a smaller one, run these commands and delete it:`,
-    `  npx splitbrain shrink ${quoted(fromHere(path))}${runtimeFlag(runtime)} --budget 10m`,
+    `  ${formatCommand('shrink', path, { scenario, runtime })} --budget 10m`,
     `  npx splitbrain keep ${quoted(fromHere(path))}`,
   ];
 }

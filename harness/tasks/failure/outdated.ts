@@ -5,7 +5,6 @@
  */
 import { fromHere, quoted } from '../../base/shell.ts';
 import { plural, printable } from '../../base/words.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
@@ -13,23 +12,20 @@ import { type NotFixed, isOwnFailure, runRegression } from '../../explore/regres
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
-import type { Testbed } from '../../run/testbed.ts';
 import { reporters } from '../../stock/reports.ts';
-import { type Watch, withProgress } from '../common/cluster-steps.ts';
+import { withProgress } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
+import type { FailureContext } from './store.ts';
 
-export interface SearchContext {
-  readonly testbed: Testbed;
-  readonly runtime: Runtime;
+export interface SearchContext extends FailureContext {
   /** Where runs on real clusters leave their directories. */
   readonly store: string;
-  readonly watch: Watch;
 }
 
 export interface SearchResult {
   readonly runs: number;
   /** Undefined if no run has failed, and the runs have met the requirements of a regression. */
-  readonly notFixed: NotFixed | undefined;
+  readonly notFixed?: NotFixed | undefined;
   /** Present if a run has failed, perhaps in another way. It stands in for the stored run, and is not outdated. */
   readonly failing?: StoredRun;
   /** Whether that run has the stored failure. */
@@ -39,27 +35,19 @@ export interface SearchResult {
 export async function searchOutdated(stored: StoredRun, context: SearchContext): Promise<SearchResult> {
   const { testbed, runtime, store, watch } = context;
   const isSimulated = runtime.simulates === true;
-  const { repro, failure } = stored;
+  const { smaller } = stored;
   // The neighbours of a shrunk run are cheaper than those of the whole run in its directory, and fail more often.
-  const isShrunkAlike = repro?.failure.kind === failure?.kind && (repro?.runtime ?? 'sim') === runtime.name;
-  const isDirectory = stored.file !== stored.path;
-  const regression =
-    isDirectory && repro && isShrunkAlike
-      ? { ...repro, isOutdated: true }
-      : { ...(!isDirectory && repro), ...stored };
+  const regression = smaller && (smaller.runtime ?? 'sim') === runtime.name ? smaller : stored;
   const phase = 'the repro predates the engine, so trying similar runs';
   let runs = 0;
   const search = async (evaluator: Evaluator): Promise<NotFixed | undefined> => {
     const evaluate: Evaluator['evaluate'] = (scenario) => evaluator.evaluate(scenario).finally(() => runs++);
-    if (isSimulated && isDirectory) {
+    if (isSimulated && regression !== stored) {
       const outcome = await evaluate(stored.scenario);
       if (isOwnFailure(stored, outcome)) return { why: '', run: { scenario: stored.scenario, outcome } };
     }
-    return runRegression(
-      regression,
-      { evaluate },
-      { isSimulated, target: testbed.target, isThorough: true, signal: watch.signal },
-    );
+    const options = { isSimulated, target: testbed.target, isThorough: true, signal: watch.signal };
+    return runRegression({ ...regression, isOutdated: true }, { evaluate }, options);
   };
   const evaluator = isSimulated
     ? poolEvaluator(testbed.modules, { jobs: 1 })
@@ -76,13 +64,13 @@ export async function searchOutdated(stored: StoredRun, context: SearchContext):
 }
 
 /** Keeps of the stored run only what is true of the scenario that has now failed. */
-function toFailingRun({ repro, ...stored }: StoredRun, scenario: Scenario): StoredRun {
-  const { path, file, versions, notes, failure, runtime } = stored;
-  if (scenario !== stored.scenario)
-    return { path, file, versions, notes, failure, runtime, scenario, complete: true };
+function toFailingRun(stored: StoredRun, scenario: Scenario): StoredRun {
+  const { path, file, notes, failure, runtime } = stored;
+  const versions = { ...stored.versions, engine: ENGINE };
   // The repro in a run's directory is another scenario, which may no longer fail.
-  const proved = path === file ? repro && { ...repro, versions: { ...versions, engine: ENGINE } } : undefined;
-  return { ...stored, repro: proved, isOutdated: false };
+  return scenario === stored.scenario
+    ? { ...stored, versions, smaller: undefined, isOutdated: false }
+    : { path, file, versions, notes, failure, runtime, scenario, complete: true };
 }
 
 /** Says what the search has found, and how to store that. `directory` has a run with the failure. */

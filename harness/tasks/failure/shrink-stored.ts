@@ -1,9 +1,10 @@
 /** `splitbrain shrink`: follows up a stored failure. The code may have changed since, so the run is repeated first. */
 import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { OUTDATED_REPRO, explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { UsageError } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
+import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../../run/repro/replay.ts';
@@ -24,8 +25,8 @@ import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { searchOutdated } from './outdated.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
-import { type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
-import { type FailureContext, updateReports } from './store.ts';
+import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from './shrink.ts';
+import { type FailureContext, type FoundFailure, updateReports } from './store.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
 
@@ -91,7 +92,7 @@ function trySimulator(
   jobs: number,
   { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
-  const { scenario, runtime = 'sim', path, file, repro, failure: recorded } = stored;
+  const { scenario, runtime = 'sim', path, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
     const outcome = await evaluator.evaluate(scenario);
@@ -106,17 +107,36 @@ function trySimulator(
       );
       return undefined;
     }
-    // A run that `test` has shrunk a little goes on from there.
-    const begun = path !== file && repro?.shrunk && { ...repro.scenario, target: scenario.target };
-    const run = begun ? { scenario, outcome, guesses: [{ scenario: begun, rank: 0 }] } : undefined;
-    const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, stored: run, runDirectory };
-    const found = { ...(path === file ? repro : await loadRepeatedRun(stored, outcome)), scenario, failure };
-    const byDefault = options.budget === undefined && {
-      isThorough: true,
-      now: createLoadAdjustedClock(evaluator),
-    };
-    return shrinkFailure(found, { ...context, ...byDefault });
+    const context = { testbed, evaluator, watch, runDirectory, isThorough: options.budget === undefined };
+    return shrinkRepeated(stored, { ...outcome, failure }, options.budget, context);
+  });
+}
+
+/**
+ * Shrinks a stored run that has just failed again in the simulator, for `shrink` and `keep`.
+ *
+ * @param budget the flag `--budget`. A busy machine may stretch only the default.
+ */
+export async function shrinkRepeated(
+  stored: StoredRun,
+  outcome: Outcome & Pick<FoundFailure, 'failure'>,
+  budget: string | undefined,
+  context: Omit<ShrinkContext, 'runtime' | 'budgetMs'>,
+): Promise<ShrunkFailure> {
+  const { scenario, path, runtime, results, smaller } = stored;
+  const { failure } = outcome;
+  // If the run has failed in the same words, its record has the statements for the guesses.
+  const isSame = results !== undefined && runtime === 'sim' && isDeepStrictEqual(stored.failure, failure);
+  const record = isSame ? await loadRun(path) : undefined;
+  // A run that `test` has shrunk a little goes on from there.
+  const guesses = smaller && [{ scenario: { ...smaller.scenario, target: scenario.target }, rank: 0 }];
+  const found = { ...stored, failure, directory: path, record };
+  return shrinkFailure(found, {
+    ...context,
+    runtime: simRuntime,
+    budgetMs: duration('--budget', budget ?? SHRINK_BUDGET.simulated),
+    now: budget === undefined ? createLoadAdjustedClock(context.evaluator) : undefined,
+    stored: guesses && { scenario, outcome, guesses },
   });
 }
 
@@ -124,7 +144,7 @@ async function tryClusters(
   stored: StoredRun,
   { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk> {
-  const { scenario, failure, repro, path, results } = stored;
+  const { scenario, failure, path, results } = stored;
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
     runtime: options.runtime ?? stored.runtime,
     variant: scenario.variant,
@@ -138,11 +158,9 @@ async function tryClusters(
   await prepareRuntime(runtime, watch.observer);
   const record = results && (await loadRun(path));
   // The plan of a run still has the load that generated its operations.
-  const given = record
-    ? { scenario: { ...toScenario(record.plan, stored.file), target: scenario.target } }
-    : repro;
-  const slowed = defined({ scenario: slowDownForRealNodes(stored, runtime) });
-  const found = { scenario, ...given, ...slowed, failure, directory: path, record };
+  const planned = record ? { ...toScenario(record.plan, stored.file), target: scenario.target } : scenario;
+  const adapted = slowDownForRealNodes(stored, runtime) ?? planned;
+  const found = { ...stored, scenario: adapted, failure, directory: path, record };
   const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
   try {
     return await shrinkFailure(found, { testbed, runtime, budgetMs, watch, runDirectory });

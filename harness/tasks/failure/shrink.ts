@@ -1,14 +1,11 @@
 /** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
 import assert from 'node:assert/strict';
-import { isDeepStrictEqual } from 'node:util';
 import { UsageError, ignoreErrors, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
-import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
-import type { StoredRun } from '../../run/repro/stored-run.ts';
 import { ClusterEvaluator } from '../../explore/shrink/cluster-evaluator.ts';
 import { readOutcome } from '../../explore/shrink/read-run.ts';
 import { type Run, toRun } from '../../explore/shrink/runner.ts';
@@ -20,11 +17,10 @@ import type { ProcessSupport } from '../../explore/shrink/simplify/pass.ts';
 import { findKind } from '../../run/kind.ts';
 import { listAddedFaults } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
-import { type ReproDraft, type Repro, runtimeFieldForSimulation } from '../../run/repro/repro.ts';
+import type { ReproDraft, Repro } from '../../run/repro/repro.ts';
 import { withoutFaultsAfter } from '../../run/repro/recorded-scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
-import { loadRun } from '../../store/load.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { formatShrinkProgress } from './messages.ts';
@@ -34,7 +30,7 @@ import type { FailureContext, FoundFailure } from './store.ts';
 /** The least runs on real clusters in which a failure may show again before shrinking gives up. */
 const RERUNS_MIN = 5;
 
-interface ShrinkContext
+export interface ShrinkContext
   extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'stored' | 'isThorough'> {
   /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
   readonly runDirectory?: string | undefined;
@@ -75,20 +71,9 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   const repro = {
     ...buildShrunkRepro(shrunk, found.failure, defined({ recipe, unchanged, added })),
     ...locateCertainEvent(shrunk),
-    runtime: runtime ?? runtimeFieldForSimulation(context.testbed.target),
+    runtime: context.runtime.name,
   };
   return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
-}
-
-/**
- * The record of a simulated run whose repetition has failed in the same words. It has the statements for the guesses.
- */
-export async function loadRepeatedRun(
-  { path, runtime, results, failure }: StoredRun,
-  repeated: Outcome,
-): Promise<Pick<FoundFailure, 'directory' | 'record'>> {
-  const isSame = results !== undefined && runtime === 'sim' && isDeepStrictEqual(failure, repeated.failure);
-  return isSame ? { directory: path, record: await loadRun(path) } : {};
 }
 
 function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {

@@ -10,7 +10,7 @@ import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write
 import { findKind } from '../../run/kind.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { asListOrRecipe } from '../../run/repro/recipe.ts';
-import { type ReproDraft, type Repro, runtimeFieldForSimulation, writeRepro } from '../../run/repro/repro.ts';
+import { type ReproDraft, type Repro, writeRepro } from '../../run/repro/repro.ts';
 import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { UnfinishedRun } from '../../run/run.ts';
@@ -60,19 +60,15 @@ export async function storeFailure(
   destination: Destination,
   context: FailureContext,
 ): Promise<StoredFailure> {
+  const runtime = context.runtime.name;
   if (directory !== undefined) {
     const record = await loadRun(directory);
-    const repro = {
-      scenario: asListOrRecipe(scenario, record.history),
-      failure,
-      runtime: context.runtime.name,
-    };
+    const repro = { scenario: asListOrRecipe(scenario, record.history), failure, runtime };
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const killsProcess = isFatal(failure.kind);
   const wasChecked = !killsProcess && findKind(context.testbed.target).isSlowToSimulate === true;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
-  const runtime = runtimeFieldForSimulation(context.testbed.target);
   const file = keepRepro(written.directory, { scenario, failure, runtime });
   return { scenario, failure, ...written, file, isRerun: true };
 }
@@ -133,7 +129,7 @@ export function failedChecks(checks: readonly CheckResult[]): string[] {
 /**
  * Writes a failing run's results and reports again, with the `repro.json` that is in its directory now.
  *
- * @param diagnosis replaces that of an older repro
+ * @param diagnosis replaces the one in the results
  * @param reruns for each other run of the same scenario, the checks that failed in it
  */
 export async function updateReports(
@@ -141,7 +137,7 @@ export async function updateReports(
   diagnosis: Diagnosis | undefined,
   reruns: readonly (readonly string[])[] = [],
 ): Promise<WrittenRun> {
-  const { diagnosis: _older, ...before } = record.results;
+  const { diagnosis: _replaced, ...before } = record.results;
   const failure = findDecidingCheck(before, false);
   if (failure === undefined) return { directory, record };
   const replays = {

@@ -1,18 +1,17 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
-import { withVariables } from '../../base/environment.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { formatExchanges } from '../../../reports/terminal/exchange-lines.ts';
 import { formatProofTable } from '../../../reports/proof-table.ts';
 import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
+import { fromHere } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { countPerformed } from '../../explore/shrink/performed.ts';
 import { varietyOf } from '../../history/variety.ts';
+import { formatCommand } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';
-import { runtimeFlag } from './messages.ts';
 import type { ShrunkFailure } from './shrink.ts';
 import type { StoredFailure } from './store.ts';
 
@@ -26,14 +25,14 @@ export function summarizeFailure(
   { simulates, name }: Runtime,
 ): FailureSummary {
   const story = record?.results.valid === false ? buildStory(record) : undefined;
-  const args = quoted(fromHere(file)) + runtimeFlag(name);
+  const repro = { scenario, runtime: name };
   return {
     kind: failure.kind,
     summary: failure.summary,
     seed: scenario.seed,
     drawn: listRandomChoices(shrunk?.scenario ?? scenario),
     directory: fromHere(directory),
-    command: withVariables(scenario, `npx splitbrain replay ${args}`),
+    command: formatCommand('replay', file, repro),
     ...defined({
       sentence: story?.problem.sentence,
       evidence: story && formatProofTable(story.scene, TABLE.columns, TABLE.lines),
@@ -50,8 +49,7 @@ export function summarizeFailure(
       repro: simulates ? fromHere(file) : undefined,
       unrepeatable,
       shrunk: shrunk && summarizeShrinking(shrunk),
-      further:
-        shrunk?.finished === false ? withVariables(scenario, `npx splitbrain shrink ${args}`) : undefined,
+      further: shrunk?.finished === false ? formatCommand('shrink', file, repro) : undefined,
     }),
   };
 }

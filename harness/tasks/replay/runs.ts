@@ -2,107 +2,114 @@
  * Does the runs of `splitbrain replay`. In the simulator, the first run gets a directory and all others stay in
  * memory. On other runtimes, each run has its own directory.
  */
-import { withVariables } from '../../base/environment.ts';
 import { HarnessError } from '../../base/errors.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
-import { CHECKER_LIMIT_MS } from '../../explore/evaluate/evaluate.ts';
 import { withListedOperations } from '../../explore/evaluate/recorded.ts';
-import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
-import { judge, simulate } from '../../explore/evaluate/simulate.ts';
-import type { WrittenRun } from '../../run/write-run.ts';
+import { type Diagnosis, findDecidingCheck } from '../../store/results.ts';
+import { simulate } from '../../explore/evaluate/simulate.ts';
+import type { WriteRunOptions, WrittenRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
-import { hasOperationsWithNodes } from '../../run/repro/scenario.ts';
+import { formatCommand } from '../../run/repro/repro.ts';
+import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import { type HistoryComparison, compareHistories } from '../../run/repro/compare-histories.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
 import { defaultReplayRuntime } from '../../run/repro/replay.ts';
-import type { Testbed } from '../../run/testbed.ts';
+import type { Validity } from '../../history/checker.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';
-import type { Watch } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { runAndStore } from '../common/runs.ts';
-import { failedChecks, keepRepro, updateReports } from '../failure/store.ts';
+import { simulateAgain } from '../failure/follow-up.ts';
+import { type FailureContext, failedChecks, keepRepro, updateReports } from '../failure/store.ts';
 import { copyShrunkRun } from '../failure/shrunk-run.ts';
 import type { RealRun, Repeated } from './messages.ts';
 
-export interface Replay {
+export interface Replay extends FailureContext {
   readonly stored: StoredRun;
-  readonly testbed: Testbed;
-  readonly runtime: Runtime;
   readonly times: number;
   readonly store: string;
-  readonly watch: Watch;
-}
-
-/** The verdict of a run, and the checks that failed in it. */
-interface Judged extends RealRun {
-  readonly failed: readonly string[];
 }
 
 interface SimulatedReplay extends WrittenRun {
-  readonly runs: readonly Judged[];
   /** Both are undefined after an interruption, because half a run cannot be compared. */
   readonly comparison: HistoryComparison | undefined;
   readonly repeated: Repeated | undefined;
+  readonly verdicts: readonly Validity[];
 }
 
-function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>, { failure }: StoredRun): Judged {
-  return {
-    valid: results.valid,
-    failure: findDecidingCheck(results, false, failure?.kind),
-    failed: failedChecks(results.checks),
-  };
+/** The verdict of a run on real clusters, with the checks that failed in it. */
+export interface StoredVerdict extends RealRun {
+  readonly directory: string;
+  readonly failed: readonly string[];
 }
 
 export async function replaySimulated(replay: Replay, trace: boolean): Promise<SimulatedReplay> {
-  const { stored, testbed, times, store, watch } = replay;
+  const { stored, testbed, times, watch } = replay;
   const flag = defaultReplayRuntime(stored, testbed) === 'sim' ? '' : ' --runtime sim';
-  const { scenario, requested } = stored;
-  const repeat = stored.madeBy ?? {
-    command: withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`),
-  };
-  const options = { store, requested, trace, replaysOutdated: stored.isOutdated || undefined, ...repeat };
-  const first = await runAndStore(scenario, testbed, options, watch);
+  const { scenario } = stored;
+  const command = formatCommand('replay', stored.path, { scenario }) + flag;
+  const first = await replayOnce(scenario, replay, { trace, command, ...stored.madeBy });
   const { history, results } = first.record;
   const isWhole = !watch.signal.aborted;
   const comparison = isWhole && stored.history !== undefined ? compareHistories(stored, history) : undefined;
-  const runs = [summarize(results, stored)];
-  const repeated = isWhole && times > 1 ? await repeatInMemory(replay, first, runs) : undefined;
+
+  const verdicts = [results.valid];
+  const others: string[][] = [];
+  const firstHistory = { history: history.map(formatLine).join(''), complete: true };
+  let same = true;
+  if (times > 1) watch.observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
+  while (verdicts.length < times && !watch.signal.aborted) {
+    const rerun = await simulateAgain(scenario, first.record, replay);
+    if (rerun === undefined) break;
+    verdicts.push(rerun.valid);
+    others.push(failedChecks(rerun.checks));
+    same &&= compareHistories(firstHistory, rerun.history).same;
+  }
+  const failed = verdicts.filter((valid) => valid === false).length;
+  const repeated = isWhole && times > 1 ? { runs: verdicts.length, failed, same } : undefined;
+
   // With another history the code has changed, and the earlier experiments say nothing about it.
   const diagnosis = comparison?.same === true ? stored.results?.diagnosis : undefined;
   if (diagnosis !== undefined) copyShrunkRun(stored.path, first.directory);
-  return { ...(await reportReruns(first, stored, runs.slice(1), diagnosis)), runs, comparison, repeated };
-}
-
-/** Adds the other runs to `runs`. */
-async function repeatInMemory(
-  { stored, testbed, times, watch: { observer, signal } }: Replay,
-  first: WrittenRun,
-  runs: Judged[],
-): Promise<Repeated> {
-  const history = first.record.history.map(formatLine).join('');
-  let same = true;
-  observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
-  while (runs.length < times) {
-    const run = await simulate(stored.scenario, testbed, { signal });
-    if (signal.aborted) break;
-    runs.push(summarize(await judge(run, testbed, CHECKER_LIMIT_MS), stored));
-    same &&= compareHistories({ history, complete: true }, run.history).same;
-  }
-  return { runs: runs.length, failed: runs.filter(({ valid }) => valid === false).length, same };
+  return { ...(await reportReruns(first, stored, others, diagnosis)), verdicts, comparison, repeated };
 }
 
 /** Does the same operations and faults on real clusters, until all runs are made or the harness fails. */
 export async function replayOnClusters(
-  { stored, testbed, runtime, times, store, watch }: Replay,
+  replay: Replay,
   onRun: (run: WrittenRun, number: number) => void,
-): Promise<{
-  readonly runs: readonly (Judged & { readonly directory: string })[];
-  readonly error: HarnessError | undefined;
-}> {
-  const { observer, signal } = watch;
-  const { path, requested } = stored;
+): Promise<{ readonly runs: readonly StoredVerdict[]; readonly error: HarnessError | undefined }> {
+  const { stored, runtime, times, watch } = replay;
+  const scenario = await adaptToClusters(replay);
+  const command = `${formatCommand('replay', stored.path, { scenario, runtime: runtime.name })} --runs ${times}`;
+  const runs: StoredVerdict[] = [];
+  let error: HarnessError | undefined;
+  try {
+    while (runs.length < times && !watch.signal.aborted) {
+      const driver = findRunKind(scenario).createDriver();
+      const run = await replayOnce(scenario, replay, { runtime, command, driver });
+      if (watch.signal.aborted) break;
+      const { results } = run.record;
+      const failure = findDecidingCheck(results, false, stored.failure?.kind);
+      runs.push({
+        directory: run.directory,
+        valid: results.valid,
+        failure,
+        failed: failedChecks(results.checks),
+      });
+      onRun(run, runs.length);
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof HarnessError)) throw thrown;
+    error = thrown;
+  }
+  for (const [index, { valid, directory }] of runs.entries()) {
+    const others = runs.toSpliced(index, 1).map(({ failed }) => failed);
+    if (valid === false) await reportReruns({ directory, record: await loadRun(directory) }, stored, others);
+  }
+  return { runs, error };
+}
+
+async function adaptToClusters({ stored, testbed, watch: { observer, signal } }: Replay): Promise<Scenario> {
   let { scenario } = stored;
   // In a recipe for real clusters, the workload generates the operations again from the seed.
   const isRecipe = !findKind(testbed.target).prefersSimulator || (stored.runtime ?? 'sim') !== 'sim';
@@ -111,52 +118,33 @@ export async function replayOnClusters(
     scenario = withListedOperations(await simulate(scenario, testbed, { signal }));
   }
   // Shrinking may have listed the final reads at simulated times, at which a real node has not restarted yet.
-  if (hasOperationsWithNodes(scenario)) scenario = { ...scenario, final: true };
-  const command = withVariables(
-    scenario,
-    `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`,
-  );
-  const runs: (Judged & { readonly directory: string })[] = [];
-  let error: HarnessError | undefined;
-  try {
-    while (runs.length < times && !signal.aborted) {
-      const driver = findRunKind(scenario).createDriver();
-      const options = {
-        store,
-        requested,
-        runtime,
-        command,
-        driver,
-        replaysOutdated: stored.isOutdated || undefined,
-      };
-      const run = await runAndStore(scenario, testbed, options, watch);
-      if (watch.signal.aborted) break;
-      runs.push({ ...summarize(run.record.results, stored), directory: run.directory });
-      onRun(run, runs.length);
-    }
-  } catch (thrown) {
-    if (!(thrown instanceof HarnessError)) throw thrown;
-    error = thrown;
-  }
-  for (const [index, { valid, directory }] of runs.entries())
-    if (valid === false)
-      await reportReruns({ directory, record: await loadRun(directory) }, stored, runs.toSpliced(index, 1));
-  return { runs, error };
+  return hasOperationsWithNodes(scenario) ? { ...scenario, final: true } : scenario;
 }
 
-/** Adds to a failing run's reports the shrunk repro, and how the stored run and the other repetitions ended. */
+function replayOnce(
+  scenario: Scenario,
+  { stored: { requested, isOutdated }, testbed, store, watch }: Replay,
+  options: Partial<WriteRunOptions>,
+): Promise<WrittenRun> {
+  const replaysOutdated = isOutdated || undefined;
+  return runAndStore(scenario, testbed, { ...options, store, requested, replaysOutdated }, watch);
+}
+
+/**
+ * Adds to a failing run's reports the shrunk repro, and how the stored run and the other repetitions ended.
+ *
+ * @param others for each other repetition, the checks that failed in it
+ */
 function reportReruns(
   run: WrittenRun,
-  { failure, repro }: StoredRun,
-  others: readonly Judged[],
+  stored: StoredRun,
+  others: readonly (readonly string[])[],
   diagnosis?: Diagnosis,
 ): Promise<WrittenRun> {
-  if (
-    repro?.shrunk !== undefined &&
-    repro.failure.kind === findDecidingCheck(run.record.results, false)?.kind
-  )
-    keepRepro(run.directory, repro);
+  const { failure, ...repro } = stored.smaller ?? stored;
   // Count the stored run only if it failed. If it passed, it may have run different code.
-  const before = failure === undefined ? [] : [[failure.kind]];
-  return updateReports(run, diagnosis, [...before, ...others.map(({ failed }) => failed)]);
+  if (failure === undefined) return updateReports(run, diagnosis, others);
+  if (repro.shrunk !== undefined && failure.kind === findDecidingCheck(run.record.results, false)?.kind)
+    keepRepro(run.directory, { ...repro, failure });
+  return updateReports(run, diagnosis, [[failure.kind], ...others]);
 }

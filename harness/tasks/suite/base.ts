@@ -5,7 +5,7 @@
  * For a known failure it repeats the entry's first runs, whether they have failed or not, to measure its share on
  * the base. If that goes wrong, the failure stays excused, as it is without `--base`.
  */
-import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
@@ -15,7 +15,7 @@ import { fatalName } from '../../history/failure-name.ts';
 import { type Finding, isKnownFailure, isSameFinding } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import { readRepro, prepareRepro, formatRepro } from '../../run/repro/repro.ts';
+import { readRepro } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/target/reference.ts';
@@ -23,7 +23,7 @@ import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results
 import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
-import type { BaseLine, JournalWriter, RunLine, ShardPlan } from '../../suite/journal.ts';
+import type { BaseLine, JournalEntry, JournalWriter, RunLine, ShardPlan } from '../../suite/journal.ts';
 import {
   type KnownShare,
   type Tally,
@@ -38,6 +38,7 @@ import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './bas
 import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
+import { writeReplay } from './regressions.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
 const TRIED_MAX = { sim: 6, real: 2 };
@@ -165,7 +166,9 @@ async function trySample(
     const runs = await Promise.all(
       seeds.slice(at, at + width).map(async (seed) => {
         const scenario = entry.createScenario?.(seed);
-        const words = scenario ? writeReplay(scenario, 'sim', request) : entry.words(seed);
+        const words = scenario
+          ? writeBaseReplay(scenario, { ...entry.about, runtime: 'sim' }, request)
+          : entry.words(seed);
         const { results, failures } = await runOnBase(entry, words, request);
         // A run that ended its process has confirmed no fault.
         const faultKinds = results ? confirmedKinds(results.faults) : scenario && listPlannedKinds(scenario);
@@ -272,20 +275,20 @@ function listRepeatCommands(
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
   const planned = entry.createScenario(seed);
   const narrowed = findRunKind(planned).narrowForBase?.(planned, findings?.[failures[0]].pairs ?? []);
-  if (narrowed !== undefined) return [writeReplay(narrowed, entry.about.runtime, request)];
+  if (narrowed !== undefined) return [writeBaseReplay(narrowed, entry.about, request)];
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
   const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [planned, ...shrunk];
-  return scenarios.map((scenario) => writeReplay(scenario, 'sim', request));
+  return scenarios.map((scenario) => writeBaseReplay(scenario, { ...entry.about, runtime: 'sim' }, request));
 }
 
 /** Writes a repro whose target is the base's, and returns the command that replays it. */
-function writeReplay(scenario: Scenario, runtime: string, { inBase, scratch }: BaseRequest): string[] {
-  const home = mkdtempSync(join(scratch, 'repro-'));
+function writeBaseReplay(
+  scenario: Scenario,
+  entry: JournalEntry,
+  { inBase, scratch }: BaseRequest,
+): string[] {
   const target = isPath(scenario.target) ? (inBase(scenario.target) ?? '') : scenario.target;
-  const file = join(home, RUN_FILES.repro);
-  const failure = { kind: 'none', summary: 'a run of the change' };
-  writeFileSync(file, formatRepro(prepareRepro(home, { scenario: { ...scenario, target }, failure })));
-  return ['replay', file, `--runtime=${runtime}`];
+  return writeReplay({ ...scenario, target }, entry, mkdtempSync(join(scratch, 'repro-')));
 }

@@ -3,9 +3,8 @@
  * the regressions that predate the engine.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
-import { withVariables } from '../../base/environment.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
@@ -15,19 +14,15 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import {
   type ReproDraft,
-  type Repro,
-  runtimeFieldForSimulation,
-  prepareRepro,
+  formatCommand,
   formatRepro,
+  prepareRepro,
+  writeReproAs,
 } from '../../run/repro/repro.ts';
-import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { writeRunFile } from '../../base/files/run-file.ts';
-import { makeDirectory } from '../../store/directory.ts';
 import { hasConfig } from '../../suite/config-shape.ts';
-import { simRuntime } from '../../simulator/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { findRunKind } from '../common/run-kinds.ts';
@@ -35,9 +30,8 @@ import { searchOutdated } from '../failure/outdated.ts';
 import { plural, printable } from '../../base/words.ts';
 import { findRegressions } from './regressions.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { formatKeptSize, runtimeFlag } from '../failure/messages.ts';
-import { loadRepeatedRun, shrinkFailure } from '../failure/shrink.ts';
-import { SHRINK_BUDGET } from '../failure/shrink-stored.ts';
+import { formatKeptSize } from '../failure/messages.ts';
+import { shrinkRepeated } from '../failure/shrink-stored.ts';
 import { digest, regressionsDirectory } from './plan.ts';
 import { loadSource } from './suite.ts';
 import { isPath } from '../../run/target/reference.ts';
@@ -51,34 +45,28 @@ export interface KeepOptions {
   readonly budget?: string;
 }
 
-type Budget = { readonly ms: number; readonly isDefault: boolean };
-
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
 /** Returns what to tell the user. A run with findings gives a regression for each. */
 export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
-  const budget = parseBudget(options);
+  if (options.budget !== undefined) duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
   const { source, directory } = await locateRegressions(options);
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
-  const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
+  const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, options, watch)];
   const messages = all.map((kept) => {
-    const file = writeRegression(directory, prepareRepro(directory, kept), testbed.target.name, options.name);
+    const file = writeRegression(directory, kept, testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
     const told =
       source === undefined
-        ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatReplay(file, kept)}`
+        ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatCommand('replay', file, kept)}`
         : `Kept as ${file}. Every suite now runs it first. ${commit}`;
     return [told, ...formatKeptSize(kept, stored.path)].join('\n');
   });
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
-}
-
-function parseBudget({ budget }: KeepOptions): Budget {
-  return { ms: duration('--budget', budget ?? SHRINK_BUDGET.simulated), isDefault: budget === undefined };
 }
 
 async function locateRegressions({
@@ -95,27 +83,20 @@ export async function renewRegressions(
   watch: Watch,
   tell: (line: string) => void,
 ): Promise<number> {
-  const budget = parseBudget(options);
+  if (options.budget !== undefined) duration('--budget', options.budget);
   const { directory } = await locateRegressions(options);
   const files = path === undefined ? findRegressions(directory).map((name) => join(directory, name)) : [path];
   const results: boolean[] = [];
   for (const file of files) {
     const stored = await readStoredRun(file);
-    if (stored.repro === undefined || stored.path !== stored.file)
+    if (stored.path !== stored.file)
       throw new UsageError(`--renew: ${file} is a run; pass a repro.json or a regression, or omit --renew`);
     if (!stored.isOutdated) continue;
-    const { renewed, words } = await renew(stored, stored.repro, budget, watch);
+    const { renewed, words } = await renew(stored, options, watch);
     if (watch.signal.aborted) return EXIT.unknown;
-    const shown = fromHere(stored.path);
-    const repro = renewed && prepareRepro(dirname(stored.path), renewed);
-    if (repro)
-      writeRunFile(
-        dirname(stored.path),
-        basename(stored.path),
-        formatRepro(repro, formatReplay(shown, repro)),
-      );
-    tell(`${repro ? 'Renewed' : 'Not renewed:'} ${shown}. ${printable(words)}`);
-    results.push(repro !== undefined);
+    if (renewed) writeReproAs(stored.path, renewed);
+    tell(`${renewed ? 'Renewed' : 'Not renewed:'} ${fromHere(stored.path)}. ${printable(words)}`);
+    results.push(renewed !== undefined);
   }
   if (results.length === 0) tell(`Nothing to renew among ${plural(files.length, 'file')}.`);
   return results.includes(false) ? EXIT.unknown : EXIT.valid;
@@ -127,37 +108,40 @@ export async function renewRegressions(
  */
 async function renew(
   stored: StoredRun,
-  { versions: _versions, ...draft }: Repro,
-  budget: Budget,
+  options: KeepOptions,
   watch: Watch,
 ): Promise<{ readonly renewed?: ReproDraft; readonly words: string }> {
   const testbed = await loadStoredTestbed(stored);
-  const choice = { ...stored.scenario, runtime: stored.runtime ?? defaultReplayRuntime(stored, testbed) };
-  const runtime = await findRunKind(stored.scenario).resolveRuntime(testbed, choice);
-  const { runs, notFixed, failing, isOwn } = await searchOutdated(stored, {
-    testbed,
-    runtime,
-    store: 'store',
-    watch,
-  });
-  if (notFixed === undefined)
-    return {
-      renewed: draft,
-      words: `Its bug seems fixed: ${plural(runs, 'run')} met its requirements, and none failed.`,
-    };
+  const choice = { ...stored.scenario, runtime: stored.runtime };
+  const runtime = await findRunKind(stored.scenario).resolveRuntime(testbed, choice, 'sim');
+  const context = { testbed, runtime, store: 'store', watch };
+  const { runs, notFixed, failing, isOwn } = await searchOutdated(stored, context);
+  const unchanged = withoutVersions(toRepro(stored));
+  if (notFixed === undefined) {
+    const words = `Its bug seems fixed: ${plural(runs, 'run')} met its requirements, and none failed.`;
+    return { renewed: unchanged, words };
+  }
   const failure = notFixed.run?.outcome.failure;
   if (failing === undefined || failure === undefined) return { words: notFixed.why };
   if (!isOwn) return { words: `Its runs fail in another way, which \`replay\` shows: ${notFixed.why}` };
+  const words = `Its bug is still there: ${failure.summary}`;
   // A run that still fails as it was stored needs no shrinking.
-  const shrunk = failing.repro
-    ? draft
-    : await shrinkIfSimulated({ ...failing, failure }, testbed, budget, watch);
-  const kept = draft.kept && { kept: { failure: draft.kept.failure } };
-  return { renewed: { ...kept, ...shrunk }, words: `Its bug is still there: ${failure.summary}` };
+  if (failing.scenario === stored.scenario) return { renewed: unchanged, words };
+  const shrunk = await shrinkIfSimulated({ ...failing, failure }, testbed, options, watch);
+  const kept = stored.kept && { kept: { failure: stored.kept.failure } };
+  return { renewed: { ...kept, ...withoutVersions(shrunk) }, words };
 }
 
-function formatReplay(file: string, { scenario, runtime }: ReproDraft): string {
-  return withVariables(scenario, `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`);
+function toRepro({ failure, ...stored }: StoredRun): ReproDraft {
+  if (failure !== undefined) return { ...stored, failure };
+  throw new UsageError(
+    `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
+  );
+}
+
+/** A repro without versions gets those of today when it is written, and so is no longer outdated. */
+function withoutVersions({ versions: _versions, ...repro }: ReproDraft): ReproDraft {
+  return repro;
 }
 
 /** The smallest configuration whose suite runs the regression. */
@@ -173,16 +157,15 @@ function suggestConfig(kept: ReproDraft): string {
   ].join('\n');
 }
 
-function writeRegression(directory: string, repro: Repro, target: string, given: string | undefined): string {
+function writeRegression(directory: string, draft: ReproDraft, target: string, given?: string): string {
+  const repro = prepareRepro(directory, draft);
   const failure = repro.findings === undefined ? repro.failure.kind : repro.failure.summary.replace(/]$/, '');
   const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest(repro.scenario).slice(0, 6)}`;
   const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
-  const text = formatRepro(repro, formatReplay(file, repro));
-  if (existsSync(file) && readFileSync(file, 'utf8') !== text)
+  if (existsSync(file) && readFileSync(file, 'utf8') !== formatRepro(repro, file))
     throw new UsageError(`${file} already contains a different regression; choose another --name`);
-  makeDirectory(directory);
-  writeRunFile(directory, name, text);
+  writeReproAs(file, draft);
   return file;
 }
 
@@ -207,44 +190,28 @@ function splitFindings(stored: StoredRun, options: KeepOptions): ReproDraft[] | 
 async function shrinkIfSimulated(
   stored: StoredRun,
   testbed: Testbed,
-  budget: Budget,
+  { budget }: KeepOptions,
   watch: Watch,
 ): Promise<ReproDraft> {
-  const { scenario, failure, repro, runtime, versions } = stored;
-  if (failure === undefined)
-    throw new UsageError(
-      `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
-    );
-  const simulator = runtimeFieldForSimulation(testbed.target);
-  const given: ReproDraft = repro?.shrunk
-    ? repro
-    : {
-        scenario,
-        failure,
-        runtime: runtime === 'sim' ? simulator : runtime,
-        ...(stored.isOutdated && { versions }),
-      };
+  const { failure } = toRepro(stored);
+  const run = stored.smaller ?? stored;
+  const given = toRepro(run);
   const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results tell what happened only in the run as it was before shrinking.
-  const shown = given.shrunk === undefined ? stored.results?.shown : undefined;
-  const asRecorded = noteEvidence(given, { symptoms, shown });
-  if (given.runtime !== simulator) return asRecorded;
+  const asRecorded = noteEvidence(given, { symptoms, shown: run.results?.shown });
+  if ((run.runtime ?? defaultReplayRuntime(run, testbed)) !== 'sim') return asRecorded;
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
-    const outcome = await evaluator.evaluate(given.scenario);
+    const outcome = await evaluator.evaluate(run.scenario);
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.
     const isSame = symptoms
       ? failsAlike(outcome, { failure, symptoms })
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
-    const { versions: _versions, ...proved } = given;
-    if (given.shrunk?.finished === true) return noteEvidence(proved, outcome);
+    if (run.shrunk?.finished === true) return noteEvidence(withoutVersions(given), outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
-    const isThorough = given.certain !== undefined;
-    const now = budget.isDefault ? createLoadAdjustedClock(evaluator) : undefined;
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs: budget.ms, now, isThorough };
-    const run = given.shrunk === undefined && (await loadRepeatedRun(stored, outcome));
-    const shrunk = await shrinkFailure({ ...given, ...run, failure }, context);
+    const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };
+    const shrunk = await shrinkRepeated(run, { failure, ...outcome }, budget, context);
     return noteEvidence(shrunk.repro, shrunk.outcome);
   });
 }

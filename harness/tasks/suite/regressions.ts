@@ -1,20 +1,18 @@
 /** Finds the regressions of a suite, and turns each into runs: its replay, and then its neighbours. */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { withVariables } from '../../base/environment.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
+import { fromHere } from '../../base/shell.ts';
 import { listRegressionRequirements, planRegressionRuns } from '../../explore/regression/regression.ts';
 import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
+import { RUN_FILES, isRunDirectory } from '../../store/directory.ts';
 import { type PlannedEntry, describeTarget, estimateRunMs } from '../../suite/plan-entry.ts';
-import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { parseName } from '../../history/findings/key.ts';
-import { prepareRepro, formatRepro } from '../../run/repro/repro.ts';
+import { formatCommand, writeReproAs } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 
@@ -52,11 +50,10 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const choice = { ...scenario, runtime: stored.runtime };
   const { name: runtime } = await runKind.resolveRuntime(testbed, choice, 'sim');
   const isSimulated = runtime === 'sim';
-  const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
+  const path = relative('', file);
   // An exhaustive search needs one run and no requirements, because it says by itself what it could not try.
   const { isExhaustive, mark } = findRunTraits(scenario);
-  const { isOutdated = false } = stored;
-  const regression = { ...stored.repro, scenario, isOutdated };
+  const regression = { ...stored, scenario };
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
@@ -65,31 +62,28 @@ export async function planRegression(file: string, name: string): Promise<Planne
       name,
       kind: 'regression',
       runtime,
-      kept: { seed: scenario.seed, failure: stored.repro?.kept?.failure ?? stored.failure?.kind ?? '' },
-      ...(isOutdated && { isOutdated }),
-      command: withVariables(scenario, `npx splitbrain ${words.map(quoted).join(' ')}`),
+      kept: { seed: scenario.seed, failure: stored.kept?.failure ?? stored.failure?.kind ?? '' },
+      ...(stored.isOutdated && { isOutdated: true }),
+      command: formatCommand('replay', path, { scenario, runtime }),
       environment: scenario.environment,
     },
     testbed,
     ...planRegressionRuns(regression, { isSimulated, target: testbed.target }),
     ...(isExhaustive && { runs: 1 }),
     runMs: estimateRunMs(runtime, isExhaustive ? 0 : scenario.timeLimitMs) + 1,
-    words: () => words,
+    words: () => ['replay', path, ...(isSimulated ? [] : ['--runtime', runtime])],
     failFast: true,
   };
 }
 
-/** Writes one run of a regression into the store, and returns the command that makes it on real nodes. */
+/** Writes one run of an entry into the directory, and returns the command that makes it in another process. */
 export function writeReplay(
   scenario: Scenario,
   { name, runtime, kept }: JournalEntry,
-  store: string,
+  directory: string,
 ): string[] {
-  const home = join(store, 'gate');
-  const failure = { kind: parseName(kept?.failure ?? '').check, summary: name };
-  const text = formatRepro(prepareRepro(home, { scenario, failure, runtime }));
-  const file = `regression-${fnv1a(text)}.json`;
-  makeDirectory(home);
-  writeRunFile(home, file, text);
-  return ['replay', join(home, file), '--runtime', runtime, '--times=1'];
+  const failure = { kind: kept === undefined ? 'none' : parseName(kept.failure).check, summary: name };
+  const file = join(directory, `regression-${fnv1a(JSON.stringify([name, scenario]))}.json`);
+  writeReproAs(file, { scenario, failure, runtime });
+  return ['replay', file, '--runtime', runtime, '--times=1'];
 }

@@ -3,7 +3,7 @@
  * of processes and are not stored; other runs are commands. Reports, shrinking and the base wait until all runs have
  * ended, because they take the cores.
  */
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
@@ -13,7 +13,6 @@ import type { Rerun } from '../../explore/findings/reruns.ts';
 import { Triage } from '../../explore/findings/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
-import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/new-run.ts';
 import { leadOf } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
@@ -201,7 +200,7 @@ class ShardRun {
       const runKind = scenario && findRunKind(scenario);
       const listWords = (): string[] =>
         scenario !== undefined && about.kind === 'regression'
-          ? writeReplay(runKind?.limitTime?.(scenario, this.#leftMs) ?? scenario, about, store)
+          ? writeReplay(runKind?.limitTime?.(scenario, this.#leftMs) ?? scenario, about, join(store, 'gate'))
           : entry.words(seed, this.#leftMs);
       const start = (): ReturnType<typeof launch> =>
         launch(listWords(), { store, known, signal: watch.signal });
@@ -227,11 +226,7 @@ class ShardRun {
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
       const run = createRun(store, entry.about.targetName, seed);
-      keepRepro(run.directory, {
-        scenario,
-        failure,
-        runtime: runtimeFieldForSimulation(entry.testbed.target),
-      });
+      keepRepro(run.directory, { scenario, failure, runtime: 'sim' });
       this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
       return { ...facts, directory: inStore(store, run.directory) };
     } catch (error) {

@@ -103,7 +103,7 @@ describe('the stored files of an application', () => {
     it('should pass the regression once the shop is fixed', async () => {
       const stored = await readStoredRun(join(fixed.path, REGRESSION));
       const evaluator = createLocalEvaluator(await loadStoredTestbed(stored));
-      const required = listRegressionRequirements(stored.repro);
+      const required = listRegressionRequirements(stored);
       assert.deepEqual(required, ['invariant charged once', 'fault statements:commit@all', 'operation buy']);
       const checklist = new Checklist(required, listRegressionPreconditions(required));
       const neighbours = [1, 2].map((number) => makeNeighbour(stored.scenario, number));
