@@ -40,7 +40,7 @@ export function frequentErrors({ checks }: RunResults): string {
   return named.slice(0, ERRORS.named).join(', ');
 }
 
-/** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for runs of older versions. */
+/** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for an unchecked run. */
 export function describeService({ service }: RunResults): string {
   if (service === undefined) return '';
   const { successes, stalledNs, prolongedNs } = service;

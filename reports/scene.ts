@@ -1,6 +1,6 @@
 /**
- * The scene of a problem: its calls, nodes, time and figures. A checker need not name them all, and stored runs may
- * name only operations. So each part has a default, and every problem gets a picture and a cause.
+ * The scene of a problem: its calls, nodes, time and figures. A checker need not name them all. So each part has a
+ * default, and every problem gets a picture and a cause.
  */
 import type { Problem } from '../harness/history/checker.ts';
 import { type Exchange, findExchanges, findResponder } from '../harness/history/external/exchange.ts';

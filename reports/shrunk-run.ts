@@ -69,7 +69,7 @@ function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boo
   );
 }
 
-/** What the results alone know of a shrunk run. Older releases did not store its files. */
+/** What the results alone know of a shrunk run, whose own files may be missing or damaged. */
 function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): RunRecord {
   const { checker, problem, history, faults, startedMs, concurrency, nodes, runtime = 'sim' } = diagnosis;
   const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];

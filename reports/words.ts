@@ -189,7 +189,7 @@ export function claimWords({ valid, claimed, untested, why, under }: ClaimResult
   return { word: 'NOT CLAIMED', decides: false, note: `not claimed under these faults; ${seen}` };
 }
 
-/** The faults under which a claim held. Empty if they are not known, as in old runs. */
+/** The faults under which a claim held. Empty if they are not known. */
 export function describeUnder(families: readonly string[] | undefined): string {
   if (families === undefined) return '';
   return families.length === 0 ? 'without faults' : `under ${families.join(', ')}`;

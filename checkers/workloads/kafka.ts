@@ -371,6 +371,6 @@ export const kafkaKept: Checker = {
     functions: FUNCTIONS,
     judge: (calls) => judgeWithBlankReads(calls, FINAL_POLLS, (variant) => judgeKept(judgeLogs(variant))),
   }),
-  // Some stored runs have no final polls.
+  // A run that was shrunk or stopped early may have no final polls.
   applies: (history) => history.some(({ f }) => f === FINAL_POLL),
 };

@@ -1,6 +1,6 @@
 /**
- * What a recorded fault did, and when. Runs of older releases, unfinished runs and users' own families may record no
- * effect, or only a part of it. The rest is then parsed from the fault's words, as those releases wrote them.
+ * What a recorded fault did, and when. Unfinished runs and users' own families may record no effect, or only a part of
+ * it. The rest is then parsed from the fault's words.
  */
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { FaultRecord } from './results.ts';

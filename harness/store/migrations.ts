@@ -103,21 +103,22 @@ function addTables(findings: JsonObject, details: Json | undefined): JsonObject 
 
 /** The lines of a journal, with its header first. */
 export function migrateJournal([header, ...lines]: readonly Json[]): Json[] {
-  if (!isJsonObject(header) || header['splitbrainGate'] !== 1 || !Array.isArray(header['entries']))
-    return [header, ...lines];
+  if (!isJsonObject(header) || !Array.isArray(header['entries'])) return [header, ...lines];
   const entries = header['entries'].map(asObject);
+  const isFirstVersion = header['splitbrainGate'] === 1;
   const migrateLine = forObjects((line) => {
     const entry = entries.at(Number(line['entry']));
-    return entry && line['line'] === 'run' ? { shown: inferShown(line, entry), ...line } : line;
+    if (entry === undefined || line['line'] !== 'run') return line;
+    // A run that does not list the claims that it has tested must not make any of them look untested.
+    const tested = Array.isArray(entry['claims']) ? [...entry['claims'].keys()] : [];
+    return { tested, ...(isFirstVersion && { shown: inferShown(line, entry) }), ...line };
   });
   const withRequirements = entries.map((entry) => ({
     requires: entry['needsFault'] === true ? ['run', 'fault'] : ['run'],
     ...entry,
   }));
-  return [
-    { ...header, splitbrainGate: JOURNAL_VERSION, entries: withRequirements },
-    ...lines.map(migrateLine),
-  ];
+  const migrated = { ...header, splitbrainGate: JOURNAL_VERSION, entries: withRequirements };
+  return [isFirstVersion ? migrated : header, ...lines.map(migrateLine)];
 }
 
 /** The requirements that a run has met, in the words of run/checks/requirements.ts. */

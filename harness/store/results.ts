@@ -57,7 +57,7 @@ export interface RunFields extends RunKindSettings {
   readonly finalTimeoutMs?: number;
   /** How long the system may take to recover after all faults are healed. If 0 or absent, the nemesis does not wait. */
   readonly recoveryLimitMs?: number;
-  /** The recovery audit that follows the final operations. Absent in old runs, and if shrinking has removed it. */
+  /** The recovery audit that follows the final operations. Absent if there is none, as after shrinking. */
   readonly audit?: AuditPlan;
   /**
    * If no operation succeeds for this long, the nemesis heals its faults and waits, and the run is extended. If absent,
@@ -148,7 +148,7 @@ export interface TestPlan extends RunFields {
   /** Command that repeats this run. */
   readonly command: string;
   readonly invocation?: Invocation;
-  /** The directory in which the command ran. Plans of older versions lack it. */
+  /** The directory in which the command ran. Absent for a run that was made in memory. */
   readonly cwd?: string;
   readonly versions: Versions;
   /** The commit of the project in which the command ran, and whether files differed from it. Absent without git. */
@@ -294,15 +294,15 @@ export interface FaultRecord {
   readonly family: string;
   /** The kind within that type, such as `halves`. */
   readonly kind: string;
-  /** Where the fault was aimed, such as `leader`. Absent in old runs, or if the type cannot be aimed. */
+  /** Where the fault was aimed, such as `leader`. Absent if the type cannot be aimed. */
   readonly aim?: string;
   /** The fault in words, such as "n1 n2 | n3 n4 n5 cut both ways". */
   readonly description: string;
   /** The nodes that the fault affected. */
   readonly nodes: readonly string[];
-  /** What the fault does, as data for reports. It can be absent in older runs, and for your own fault types. */
+  /** What the fault does, as data for reports. Absent if the fault's type does not say it. */
   readonly effect?: FaultEffect;
-  /** How the runtime caused the fault. Absent in older runs. */
+  /** How the runtime caused the fault. Absent if that is not known. */
   readonly way?: Way;
   /** The event that the fault waited for, in words. Absent if the fault began at a fixed time. */
   readonly trigger?: string;
@@ -422,9 +422,9 @@ export interface RunResults {
   readonly faults: readonly FaultRecord[];
   /** Numbers of client operations by function. */
   readonly counts: Readonly<Record<string, OutcomeCounts>>;
-  /** Results of older versions lack it. */
+  /** Absent if the run was not checked. */
   readonly service?: Service;
-  /** Results of older versions lack it. */
+  /** Absent if the run was not checked. */
   readonly shown?: Shown;
   /**
    * Milliseconds since the epoch, by the harness's wall clock, at time 0 of the history: aligns the nodes' logs with
@@ -437,7 +437,7 @@ export interface RunResults {
   readonly misreports?: readonly Misreport[];
   /** What the run has seen outside its history that rules out a pass, with the remedy. */
   readonly caveats?: readonly string[];
-  /** The first leader, and each node that took over. Absent if no node was seen to lead, and in older results. */
+  /** The first leader, and each node that took over. Absent if no node was seen to lead. */
   readonly leaders?: readonly Leadership[] | undefined;
   /** Nanoseconds from the first operation to the last. */
   readonly durationNs: number;

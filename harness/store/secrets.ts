@@ -1,6 +1,6 @@
 /**
- * A run as reports show it. The record in memory has every value, and so do the files of older runs. Reports also hide
- * what the files must keep for checkers and replays, such as the password `test` in an operation.
+ * A run as reports show it. The record in memory has every value. Reports also hide what the files must keep for
+ * checkers and replays, such as the password `test` in an operation.
  */
 import { tryParseJson } from '../base/attempt.ts';
 import { getOrInsert } from '../base/collections.ts';

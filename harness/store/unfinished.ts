@@ -1,6 +1,6 @@
 /**
- * Makes results for a run that wrote none, because it was stopped or killed. Its faults are in `running.jsonl`. Runs of
- * older versions lack that file, and their faults are found in the history.
+ * Makes results for a run that wrote none, because it was stopped or killed. Its faults are in `running.jsonl`. If that
+ * file is missing too, as on a full disk, the faults are found in the history.
  */
 import { defined } from '../base/json.ts';
 import { countOutcomes, type History } from '../history/operation.ts';

@@ -118,17 +118,17 @@ const runShape = z.object({
   workload: z.string(),
   /** The families of the run's confirmed faults. */
   families: texts,
-  /** The confirmed faults of a run with a verdict, as `family:kind`. Older journals have them only for failed runs. */
+  /** The confirmed faults of a run with a verdict, as `family:kind`. */
   faultKinds: texts.optional(),
   /** The families of the run's schedule, if the run has no verdict. */
   planned: texts.optional(),
-  /** The claims with a verdict, as indices into the entry's `claims`. Older journals have them only for passes. */
-  tested: z.array(count).optional(),
+  /** The claims with a verdict, as indices into the entry's `claims`. */
+  tested: z.array(count),
   /** The `sometimes` that were true, and the `always` that ran. */
   asserted: z.object({ sometimes: texts, always: texts, unreached: assertions.optional() }).optional(),
   /** One bit for each of the entry's `points`: whether the run has reached it. */
   covered: z.base64().optional(),
-  /** Absent if no node was seen to lead, and in older journals. */
+  /** Absent if no node was seen to lead. */
   leaderChanges: count.optional(),
   /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
@@ -204,7 +204,7 @@ const endShape = z.object({
   elapsedMs: z.number(),
   /** For each entry, the runs for which there was no time. */
   left: z.array(count),
-  /** For each entry, the faults that those runs would have injected, as `family:kind`. Older journals lack it. */
+  /** For each entry, the faults that those runs would have injected, as `family:kind`. Absent for a search. */
   leftFaults: z.array(texts).optional(),
 });
 

@@ -24,10 +24,10 @@ function nameProgram({ target, variant }: JournalEntry): string {
   return JSON.stringify([target, variant]);
 }
 
-/** The claims that have a verdict in no run. An older journal does not say which claims a failed run has tested. */
+/** The claims that have a verdict in no run. */
 export function listUntestedClaims(claims: readonly string[], runs: readonly RunLine[]): string[] {
   const judged = runs.filter(({ valid }) => valid !== 'unknown');
-  if (judged.length === 0 || judged.some(({ tested }) => tested === undefined)) return [];
+  if (judged.length === 0) return [];
   const tested = new Set(judged.flatMap((run) => run.tested));
   return claims.filter((_, at) => !tested.has(at));
 }

@@ -86,5 +86,6 @@ function toFacts(
 }
 
 export function troubleFacts(trouble: 'harness' | 'usage', message: string): RunFacts {
-  return { valid: 'unknown', workload: '', families: [], trouble, sentence: message.slice(0, SENTENCE_MAX) };
+  const sentence = message.slice(0, SENTENCE_MAX);
+  return { valid: 'unknown', workload: '', families: [], tested: [], trouble, sentence };
 }

@@ -3,11 +3,11 @@
  * files in this folder use the result to show which requests caused a violation.
  *
  * Instances that run on Node.js are traced, so their statements already name the operation (external/origins). For
- * other programs, and in older runs, only the proxy in front of the database has seen the statements, and it sees
- * connections and not requests. Then each transaction, or single statement, is assigned to an operation that its
- * instance was working on at that time. Among several, it goes to the operation whose values it mentions: while
- * `buy 17` and `buy 42` are both open, `UPDATE stock … WHERE id = 42` goes to `buy 42`. Such an assignment is marked as
- * a guess, unless nothing else was going on in the instance.
+ * other programs, only the proxy in front of the database has seen the statements, and it sees connections and not
+ * requests. Then each transaction, or single statement, is assigned to an operation that its instance was working on at
+ * that time. Among several, it goes to the operation whose values it mentions: while `buy 17` and `buy 42` are both
+ * open, `UPDATE stock … WHERE id = 42` goes to `buy 42`. Such an assignment is marked as a guess, unless nothing else
+ * was going on in the instance.
  */
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { SavedStatement } from '../../../history/external/statement.ts';

@@ -110,6 +110,13 @@ describe('a migration', () => {
     assert.ok(migrateRepro({ ...repro, certain: { ...certain, isAnswer: false } }).certain);
   });
 
+  it('should call no claim untested because a journal does not list the claims of a run', () => {
+    const header = { splitbrainGate: 2, entries: [{ claims: ['safe', 'live'] }] };
+    const run = { line: 'run', entry: 0, valid: false };
+    const listed = { ...run, tested: [] };
+    assert.deepEqual(migrateJournal([header, run, listed]), [header, { ...run, tested: [0, 1] }, listed]);
+  });
+
   it('should not count the run of a regression that an old journal calls unproven', () => {
     const header = { splitbrainGate: 1, entries: [{ kind: 'regression', needsFault: true }] };
     const run = { line: 'run', entry: 0, valid: 'unknown', families: ['kill'] };

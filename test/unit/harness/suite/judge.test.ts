@@ -123,8 +123,6 @@ describe('the verdict of a suite', () => {
       judge(journalWith([runLine(0, { tested: [] }), runLine(1, { valid: false, ...failed })])).entries[0]
         .untested;
     assert.deepEqual(untestedAfter({ tested: [0] }), ['live']);
-    // Journals of 0.3.0 and before do not say what a failed run has tested.
-    assert.deepEqual(untestedAfter({ tested: undefined }), []);
   });
 
   it('should give a brief pass one line for the claims and assertions that no entry has tested', () => {
