@@ -17,7 +17,7 @@ import { isPath } from '../target/reference.ts';
 import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import { ENGINE, migrateRepro } from '../../store/migrations.ts';
-import type { Failure, Versions } from '../../store/results.ts';
+import type { Failure } from '../../store/results.ts';
 import { versionsShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { hideInJson } from '../../base/secrets/hide.ts';
@@ -29,43 +29,22 @@ import { parseScenario, type Scenario } from './scenario.ts';
 /** Raise this when an older release could not read the file. */
 const FORMAT_VERSION = 1;
 
-/** How often a repro has failed: in `times` out of `of` runs. The field names are stored in the file. */
-export interface MeasuredFailureRate {
-  readonly times: number;
-  readonly of: number;
-}
+/** How often a repro has failed: in `times` out of `of` runs. */
+export type MeasuredFailureRate = NonNullable<Repro['fails']>;
 
-/** The content of a `repro.json`. `shrunk` summarises the shrinking that has produced it, if any. */
-export interface Repro extends Pick<RunRepro, 'shrunk'> {
+/** The content of a `repro.json`. `fileShape` explains the fields that are stored as they are. */
+export interface Repro
+  extends
+    Pick<RunRepro, 'shrunk'>,
+    Readonly<Pick<FileContent, 'runtime' | 'fails' | 'certain' | 'kept' | 'versions'>> {
   readonly scenario: Scenario;
   /** The check that the scenario fails. */
   readonly failure: Failure;
-  /** The runtime on which it has failed. Default: the simulator for a node program, or else the system's usual one. */
-  readonly runtime?: string | undefined;
-  /** How often the scenario has failed on fresh clusters of that runtime. Absent if that was not measured. */
-  readonly fails?: MeasuredFailureRate;
-  /** The event after which the failure is certain: nearly all reruns from there fail. The debugger stops at it. */
-  readonly certain?: {
-    readonly node: string;
-    /** Nanoseconds since the start of the test. */
-    readonly time: number;
-    /** How many events of the node precede this event in the same nanosecond. */
-    readonly tied?: number;
-    /** In an application: the line of code that sends the deciding statement. */
-    readonly line?: number;
-  };
   /**
    * The distinct failures that a search for races has found. The file stores the requests of each under `findings`, and
    * its other fields under `details`, both keyed by the finding's name.
    */
   readonly findings?: readonly KeptFinding[] | undefined;
-  /**
-   * Present if `splitbrain keep` has made the repro a regression. It has the name of the failure, and the requirements
-   * (checks/requirements.ts) that the failing run met.
-   */
-  readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
-  /** The versions under which the scenario has failed. */
-  readonly versions: Versions;
 }
 
 /** A repro as a caller provides it. It has `versions` if its failure was not seen anew, as in a copy of a repro. */
@@ -78,6 +57,7 @@ const REQUESTS_PER_FINDING_MAX = 2;
 const fileShape = z.looseObject({
   splitbrainRepro: z.number(),
   failure: z.object({ checker: z.string(), summary: z.string() }),
+  /** The versions under which the scenario has failed. */
   versions: versionsShape,
   shrunk: z
     .object({
@@ -100,16 +80,22 @@ const fileShape = z.looseObject({
         .exactOptional(),
     })
     .optional(),
+  /** The runtime on which it has failed. Default: the simulator for a node program, or else the system's usual one. */
   runtime: z.string().optional(),
+  /** How often the scenario has failed on fresh clusters of that runtime. Absent if that was not measured. */
   fails: z
     .object({ times: z.int().min(0), of: z.int().min(1) })
     .refine(({ times, of }) => times <= of, '"times" must not be greater than "of"')
     .optional(),
+  /** The event after which the failure is certain: nearly all reruns from there fail. The debugger stops at it. */
   certain: z
     .object({
       node: z.string(),
+      /** Nanoseconds since the start of the test. */
       time: z.number(),
+      /** How many events of the node precede this event in the same nanosecond. */
       tied: z.int().min(0).exactOptional(),
+      /** In an application: the line of code that sends the deciding statement. */
       line: z.int().exactOptional(),
     })
     .optional(),
@@ -120,7 +106,11 @@ const fileShape = z.looseObject({
   details: z
     .record(z.string(), z.object({ cause: z.string().optional(), tables: z.array(z.string()) }))
     .optional(),
-  kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
+  /**
+   * Present if `splitbrain keep` has made the repro a regression. It has the name of the failure, and the requirements
+   * (checks/requirements.ts) that the failing run met.
+   */
+  kept: z.object({ failure: z.string(), met: z.array(z.string()).readonly().exactOptional() }).optional(),
   scenario: z.unknown(),
 });
 
@@ -184,7 +174,7 @@ function decodeFindings({ findings, details }: FileContent): KeptFinding[] | und
 export function readRepro(file: string): Repro {
   const data = readFileContent(file);
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
-  const { runtime, fails, certain, kept, shrunk } = data;
+  const { runtime, fails, certain, kept, shrunk, versions } = data;
   const findings = decodeFindings(data);
   // A regression is committed beside its target, so a file of the same name elsewhere must not take the target's place.
   const locateTargetFile = (): string =>
@@ -192,7 +182,7 @@ export function readRepro(file: string): Repro {
   return {
     scenario: { target: isPath(target) ? locateTargetFile() : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
-    versions: data.versions,
+    versions,
     ...defined({ runtime, fails, certain, findings, kept, shrunk }),
   };
 }
