@@ -37,7 +37,7 @@ const LAYERS = {
   'harness/run': 'target script faults checks application repro',
   'harness/run/drive': 'load loop',
   'harness/simulator': 'guard builtins',
-  'harness/tasks': 'common pages failure suite',
+  'harness/tasks': 'common pages failure repro suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',

@@ -7,7 +7,7 @@ import { EXIT } from '../base/errors.ts';
 import { worst } from '../history/checker.ts';
 import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
-import { OUTDATED_NOTE } from '../explore/regression/regression.ts';
+import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
 import { type FailedRuns, applyShares, findingsOf, groupFailures } from './findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';

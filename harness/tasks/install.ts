@@ -21,7 +21,7 @@ import { entriesOf } from '../suite/entries.ts';
 import { resolveTarget } from '../suite/plan-entry.ts';
 import { fix } from './doctor.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
-import { findRegressions } from './suite/regressions.ts';
+import { findRegressions } from './repro/suite-entry.ts';
 import { loadSource } from './suite/suite.ts';
 
 /** Something that a test needs on this machine. */

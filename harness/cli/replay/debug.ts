@@ -25,7 +25,7 @@ import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { printLabelled } from '../common/print.ts';
-import { formatComparison, formatDebugged, formatFailure } from '../../tasks/replay/messages.ts';
+import { formatComparison, formatDebugged, formatFailure } from '../../tasks/repro/messages.ts';
 import { parsePort, runAttached } from '../../tasks/debug/attach.ts';
 import { findFirstLine, type Stop } from '../../tasks/debug/first-line.ts';
 import { findOwnLine } from '../../tasks/debug/own-line.ts';

@@ -8,7 +8,7 @@ import { fromHere } from '../../base/shell.ts';
 import { plural, printable } from '../../base/words.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
-import { slowDownForRealNodes } from '../../explore/slow-down.ts';
+import { slowDownForRealNodes } from '../../tasks/repro/slow-down.ts';
 import { isSameFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
@@ -24,14 +24,14 @@ import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
-import * as messages from '../../tasks/replay/messages.ts';
-import { type SearchResult, describeSearch, searchOutdated } from '../../tasks/failure/outdated.ts';
+import * as messages from '../../tasks/repro/messages.ts';
+import { type SearchResult, describeSearch, searchOutdated } from '../../tasks/repro/outdated.ts';
 import {
   type Replay,
   type StoredVerdict,
   replayOnClusters,
   replaySimulated,
-} from '../../tasks/replay/runs.ts';
+} from '../../tasks/repro/replay.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';

@@ -8,11 +8,11 @@ import { printable } from '../../base/words.ts';
 import { annotate } from '../../tasks/common/annotations.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { terminalStyle } from '../../tasks/common/terminal.ts';
-import { type KeepOptions, keepRegression, renewRegressions } from '../../tasks/suite/keep.ts';
+import { type KeepOptions, keepRegression, renewRegressions } from '../../tasks/repro/keep.ts';
 import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
 import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
 import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
-import { type SuiteOptions, prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
+import { type SuiteOptions, locateRegressions, prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
 import type { WrittenVerdict } from '../../tasks/suite/verdict.ts';
 import { print } from '../common/print.ts';
 import { verboseOption } from '../common/verbose.ts';
@@ -189,13 +189,16 @@ export function keepCommand(): Command {
       'time limit for shrinking the failed run, unless it is already fully shrunk (default: 60s)',
     )
     .addHelpText('after', KEEP_EXAMPLES)
-    .action(async (run: string | undefined, options: KeepOptions & { readonly renew?: boolean }) => {
+    .action(async (run: string | undefined, options: KeepOptions & { config?: string; renew?: boolean }) => {
+      const folder = await locateRegressions(options.config);
       if (options.renew === true) {
-        process.exitCode = await withWatch({}, (watch) => renewRegressions(run, options, watch, print));
+        process.exitCode = await withWatch({}, (watch) =>
+          renewRegressions(run, folder, options, watch, print),
+        );
         return;
       }
       if (run === undefined) throw new UsageError('name a failed run, such as store/latest, or pass --renew');
       const interruption = 'keeping the smallest failing run so far';
-      print(await withWatch({ interruption }, (watch) => keepRegression(run, options, watch)));
+      print(await withWatch({ interruption }, (watch) => keepRegression(run, folder, options, watch)));
     });
 }

@@ -38,7 +38,7 @@ import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './bas
 import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
-import { writeReplay } from './regressions.ts';
+import { writeReplay } from '../repro/suite-entry.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
 const TRIED_MAX = { sim: 6, real: 2 };

@@ -30,7 +30,7 @@ import {
   withExpectedFailure,
   withKnown,
 } from './past-failures.ts';
-import { findRegressions, planRegression } from './regressions.ts';
+import { findRegressions, planRegression } from '../repro/suite-entry.ts';
 
 export interface SuiteSource {
   readonly config: SuiteConfig;

@@ -28,7 +28,7 @@ import { type FirstFailure, followUpFirstFailures, journalFindings } from './fai
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
-import { writeReplay } from './regressions.ts';
+import { writeReplay } from '../repro/suite-entry.ts';
 
 /** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
 const LEFT_RUNS_MAX = 500;

@@ -2,13 +2,14 @@
 import { dirname, resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { joinAttempts } from '../../suite/attempts.ts';
-import { findConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
+import { findConfig, hasConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
 import { findBase } from '../../suite/git.ts';
 import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
 import { prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
-import { type Selection, type SuitePlan, type SuiteSource, planSuite } from './plan.ts';
+import type { RegressionsFolder } from '../repro/keep.ts';
+import { type Selection, type SuitePlan, type SuiteSource, planSuite, regressionsDirectory } from './plan.ts';
 import { type ShardContext, Simulators, runShard } from './run.ts';
 import { type WrittenVerdict, clearVerdict, readLastFailed, writeVerdict } from './verdict.ts';
 
@@ -27,6 +28,13 @@ export interface SuiteOptions {
   readonly out: string;
   readonly json?: boolean;
   readonly verbose?: boolean;
+}
+
+/** `keep` works without a configuration too, and then uses the default folder. */
+export async function locateRegressions(config: string | undefined): Promise<RegressionsFolder> {
+  const hasSuite = config !== undefined || hasConfig();
+  const source = hasSuite ? await loadSource(config) : { config: { tests: [] }, home: '.' };
+  return { directory: regressionsDirectory(source), hasSuite };
 }
 
 export async function loadSource(given: string | undefined): Promise<SuiteSource> {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { CHECKER_LIMIT_MS } from '../../../harness/explore/evaluate/evaluate.ts';
 import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { makeNeighbour } from '../../../harness/explore/regression/neighbours.ts';
+import { makeNeighbour } from '../../../harness/tasks/repro/neighbours.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
 import { testbedOf } from '../../support/simulate.ts';

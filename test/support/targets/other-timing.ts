@@ -1,6 +1,6 @@
 /** Tries a kept failure as if the system had become slower since, for the test and the benchmark of regressions. */
 import type { Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
-import { type Regression, runRegression } from '../../../harness/explore/regression/regression.ts';
+import { type Regression, runRegression } from '../../../harness/tasks/repro/regression.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import type { Distribution } from '../../../harness/simulator/options.ts';
 

@@ -94,12 +94,12 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: '[]',
   },
   'regression-without-neighbours': {
-    file: 'harness/explore/regression/regression.ts',
+    file: 'harness/tasks/repro/regression.ts',
     correct: 'runs: replays + neighbours * (isOutdated ? effort : 1),',
     wrong: 'runs: replays,',
   },
   'regression-needs-no-fault': {
-    file: 'harness/explore/regression/regression.ts',
+    file: 'harness/tasks/repro/regression.ts',
     correct: 'occurredTypes?.includes(plan.family) ?? true',
     wrong: 'occurredTypes?.includes(plan.kind) ?? true',
   },

@@ -1,7 +1,7 @@
 /** Instances that race as they start: from the finding to its regression. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { listRegressionRequirements } from '../../../../harness/explore/regression/regression.ts';
+import { listRegressionRequirements } from '../../../../harness/tasks/repro/regression.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

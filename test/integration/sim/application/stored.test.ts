@@ -7,11 +7,9 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
-import { makeNeighbour } from '../../../../harness/explore/regression/neighbours.ts';
-import {
-  listRegressionPreconditions,
-  listRegressionRequirements,
-} from '../../../../harness/explore/regression/regression.ts';
+import { makeNeighbour } from '../../../../harness/tasks/repro/neighbours.ts';
+import { listRegressionRequirements } from '../../../../harness/tasks/repro/regression.ts';
+import { listRegressionPreconditions } from '../../../../harness/run/repro/regression-rules.ts';
 import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
 import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';

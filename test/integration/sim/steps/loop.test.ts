@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { diagnose } from '../../../../harness/explore/diagnose/diagnose.ts';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { withListedOperations } from '../../../../harness/explore/evaluate/recorded.ts';
-import { runRegression } from '../../../../harness/explore/regression/regression.ts';
+import { runRegression } from '../../../../harness/tasks/repro/regression.ts';
 import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrunk-repro.ts';
 import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
 import { SimNetwork } from '../../../../harness/simulator/network.ts';

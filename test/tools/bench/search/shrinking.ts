@@ -9,7 +9,7 @@
 import { join } from 'node:path';
 import { sum } from '../../../../harness/base/collections.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
-import { runRegression } from '../../../../harness/explore/regression/regression.ts';
+import { runRegression } from '../../../../harness/tasks/repro/regression.ts';
 import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
 import { type Shrunk, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrunk-repro.ts';

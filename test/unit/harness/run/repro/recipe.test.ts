@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { asListOrRecipe, countRepeats, summarizeRecipe } from '../../../../../harness/run/repro/recipe.ts';
 import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
-import { planRegression } from '../../../../../harness/tasks/suite/regressions.ts';
+import { planRegression } from '../../../../../harness/tasks/repro/suite-entry.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { madeUp } from '../../explore/scenarios.ts';
 

@@ -5,7 +5,7 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { listRegressionRequirements, planRegressionRuns } from '../../explore/regression/regression.ts';
+import { listRegressionRequirements, planRegressionRuns } from './regression.ts';
 import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory } from '../../store/directory.ts';

@@ -15,21 +15,17 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { STARTUP } from '../../history/external/startup.ts';
-import {
-  ANY_FAULT,
-  type Requirement,
-  isFaultRequirement,
-  listRequirementsMetByPlan,
-} from '../../run/checks/requirements.ts';
+import { type Requirement, listRequirementsMetByPlan } from '../../run/checks/requirements.ts';
 import { Checklist } from '../../run/checks/checklist.ts';
 import { describeMissing } from '../../run/checks/missing-requirements.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Target } from '../../run/target/target.ts';
 import { countRepeats } from '../../run/repro/recipe.ts';
+import { REGRESSION_REMEDY, listRegressionPreconditions } from '../../run/repro/regression-rules.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
-import { isFatal } from '../evaluate/death.ts';
+import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 
 export type Regression = Pick<StoredRun, 'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated'>;
@@ -42,13 +38,6 @@ const REAL_RUNS = { replays: 3, neighbours: 2 };
  * `thorough` search runs once. A `costly` run takes a second or more.
  */
 const OUTDATED_EFFORT = { usual: 8, thorough: 20, costly: 3 };
-/** Marks a regression that has passed although it is outdated. */
-export const OUTDATED_NOTE =
-  'predates the engine, so it may miss its bug. To renew it: npx splitbrain keep --renew';
-
-/** The advice for a regression whose runs do not meet its requirements. */
-export const REGRESSION_REMEDY =
-  'if the system was changed on purpose, change the faults in the file or add operations';
 
 const NOT_AS_RECORDED =
   'The regression test could not run as recorded, so it does not show whether the bug is fixed.';
@@ -101,17 +90,6 @@ function listCheckRequirements(failure: Regression['failure']): Requirement[] {
   if (invariant !== undefined) return [`invariant ${invariant}`];
   const cannotReportPass = isFatal(failure.kind) || SILENT_CHECKS.includes(failure.kind);
   return cannotReportPass ? [] : [`check ${failure.kind}`];
-}
-
-/**
- * What a single run must meet before it counts towards the requirements: it passed the check that had failed, and it
- * had some fault if the bug needs a fault.
- */
-export function listRegressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
-  const checks = requirements.filter(
-    (requirement) => requirement.startsWith('check ') || requirement.startsWith('invariant '),
-  );
-  return requirements.some(isFaultRequirement) ? [...checks, ANY_FAULT] : checks;
 }
 
 interface RunOptions {

@@ -10,7 +10,7 @@ import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../../run/repro/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
 import { NotRepeated } from '../../explore/shrink/shrink.ts';
-import { slowDownForRealNodes } from '../../explore/slow-down.ts';
+import { slowDownForRealNodes } from './slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
@@ -24,9 +24,9 @@ import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { searchOutdated } from './outdated.ts';
-import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
-import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from './shrink.ts';
-import { type FailureContext, type FoundFailure, updateReports } from './store.ts';
+import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from '../failure/messages.ts';
+import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from '../failure/shrink.ts';
+import { type FailureContext, type FoundFailure, updateReports } from '../failure/store.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
 

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
-import {
-  listRegressionPreconditions,
-  listRegressionRequirements,
-} from '../../../../harness/explore/regression/regression.ts';
-import { Checklist } from '../../../../harness/run/checks/checklist.ts';
+import { listRegressionRequirements } from '../../../../../harness/tasks/repro/regression.ts';
+import { listRegressionPreconditions } from '../../../../../harness/run/repro/regression-rules.ts';
+import { Checklist } from '../../../../../harness/run/checks/checklist.ts';
 
 function listMissing(failure, met) {
   const required = listRegressionRequirements({ scenario: { faults: [] }, failure });

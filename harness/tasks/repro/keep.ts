@@ -2,6 +2,7 @@
  * `splitbrain keep`: saves a failure as a regression, which every later suite runs first. With `--renew`, it rewrites
  * the regressions that predate the engine.
  */
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
@@ -22,69 +23,67 @@ import {
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { hasConfig } from '../../suite/config-shape.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { findRunKind } from '../common/run-kinds.ts';
-import { searchOutdated } from '../failure/outdated.ts';
+import { searchOutdated } from './outdated.ts';
 import { plural, printable } from '../../base/words.ts';
-import { findRegressions } from './regressions.ts';
+import { findRegressions } from './suite-entry.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { formatKeptSize } from '../failure/messages.ts';
-import { shrinkRepeated } from '../failure/shrink-stored.ts';
-import { digest, regressionsDirectory } from './plan.ts';
-import { loadSource } from './suite.ts';
+import { shrinkRepeated } from './shrink-stored.ts';
 import { isPath } from '../../run/target/reference.ts';
-import { listRegressionRequirements } from '../../explore/regression/regression.ts';
+import { listRegressionRequirements } from './regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 
 export interface KeepOptions {
-  readonly config?: string;
   readonly name?: string;
   readonly finding?: string;
   readonly budget?: string;
+}
+
+/** Where the regressions are, and whether a suite's configuration exists to run them. */
+export interface RegressionsFolder {
+  readonly directory: string;
+  readonly hasSuite: boolean;
 }
 
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
 /** Returns what to tell the user. A run with findings gives a regression for each. */
-export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
+export async function keepRegression(
+  path: string,
+  { directory, hasSuite }: RegressionsFolder,
+  options: KeepOptions,
+  watch: Watch,
+): Promise<string> {
   if (options.budget !== undefined) duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
-  const { source, directory } = await locateRegressions(options);
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
   const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, options, watch)];
   const messages = all.map((kept) => {
     const file = writeRegression(directory, kept, testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
-    const told =
-      source === undefined
-        ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatCommand('replay', file, kept)}`
-        : `Kept as ${file}. Every suite now runs it first. ${commit}`;
+    const told = hasSuite
+      ? `Kept as ${file}. Every suite now runs it first. ${commit}`
+      : `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatCommand('replay', file, kept)}`;
     return [told, ...formatKeptSize(kept, stored.path)].join('\n');
   });
-  return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
-}
-
-async function locateRegressions({
-  config,
-}: KeepOptions): Promise<{ source?: object | undefined; directory: string }> {
-  const source = config !== undefined || hasConfig() ? await loadSource(config) : undefined;
-  return { source, directory: regressionsDirectory(source ?? { config: { tests: [] }, home: '.' }) };
+  return [...messages, ...(hasSuite ? [] : [suggestConfig(all[0])])].join('\n');
 }
 
 /** Renews this file, or else all regressions of the suite. Tells the user about each, and returns the exit code. */
 export async function renewRegressions(
   path: string | undefined,
+  { directory }: RegressionsFolder,
   options: KeepOptions,
   watch: Watch,
   tell: (line: string) => void,
 ): Promise<number> {
   if (options.budget !== undefined) duration('--budget', options.budget);
-  const { directory } = await locateRegressions(options);
   const files = path === undefined ? findRegressions(directory).map((name) => join(directory, name)) : [path];
   const results: boolean[] = [];
   for (const file of files) {
@@ -160,7 +159,8 @@ function suggestConfig(kept: ReproDraft): string {
 function writeRegression(directory: string, draft: ReproDraft, target: string, given?: string): string {
   const repro = prepareRepro(directory, draft);
   const failure = repro.findings === undefined ? repro.failure.kind : repro.failure.summary.replace(/]$/, '');
-  const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest(repro.scenario).slice(0, 6)}`;
+  const digest = hash('sha256', JSON.stringify(repro.scenario));
+  const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest.slice(0, 6)}`;
   const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
   if (existsSync(file) && readFileSync(file, 'utf8') !== formatRepro(repro, file))

@@ -1,21 +1,21 @@
 /**
  * Looks for the failure of an *outdated* run, which an older engine has stored (store/migrations.ts). Its times and its
  * seed now give a slightly different run, so a pass says nothing about its bug. `replay`, `shrink` and `keep` therefore
- * search among similar runs (explore/regression/), and go on with the first that fails.
+ * search among similar runs (regression.ts), and go on with the first that fails.
  */
 import { fromHere, quoted } from '../../base/shell.ts';
 import { plural, printable } from '../../base/words.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
-import { type NotFixed, isOwnFailure, runRegression } from '../../explore/regression/regression.ts';
+import { type NotFixed, isOwnFailure, runRegression } from './regression.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
 import { reporters } from '../../stock/reports.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
-import type { FailureContext } from './store.ts';
+import type { FailureContext } from '../failure/store.ts';
 
 export interface SearchContext extends FailureContext {
   /** Where runs on real clusters leave their directories. */

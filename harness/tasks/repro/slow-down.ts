@@ -7,12 +7,12 @@
  * delayed, which makes the requests overlap again. A run that breaks database connections cannot get that delay. Its
  * last such fault is made longer instead, so that it still hits a slow request.
  */
-import type { Runtime } from '../cluster/cluster.ts';
-import type { ScheduledFault } from '../run/script/schedule.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
-import type { StoredRun } from '../run/repro/stored-run.ts';
-import { withFaults } from './shrink/simplify/faults.ts';
-import { measureLengthMs, withShortGaps } from './shrink/simplify/timeline.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import type { ScheduledFault } from '../../run/script/schedule.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { StoredRun } from '../../run/repro/stored-run.ts';
+import { withFaults } from '../../explore/shrink/simplify/faults.ts';
+import { measureLengthMs, withShortGaps } from '../../explore/shrink/simplify/timeline.ts';
 
 /** The fault type that delays database statements (its kind `delay`), or breaks their connections (its other kinds). */
 const STATEMENTS_FAMILY = 'statements';

@@ -7,7 +7,7 @@ import {
   listIgnoredSettings,
   formatFailureRate,
   type RealRun,
-} from '../../../../../harness/tasks/replay/messages.ts';
+} from '../../../../../harness/tasks/repro/messages.ts';
 import { DEFAULT_SETTINGS } from '../../../../../harness/simulator/options.ts';
 
 const earlier = { versions: { splitbrain: '0.0.9', node: '22.22.0' }, complete: true };

@@ -17,7 +17,7 @@ import type { ScheduledFault } from '../../run/script/schedule.ts';
 import { defaultRecoveryMs } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
-import { mapTimes } from '../shrink/simplify/timeline.ts';
+import { mapTimes } from '../../explore/shrink/simplify/timeline.ts';
 
 /** The number of neighbours aims at this much simulated time in total, which takes a few real seconds. */
 const TOTAL_SIMULATED_MS = 120_000;
