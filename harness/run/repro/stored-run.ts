@@ -24,7 +24,7 @@ import { loadRun } from '../../store/load.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
 
-/** The parts of an earlier run that a repetition needs. Only a `repro.json` has `shrunk`, `fails`, `certain`, `kept`. */
+/** What a repetition needs of an earlier run. Only a `repro.json` has `shrunk`, `fails`, `certain` and `kept`. */
 export interface StoredRun extends Omit<Repro, 'failure'> {
   /** The run's directory or the `repro.json`. Symbolic links are resolved, since each run changes `store/latest`. */
   readonly path: string;

@@ -107,7 +107,7 @@ async function storeFinding(
   names: readonly string[],
   context: FindingsContext,
 ): Promise<StoredFailure> {
-  const { store, directories, testbed } = context;
+  const { store, directories } = context;
   const { key, witness } = finding;
   const name = formatFailure(key);
   const { symptoms, failure: deciding } = witness.outcome;

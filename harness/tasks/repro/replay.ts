@@ -79,12 +79,13 @@ export async function replayOnClusters(
   onRun: (run: WrittenRun, number: number) => void,
 ): Promise<{ readonly runs: readonly StoredVerdict[]; readonly error: HarnessError | undefined }> {
   const { stored, runtime, times, watch } = replay;
+  const { signal } = watch;
   const scenario = await adaptToClusters(replay);
   const command = `${formatCommand('replay', stored.path, { scenario, runtime: runtime.name })} --runs ${times}`;
   const runs: StoredVerdict[] = [];
   let error: HarnessError | undefined;
   try {
-    while (runs.length < times && !watch.signal.aborted) {
+    while (runs.length < times && !signal.aborted) {
       const driver = findRunKind(scenario).createDriver();
       const run = await replayOnce(scenario, replay, { runtime, command, driver });
       if (watch.signal.aborted) break;
