@@ -17,7 +17,7 @@ const WORDS = {
   'swallowed-error': /function "read" .* a success that no node can have given/,
   'timeout-as-refusal': /function "write" .* a refusal that no node has given: PUT .* The refusal was "/,
   'cas-returns-object': /function "cas" .* return true or false/,
-  'wrong-faults-named': /n1 (was|and n\d were) killed and down/,
+  'wrong-faults-named': /n1( was|(, n\d)? and n\d were) killed and down/,
   'moved-artifact': /Lost message/,
   'console-in-json': /"valid":true/,
   'no-values': /No operation has an argument or a result/,

@@ -58,8 +58,10 @@ interface ActiveFault {
   readonly logged: LoggedFault;
   /** Whether the caller is waiting to heal the fault. */
   isEnding?: boolean;
-  /** Resolves when the background probe has ended, and never rejects. Absent if the fault has no such probe. */
-  backgroundProbe?: Promise<void>;
+  /** Resolves when the probe has ended, and never rejects. */
+  probing?: Promise<void>;
+  /** Whether the probe went on after the history's entry about the injection. */
+  hadBackgroundProbe?: boolean;
   /** Whether the fault's end has come, but its healing must wait until no other fault is active (`Fault.needsCalm`). */
   isOverdue: boolean;
 }
@@ -138,7 +140,7 @@ export class Nemesis {
   async awaitProbe(id: number): Promise<void> {
     const active = this.#active.get(id);
     if (active !== undefined) active.isEnding = true;
-    await active?.backgroundProbe;
+    await active?.probing;
   }
 
   /** Heals the fault, and confirms its end. Never rejects. */
@@ -225,12 +227,13 @@ export class Nemesis {
       return { value: `${fault.description} (armed)` };
     }
     const probing = this.#confirm(scheduled.id, active, hadOtherCrashes);
+    active.probing = probing;
     const mayGoOn = probesAside === true && family.name !== PROGRESS;
     // The simulator's record confirms most faults at once.
     await (mayGoOn ? Promise.race([probing, time.sleep(0)]) : probing);
     if (!this.#runningProbes.has(scheduled.id))
       return { value: `${fault.description} (${describeConfirmation(logged.record)})` };
-    active.backgroundProbe = probing;
+    active.hadBackgroundProbe = true;
     return { value: `${fault.description} (injected)` };
   }
 
@@ -365,9 +368,9 @@ async function probeAgain({ fault, logged }: ActiveFault): Promise<void> {
   if (probe?.confirmed === true) logged.confirmLate(probe.evidence);
 }
 
-function describeHealing({ fault, logged, backgroundProbe }: ActiveFault, probe: Confirmation): string {
+function describeHealing({ fault, logged, hadBackgroundProbe }: ActiveFault, probe: Confirmation): string {
   // If the history's entry for the start could not show the fault's confirmation, the entry for the end does.
-  const wasConfirmedLater = isArmed(fault) || backgroundProbe !== undefined;
+  const wasConfirmedLater = isArmed(fault) || hadBackgroundProbe === true;
   const earlierEvidence = wasConfirmedLater ? `; before that, ${logged.record.evidence}` : '';
   const confirmation = describeConfirmation({ confirmed: probe.confirmed, evidence: probe.evidence });
   return `healed: ${fault.description} (${confirmation}${earlierEvidence})`;

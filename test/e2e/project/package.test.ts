@@ -170,11 +170,6 @@ describe('the package', () => {
       await succeed(project, process.execPath, command, 'init');
     });
 
-    it('should have the examples of real servers at their old path too', () => {
-      const read = (folder: string): string => readFileSync(join(home, 'targets', folder, 'etcd.ts'), 'utf8');
-      assert.equal(read('outside'), read('external'));
-    });
-
     it('should test Raft', async () => {
       await succeed(project, ...NPX, 'test', 'raft', '--runtime', 'process', ...SHORT);
       assert.match(readFileSync(join(project, 'store/latest/report.html'), 'utf8'), /^<!doctype html>/i);

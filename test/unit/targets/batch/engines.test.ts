@@ -115,7 +115,8 @@ describe('batch engines', () => {
       const timeOf = async (backups) => {
         // Each job gets a new cluster, because the straggler may be too slow to get any task of a second job.
         await up(mapreduce);
-        await world.cluster.processors.throttle('n2', 0.002);
+        // A much slower worker would soon count as lost, and its tasks would move without a backup.
+        await world.cluster.processors.throttle('n2', 0.01);
         await run('word-count', { id: backups, backups });
         assert.equal(logged({ backup: true }).length > 0, backups === 'stragglers');
         assert.equal(await verdict(), true);
