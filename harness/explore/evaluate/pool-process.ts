@@ -3,8 +3,11 @@
  * worker process, and turns the response, or the death of the process (death.ts), into an outcome. After a death, the
  * base class starts another process for the next scenario.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { HarnessError, UsageError } from '../../base/errors.ts';
+import { moduleBeside } from '../../base/module-url.ts';
 import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { PoolWorker } from '../../base/threads/pool.ts';
 import type { Channel } from '../../base/threads/thread.ts';
@@ -15,18 +18,26 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { CRASH, RUN_AWAY } from './death.ts';
 import { type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate.ts';
-import { type ForkOptions, endProcess, forkWorker } from './pool-fork.ts';
-import type { EvaluateRequest, WorkerRequest, WorkerResponse } from './pool-protocol.ts';
+import type { EvaluateRequest, WorkerRequest, WorkerResponse } from './pool-worker.ts';
 import { Watchdog } from './pool-watchdog.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 
 /** The report of a crash quotes this many characters from the end of the process's stderr. */
 const STDERR_CHARACTERS_MAX = 4000;
-const ERROR_CLASSES = { usage: UsageError, harness: HarnessError };
+/** The time that a process gets to exit after its channel was closed. */
+const EXIT_MS = 500;
+/** The share of its heap that a process may fill before V8 first collects old objects. */
+const INITIAL_HEAP_SHARE = 1 / 8;
+/** A later Node.js gets no tuning flags. It may have dropped one of them, and would then refuse to start. */
+const NEWEST_TUNED_NODE = 26;
 
-interface ProcessSettings extends ForkOptions {
-  /** The process is ended if it does not respond for this much real time plus the scenario's time limit. */
+export interface ProcessSettings {
+  /** A process is ended if it does not respond for this much real time plus the scenario's time limit. */
   readonly stallMs: number;
+  /** The heap limit of each process. A pool's default is an equal share of the memory. */
+  readonly heapMib: number;
+  /** Whether V8 counts the code that runs, for `EvaluateOptions.counted`. Counting slows every run down. */
+  readonly coverage: boolean;
 }
 
 interface RunEnd {
@@ -42,17 +53,9 @@ export interface CurrentRun {
   readonly begunMs: number;
   readonly watchdog: Watchdog;
   /** The simulated time that the process has reported last. Only servers and applications report it. */
-  simulatedMs?: number;
+  simulatedMs?: number | undefined;
   /** Whether the simulation is over, and the checkers are at work. */
   isChecking: boolean;
-}
-
-/** What the pool knows about one start of a worker process. */
-interface ProcessState {
-  isLoaded: boolean;
-  /** The message in which the process has announced its end. */
-  exitMessage?: Extract<WorkerResponse, { kind: 'exited' | 'run-away' }>;
-  stderrTail: string;
 }
 
 export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
@@ -102,14 +105,27 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
   }
 
   protected start({ modules }: WorkerRequest): Channel<WorkerRequest> {
-    const child = forkWorker(this.#settings);
-    this.#child = child;
-    const state: ProcessState = { isLoaded: false, stderrTail: '' };
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      state.stderrTail = (state.stderrTail + text).slice(-STDERR_CHARACTERS_MAX);
+    const { heapMib, coverage } = this.#settings;
+    const child = fork(fileURLToPath(moduleBeside(import.meta.url, './pool-worker')), {
+      execArgv: [...process.execArgv, ...listV8Flags(heapMib)],
+      // Code from the compile cache has no coverage counters.
+      env: coverage ? { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } : process.env,
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
-    child.on('message', (message: WorkerResponse) => this.#handleMessage(state, message));
-    child.on('close', (code, signal) => this.#handleClose(state, signal ?? `exit code ${String(code)}`));
+    this.#child = child;
+    let isLoaded = false;
+    let stderrTail = '';
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      stderrTail = (stderrTail + text).slice(-STDERR_CHARACTERS_MAX);
+    });
+    child.on('message', (message: WorkerResponse) => {
+      isLoaded = true;
+      this.#handleMessage(message);
+    });
+    child.on('close', (code, signal) => {
+      const status = signal ?? `exit code ${String(code)}`;
+      this.abandon({ outcome: this.#explainCrash(status, stderrTail.trim()), hasCrashed: true });
+    });
     child.on('error', (error) => {
       // If the process has started, an error means that it takes no more messages, and 'close' will report its death.
       if (child.pid !== undefined) return;
@@ -120,10 +136,10 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
       // The callback swallows the error if the process has just died. 'close' reports that.
       if (child.connected) child.send(request, () => undefined);
     };
-    send({ kind: 'load', modules, coverage: this.#settings.coverage });
+    send({ kind: 'load', modules, coverage });
     return {
       post: (request) => {
-        if (state.isLoaded) this.currentRun?.watchdog.noteProgress();
+        if (isLoaded) this.currentRun?.watchdog.noteProgress();
         else this.currentRun?.watchdog.noteLoading();
         send(request);
       },
@@ -131,15 +147,10 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
     };
   }
 
-  #handleMessage(state: ProcessState, message: WorkerResponse): void {
+  #handleMessage(message: WorkerResponse): void {
     const run = this.currentRun;
     switch (message.kind) {
-      case 'loaded':
-        state.isLoaded = true;
-        run?.watchdog.noteProgress();
-        break;
-      case 'advanced':
-        state.isLoaded = true;
+      case 'progress':
         if (run !== undefined) run.simulatedMs = message.simulatedMs;
         run?.watchdog.noteProgress();
         break;
@@ -149,23 +160,14 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
       case 'outcome':
         this.pending?.resolve(message);
         break;
-      case 'error':
-        this.pending?.reject(new ERROR_CLASSES[message.error](message.message));
+      case RUN_AWAY:
+        this.abandon({ outcome: { valid: false, failure: message } });
         break;
-      case 'exited':
-      case 'run-away':
-        state.exitMessage = message;
-    }
-  }
-
-  #handleClose({ exitMessage, stderrTail }: ProcessState, status: string): void {
-    if (exitMessage === undefined)
-      this.abandon({ outcome: this.#explainCrash(status, stderrTail.trim()), hasCrashed: true });
-    else if (exitMessage.kind === RUN_AWAY) this.abandon({ outcome: { valid: false, failure: exitMessage } });
-    else {
-      // A call of `process.exit()` is a bug in the user's test, and not a failure of the system under test.
-      this.pending?.reject(new UsageError(exitMessage.why));
-      void this.stop();
+      case 'error':
+        this.pending?.reject(
+          message.isUsageError ? new UsageError(message.why) : new HarnessError(message.why),
+        );
+        if (message.isExiting === true) void this.stop();
     }
   }
 
@@ -188,4 +190,36 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
       this.abandon({ outcome: { valid: false, failure: { kind: RUN_AWAY, summary } } });
     }
   }
+}
+
+/**
+ * The heap limit, and flags for speed. Each run creates all of its objects anew. The flags let V8 learn the shapes of
+ * these objects early, and keep what it has learnt from one run to the next.
+ */
+function listV8Flags(heapMib: number): string[] {
+  const heapLimit = `--max-old-space-size=${heapMib}`;
+  if (Number.parseInt(process.versions.node) > NEWEST_TUNED_NODE) return [heapLimit];
+  return [
+    heapLimit,
+    `--initial-old-space-size=${Math.ceil(heapMib * INITIAL_HEAP_SHARE)}`,
+    // V8 would forget an unused shape (a "map") after very few garbage collections, and so between two runs.
+    '--retain-maps-for-n-gc=50',
+    '--no-flush-bytecode',
+    '--no-lazy-feedback-allocation',
+    // Without this flag, V8 optimises and deoptimises a `for…in` loop over numeric keys again and again.
+    '--no-enable-enumerated-keyed-access-bytecode',
+  ];
+}
+
+/** Closes the channel, which makes the process exit. Kills the process if it is still there after `EXIT_MS`. */
+async function endProcess(child: ChildProcess): Promise<void> {
+  // A late event must not settle the task of the next process.
+  child.removeAllListeners('message').removeAllListeners('close');
+  const hasExited = child.exitCode !== null || child.signalCode !== null;
+  if (child.pid === undefined || hasExited) return;
+  const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_MS);
+  const exited = once(child, 'exit');
+  if (child.connected) child.disconnect();
+  await exited;
+  clearTimeout(timer);
 }

@@ -3,20 +3,50 @@
  * and checks them one after another, and sends back their outcomes. It works in its main thread, because a simulation
  * needs the event loop for itself. The process lives as long as the channel to its parent is open.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import type { CoverageCounters } from '../coverage/counters.ts';
 import type { Evaluator, EvaluateOptions, Outcome } from './evaluate.ts';
-import type { EvaluateRequest, LoadRequest, WorkerRequest, WorkerResponse } from './pool-protocol.ts';
+
+/** A process gets `load` first, and then one scenario at a time. So a response always belongs to the last request. */
+export type WorkerRequest =
+  | { readonly kind: 'load'; readonly modules: TestbedModules; readonly coverage?: boolean }
+  | EvaluateRequest;
+
+export interface EvaluateRequest {
+  readonly kind: 'evaluate';
+  readonly modules: TestbedModules;
+  readonly scenario: Scenario;
+  readonly options: EvaluateOptions;
+  /** The directory with an application's migrated databases, so that the process need not migrate again. */
+  readonly migrated: string | undefined;
+}
+
+export type WorkerResponse =
+  /** The process does not hang: it has loaded its modules, or the simulated time of an external system has advanced. */
+  | { readonly kind: 'progress'; readonly simulatedMs?: number }
+  /** The run is over, and its checks begin. */
+  | { readonly kind: 'checking' }
+  | { readonly kind: 'outcome'; readonly outcome: Outcome }
+  /** A node never yields, and the process is about to end. */
+  | { readonly kind: 'run-away'; readonly summary: string }
+  /** The scenario cannot be run, or the harness failed. */
+  | {
+      readonly kind: 'error';
+      readonly why: string;
+      readonly isUsageError: boolean;
+      readonly isExiting?: true;
+    };
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this process ends.
 process.on('SIGINT', () => undefined);
 process.on('disconnect', () => exitNow(0));
-onUserExit((why) => send({ kind: 'exited', why }));
+// A call of `process.exit()` is a bug in the user's test, and not a failure of the system under test.
+onUserExit((why) => send({ kind: 'error', why, isUsageError: true, isExiting: true }));
 
 // This hook redirects imports to the package's bundled chunks, which load faster. Static imports would be resolved
 // before the hook exists, so the large modules are imported dynamically. Node.js queues messages in the meantime.
@@ -50,48 +80,30 @@ function reportProgress(): void {
   const nowNs = watchedClock.time.now();
   if (nowNs - watchedClock.reportedNs < PROGRESS_MIN_NS) return;
   watchedClock.reportedNs = nowNs;
-  send({ kind: 'advanced', simulatedMs: nowNs / NANOS_PER_MS });
+  send({ kind: 'progress', simulatedMs: nowNs / NANOS_PER_MS });
 }
 
-function loadTestbedOnce(modules: TestbedModules): Promise<Testbed> {
-  return getOrInsert(testbeds, modules.targetModule, () => loadTestbed(modules));
-}
-
-async function startCoverage(): Promise<CoverageCounters> {
-  const counters = await import('../coverage/counters.ts');
-  return new counters.CoverageCounters().start();
-}
-
-async function handleLoad({ modules, coverage }: LoadRequest): Promise<WorkerResponse> {
+async function respond(request: WorkerRequest): Promise<WorkerResponse> {
+  const { modules } = request;
+  if (request.kind === 'load' && request.coverage === true)
+    coverageCounters = import('../coverage/counters.ts').then((loaded) =>
+      new loaded.CoverageCounters().start(),
+    );
   // Counting must begin before the target's code is compiled.
-  if (coverage) coverageCounters = startCoverage();
-  await coverageCounters;
-  // If loading fails, the first scenario awaits the same promise, and reports the error.
-  await loadTestbedOnce(modules).catch(() => undefined);
-  return { kind: 'loaded' };
-}
-
-async function handleEvaluate({
-  scenario,
-  options,
-  modules,
-  migrated,
-}: EvaluateRequest): Promise<WorkerResponse> {
   const counters = await coverageCounters;
-  const testbed = loadTestbedOnce(modules);
-  try {
-    if (migrated !== undefined)
-      adoptMigrated(nameMigration('process', modules.targetModule, scenario.variant), migrated);
-    const evaluator = await createEvaluator(await testbed, options);
-    const evaluate = (): Promise<Outcome> => evaluator.evaluate(scenario, options);
-    const outcome = await (counters && options.counted
-      ? counters.measureRun(options.counted, evaluate)
-      : evaluate());
-    return { kind: 'outcome', outcome };
-  } catch (error) {
-    const errorKind = error instanceof UsageError ? 'usage' : 'harness';
-    return { kind: 'error', error: errorKind, message: describeError(error) };
+  const testbed = testbeds.getOrInsertComputed(modules.targetModule, () => loadTestbed(modules));
+  if (request.kind === 'load') {
+    // If loading fails, the first scenario awaits the same promise, and reports the error.
+    await testbed.catch(() => undefined);
+    return { kind: 'progress' };
   }
+  const { scenario, options, migrated } = request;
+  if (migrated !== undefined)
+    adoptMigrated(nameMigration('process', modules.targetModule, scenario.variant), migrated);
+  const evaluator = await createEvaluator(await testbed, options);
+  const evaluate = (): Promise<Outcome> => evaluator.evaluate(scenario, options);
+  const outcome = counters && options.counted ? counters.measureRun(options.counted, evaluate) : evaluate();
+  return { kind: 'outcome', outcome: await outcome };
 }
 
 /** An evaluator that works in memory, or with `written` an evaluator that gives the run a directory. */
@@ -120,8 +132,9 @@ function send(response: WorkerResponse): void {
 }
 
 process.on('message', (request: WorkerRequest) => {
-  const response = request.kind === 'load' ? handleLoad(request) : handleEvaluate(request);
-  void response.then(send);
+  respond(request).then(send, (error: unknown) =>
+    send({ kind: 'error', why: describeError(error), isUsageError: error instanceof UsageError }),
+  );
 });
 setInterval(reportProgress, PROGRESS_INTERVAL_MS).unref();
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));

@@ -9,43 +9,40 @@
  */
 import { availableParallelism } from 'node:os';
 import { sum } from '../../base/collections.ts';
+import { MIB, memoryLimit } from '../../base/threads/memory.ts';
 import { Pool } from '../../base/threads/pool.ts';
 import { formatDuration } from '../../base/time.ts';
 import { readWaitedMs } from '../../platform/process-table.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import type { Evaluator } from './evaluate.ts';
-import { fitIntoMemory } from './pool-fork.ts';
-import { type CurrentRun, SimulatorProcess } from './pool-process.ts';
+import { type CurrentRun, type ProcessSettings, SimulatorProcess } from './pool-process.ts';
 
-export interface PoolOptions {
+export interface PoolOptions extends Partial<ProcessSettings> {
   /** The number of processes. Default: one per core. Fewer start if the memory is too small for them. */
   readonly jobs?: number;
   /** The number of processes that start at once. The others start when there is work for them. Default: all. */
   readonly warm?: number;
-  /** A process is ended if it does not respond for this much real time plus the scenario's time limit. */
-  readonly stallMs?: number;
-  /** The heap limit of each process. Default: an equal share of the memory. */
-  readonly heapMib?: number;
-  /** Whether V8 counts the code that runs, for `EvaluateOptions.counted`. Counting slows every run down. */
-  readonly coverage?: boolean;
 }
 
 const DEFAULT_STALL_MS = 60_000;
 /** The status line mentions a run that has taken longer than this. */
 const SLOW_RUN_MS = 5000;
+/** The share of the machine's or container's memory for all worker processes together. */
+const MEMORY_SHARE = 0.75;
+/** The memory that a process needs besides its heap: Node.js itself, compiled code and new objects. */
+const OVERHEAD_MIB = 160;
+const HEAP_MIB = { min: 128, max: 2048 };
 
 /** Starts the processes. They load the target, the faults and the checkers from these modules. */
 export function poolEvaluator(modules: TestbedModules, poolOptions: PoolOptions = {}): Evaluator {
-  const {
-    jobs = availableParallelism(),
-    warm = jobs,
-    stallMs = DEFAULT_STALL_MS,
-    coverage = false,
-  } = poolOptions;
-  const { width, heapMib } = fitIntoMemory(jobs);
-  const settings = { stallMs, coverage, heapMib: poolOptions.heapMib ?? heapMib };
+  const { jobs = availableParallelism(), warm = jobs, ...given } = poolOptions;
+  // The processes together must fit into the memory, so that a simulation that leaks overflows only its own heap.
+  const totalMib = (MEMORY_SHARE * memoryLimit()) / MIB;
+  const width = Math.min(jobs, Math.max(1, Math.floor(totalMib / (HEAP_MIB.min + OVERHEAD_MIB))));
+  const heapMib = Math.min(HEAP_MIB.max, Math.max(HEAP_MIB.min, Math.floor(totalMib / width) - OVERHEAD_MIB));
+  const settings = { stallMs: DEFAULT_STALL_MS, coverage: false, heapMib, ...given };
   const pool = new Pool(width, () => new SimulatorProcess(settings));
-  for (const worker of pool.workers.slice(0, warm)) worker.connect({ kind: 'load', modules, coverage });
+  for (const worker of pool.workers.slice(0, warm)) worker.connect({ kind: 'load', modules });
   return {
     width,
     evaluate: (scenario, options = {}) =>

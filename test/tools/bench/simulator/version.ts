@@ -11,7 +11,7 @@ import type { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { prepareExploration } from '../../../../harness/tasks/search/plan.ts';
 import { processorMsOf } from '../../../../harness/platform/process-table.ts';
 import type { Evaluator, EvaluateOptions, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
-import type { WorkerRequest } from '../../../../harness/explore/evaluate/pool-protocol.ts';
+import type { WorkerRequest } from '../../../../harness/explore/evaluate/pool-worker.ts';
 import type { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { TestbedModules } from '../../../../harness/run/testbed.ts';
