@@ -20,9 +20,8 @@ import { RUN_FILES, writeRunJson, discardDisks } from '../store/directory.ts';
 import { openTrace } from '../store/load.ts';
 import { describeUnreadLogs, readNodeLogs } from '../store/node-logs.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
-import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from './checks/check-run.ts';
-import { toStorableResult, unfinishedResult } from './checks/run-checker.ts';
-import { downgradeExpectedErrors } from './checks/expected-errors.ts';
+import { CHECK_LIMIT_MS, checkRun } from './checks/check-run.ts';
+import { toStorableResult } from './checks/run-checker.ts';
 import { addCodeLocations } from './checks/places.ts';
 import { addStatements } from './checks/evidence/statements.ts';
 import { addClientHints } from './checks/evidence/client-hints.ts';
@@ -97,10 +96,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recording.stopped;
   const problems = [...recording.problems, ...log.problems];
-  const judged = buildResults(
-    { ...recording, plan, target, history, logs, checks, stopped, problems },
-    { ...recording, gaps },
-  );
+  const judged = buildResults({ ...recording, plan, target, history, logs, checks, stopped, problems, gaps });
 
   // The disks help to debug a failure, but only take up space after a pass.
   if (judged.valid === true) discardDisks(directory, plan.nodes);
@@ -126,26 +122,18 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
 async function runCheckers(
   { plan, target, targetModule, driver, inThreadCheckers, standardModule, signal }: TestRequest,
   { history, faults, startedMs, watched, misreports, problems }: Recording,
-  nodeLogs: RunRecord['logs'],
+  logs: RunRecord['logs'],
   gaps: readonly Gap[],
 ): Promise<readonly CheckResult[]> {
-  const logs = downgradeExpectedErrors(nodeLogs, faults, problems);
-  const input = { plan, history, logs, faults, startedMs, watched, misreports };
+  const input = { plan, history, logs, faults, startedMs, watched, misreports, problems };
   const isRecordComplete = startedMs !== undefined && gaps.length === 0;
   const quickCheckers = driver?.checkers ?? (isRecordComplete ? inThreadCheckers : undefined);
   if (quickCheckers !== undefined) {
     const run = { ...input, history: history.operations };
     return (await checkInThisThread(run, target, quickCheckers, CHECK_LIMIT_MS)).map(toStorableResult);
   }
-  if (signal.aborted) {
-    const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
-    return [unfinishedResult(ALL_CHECKERS, why, 0)];
-  }
-  const { variant, workload, known, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
-  return checkRun(
-    { ...input, gaps, targetModule, standardModule, variant, workload, known, timeoutMs },
-    signal,
-  );
+  const { variant, workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
+  return checkRun({ ...input, gaps, targetModule, standardModule, variant, workload, timeoutMs }, signal);
 }
 
 /**

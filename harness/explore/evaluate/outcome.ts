@@ -43,7 +43,7 @@ export function toOutcome(
   return {
     ...markKnown(summary, run.plan.known),
     ...(notPassed.length > 0 && { notPassed }),
-    ...(isUnknown && defined({ unknown: summary.unknown ?? explainUnknown(judgement) })),
+    ...(isUnknown && defined({ unknown: summary.unknown ?? judgement.whyNoPass })),
     ...(hasHarnessFailed && { harnessFailed: true }),
     ...defined({ lacks: run.lacks }),
     counts: countOutcomes(run.history),
@@ -54,20 +54,6 @@ export function toOutcome(
     ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
     ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
   };
-}
-
-/** Names a failure of the harness, or else a check without a verdict, or else a gap such as an unconfirmed fault. */
-function explainUnknown({
-  checks,
-  claims,
-  problems: harnessProblems,
-  unknownReasons,
-}: Judgement): string | undefined {
-  if (harnessProblems.length > 0) return harnessProblems[0];
-  const unknownCheck = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
-  if (unknownCheck === undefined) return unknownReasons.at(0);
-  const problem = unknownCheck.problems.at(0);
-  return problem === undefined ? unknownCheck.summary : `${problem.title}: ${unknownCheck.summary}`;
 }
 
 /**

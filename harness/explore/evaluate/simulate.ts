@@ -12,7 +12,6 @@ import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { type Recorder, memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
-import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
@@ -173,9 +172,8 @@ export interface Judgement extends Omit<RunJudgement, 'problems'> {
 
 /** Checks a run as `splitbrain test` does. Each checker gets `timeoutMs`. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
-  const logs = downgradeExpectedErrors(run.logs, run.faults);
   const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
-  const checks = await checkInThisThread({ ...run, logs }, testbed.target, checkers, timeoutMs);
+  const checks = await checkInThisThread(run, testbed.target, checkers, timeoutMs);
   const plan = { ...run.plan, final: run.scenario.final, operations: run.scenario.operations };
   const judgement = judgeRun({ ...run, plan, target: testbed.target, checks });
   return { ...judgement, problems: judgement.problems.map(formatProblem) };

@@ -12,18 +12,15 @@ import { judgeRun } from './verdicts.ts';
 import type { Evidence } from './recorded-run.ts';
 
 /** The facts about a run that its results only pass on. */
-type RunDetails = Pick<
-  RunResults,
-  'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
->;
+type RunDetails = Pick<RunResults, 'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>;
 
 /** Judges the run, and returns the content of its `results.json`. */
-export function buildResults(evidence: Evidence, details: RunDetails): RunResults {
-  const { plan, target, history, faults, caveats } = evidence;
-  const judgement = judgeRun(evidence);
+export function buildResults(run: Evidence & RunDetails): RunResults {
+  const { plan, target, history, faults, caveats, startedMs, watched, misreports, leaders, stopped } = run;
+  const judgement = judgeRun(run);
   const { valid, checks, claims, service, shown } = judgement;
-  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = details;
-  const notes = [...new Set([...(details.notes ?? []), ...judgement.notes])];
+  const { gaps = [], keyPrefix = '' } = run;
+  const notes = [...new Set([...(run.notes ?? []), ...judgement.notes])];
   const hasFailedOnRealNodes = valid === false && plan.runtime !== 'sim';
   // A node program's run on real nodes can be tried again in the simulator, which reports point out.
   const canSimulate = hasFailedOnRealNodes && findKind(target).prefersSimulator === true;
@@ -35,9 +32,8 @@ export function buildResults(evidence: Evidence, details: RunDetails): RunResult
     counts: countOutcomes(withoutFalseSuccesses(history, misreports)),
     service,
     shown,
-    ...defined({ startedMs, watched, misreports, caveats, leaders }),
+    ...defined({ startedMs, watched, misreports, caveats, leaders, stopped }),
     durationNs: history.at(-1)?.time ?? 0,
-    ...defined({ stopped }),
     ...(notes.length > 0 && { notes }),
     ...(gaps.length > 0 && { gaps }),
     ...(keyPrefix !== '' && { keyPrefix }),

@@ -13,6 +13,7 @@ import { describeUnreadLogs } from '../../store/node-logs.ts';
 import type { CheckResult, TestPlan } from '../../store/results.ts';
 import { type Target, listNodesWithoutClients } from '../target/target.ts';
 import { checkUnderClaims } from './early-violations.ts';
+import { downgradeExpectedErrors } from './expected-errors.ts';
 import { checkBeyondKnownFailures } from './known-failures.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import type { RecordedRun } from './recorded-run.ts';
@@ -20,6 +21,7 @@ import { filterApplicable, runChecker } from './run-checker.ts';
 
 interface CheckSettings {
   readonly target: Target;
+  readonly variant?: string | undefined;
   /** Returns the time that a check which begins now is asked to keep to. */
   readonly findTimeoutMs: () => number;
   /** Whether a gap in the history may have swallowed final operations. */
@@ -29,7 +31,6 @@ interface CheckSettings {
 /**
  * Returns the result of every checker that applies, in order.
  *
- * @param run its logs must have passed through `downgradeExpectedErrors`
  * @param timeoutMs the time that each checker is asked to keep to
  */
 export async function checkInThisThread(
@@ -38,20 +39,21 @@ export async function checkInThisThread(
   checkers: readonly Checker[],
   timeoutMs: number,
 ): Promise<CheckResult[]> {
-  const recorded = { ...run, variant: run.plan.variant, known: run.plan.known };
+  const logs = downgradeExpectedErrors(run.logs, run.faults, run.problems);
+  const settings = { target, variant: run.plan.variant, findTimeoutMs: () => timeoutMs };
   const checks: CheckResult[] = [];
-  for (const checker of filterApplicable(checkers, run.history, run.logs, run.watched))
-    checks.push(await applyChecker(checker, recorded, { target, findTimeoutMs: () => timeoutMs }));
+  for (const checker of filterApplicable(checkers, run.history, logs, run.watched))
+    checks.push(await applyChecker(checker, { ...run, logs }, settings));
   return checks;
 }
 
-/** Returns the result of a checker that applies to the run. */
+/** Returns the result of a checker that applies to the run, whose expected errors are downgraded already. */
 export function applyChecker(
   checker: Checker,
   run: RecordedRun,
   settings: CheckSettings,
 ): Promise<CheckResult> {
-  const { target, findTimeoutMs, hasFinalOperations = false } = settings;
+  const { target, variant, findTimeoutMs, hasFinalOperations = false } = settings;
   const { startedMs, watched, misreports, gaps = [] } = run;
   const context = {
     startedMs,
@@ -59,7 +61,7 @@ export function applyChecker(
     misreports,
     isExternal: target.system !== undefined,
     allowedErrors: target.allowedErrors,
-    nodesWithoutClients: listNodesWithoutClients(target, run.variant),
+    nodesWithoutClients: listNodesWithoutClients(target, variant),
   };
   return checkUnderClaims(checker, target.claims, run, async (part) => {
     // Incomplete logs matter only to a checker that reads them.

@@ -3,24 +3,31 @@
  * a verdict: pass, fail or `unknown`. Users write checkers too, so a checker may hang or exhaust its memory. Neither
  * may count as a pass, or take the run's report down.
  *
- * So the checkers work in a thread (check-thread.ts, check-worker.ts) that is ended from outside at the deadline. Every
+ * So the checkers work in a thread (check-worker.ts) that is ended from outside at the deadline. Every
  * unfinished check is then `unknown`. The thread has a process of its own, because V8 aborts the whole process if one
  * large allocation overflows a heap.
  *
  * Usually one thread runs all checkers in order. But a bad checker must not hide the violation that a later checker
  * would find. So when a checker kills its thread or takes long, there is a *handover*: a new thread goes on with the
  * later checkers. The slow checker keeps running in its old thread until the deadline.
+ *
+ * Starting a process costs more than checking a short run. So a process that has finished cleanly is kept, and checks
+ * the next run of the same target. It loads the user's files again for each run, so their variables do not carry over.
  */
 import { serialize } from 'node:v8';
 import type { History } from '../../history/operation.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
-import { releaseMemory } from '../../base/threads/memory.ts';
+import { sum } from '../../base/collections.ts';
+import { moduleBeside } from '../../base/module-url.ts';
+import { MIB, releaseMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import type { CheckResult } from '../../store/results.ts';
 import { TIMED_OUT } from '../../history/time-up.ts';
-import { type CheckMessage, CheckThread } from './check-thread.ts';
+import type { CheckMessage, CheckWork, PackedRequest } from './check-worker.ts';
+import { downgradeExpectedErrors } from './expected-errors.ts';
 import type { RecordedRun } from './recorded-run.ts';
 import { unfinishedResult } from './run-checker.ts';
+import { SpareWorker, type WorkerProcess, startWorkerProcess } from './worker-process.ts';
 
 export interface CheckRequest extends Omit<RecordedRun, 'history'> {
   readonly history: History | PackedHistory;
@@ -28,17 +35,14 @@ export interface CheckRequest extends Omit<RecordedRun, 'history'> {
   readonly targetModule: string;
   /** The name of the workload, whose checkers run. */
   readonly workload: string;
+  readonly variant?: string | undefined;
   /** The URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
   /** The time limit for all checks together. */
   readonly timeoutMs: number;
 }
 
-/** A request as the thread receives it. The history follows as the thread's input, in blocks of these byte sizes. */
-export interface PackedRequest extends Omit<CheckRequest, 'history'> {
-  readonly blockSizes: readonly number[];
-  readonly entryCount: number;
-}
+type CheckProcess = WorkerProcess<CheckWork, CheckMessage>;
 
 /** The default time limit for all checks of a run together. */
 export const CHECK_LIMIT_MS = 120_000;
@@ -50,18 +54,31 @@ const CHECKER_TIME_SHARE = 0.9;
 const HANDOVER_TIME_SHARE = 0.25;
 /** The handover comes no later than this, so that a generous time limit does not delay the later checkers. */
 const HANDOVER_MS_MAX = 30_000;
+/**
+ * A checker that needs a larger heap kills the thread, and its verdict is `unknown`. A larger young generation trades
+ * memory for fewer garbage collections.
+ */
+const PROCESS_OPTIONS = { data: undefined, hasInput: true, heapMib: 4096, youngMib: 24 };
+/**
+ * A history beyond this size always gets a new process. Its check may need much memory, and a process learns only at
+ * its start how much memory the harness has left.
+ */
+const LONG_HISTORY_BYTES = MIB;
+
+const spare = new SpareWorker<CheckProcess>();
 
 /**
  * Returns the result of every checker that applies, in order. Never rejects because of a checker. If `signal` aborts,
  * the unfinished checks are `unknown`.
  */
 export async function checkRun(request: CheckRequest, signal?: AbortSignal): Promise<CheckResult[]> {
+  const interrupted = 'interrupted before the check finished; `splitbrain check` can check what was recorded';
+  if (signal?.aborted === true) return [unfinishedResult(ALL_CHECKERS, interrupted, 0)];
   releaseMemory(request.history);
   const session = new CheckSession(request);
   const { timeoutMs } = request;
   const deadline = setTimeout(session.end, timerMs(timeoutMs), `${TIMED_OUT} after ${timeoutMs / 1000} s`);
-  const interrupt = (): void =>
-    session.end('interrupted before the check finished; `splitbrain check` can check what was recorded');
+  const interrupt = (): void => session.end(interrupted);
   signal?.addEventListener('abort', interrupt);
   const results = await session.checkFrom(0, [ALL_CHECKERS]);
   clearTimeout(deadline);
@@ -71,21 +88,26 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
 
 /** What the threads that check one run have in common. */
 class CheckSession {
-  readonly #request: CheckRequest;
   readonly #serializedRequest: Uint8Array;
   readonly #historyBlocks: readonly Uint8Array[];
+  /** A spare is used only if a new process would have the same target, working directory and environment variables. */
+  readonly #spareKey: string;
+  readonly #timeoutMs: number;
   readonly #beganMs = performance.now();
   readonly #ended = Promise.withResolvers<undefined>();
   #whyEnded: string | undefined;
 
-  constructor(request: CheckRequest) {
-    const { history, ...rest } = request;
+  constructor({ history, problems, ...request }: CheckRequest) {
     const blocks = history instanceof PackedHistory ? history.pack() : pack(history);
     this.#historyBlocks = blocks.map(({ bytes }) => bytes);
-    const blockSizes = this.#historyBlocks.map(({ length }) => length);
-    const packedRequest: PackedRequest = { ...rest, blockSizes, entryCount: history.length };
-    this.#serializedRequest = serialize(packedRequest);
-    this.#request = request;
+    this.#serializedRequest = serialize({
+      ...request,
+      logs: downgradeExpectedErrors(request.logs, request.faults, problems),
+      blockSizes: this.#historyBlocks.map(({ length }) => length),
+      entryCount: history.length,
+    } satisfies PackedRequest);
+    this.#spareKey = JSON.stringify([request.targetModule, process.cwd(), process.env]);
+    this.#timeoutMs = request.timeoutMs;
   }
 
   /** Gives up on all checks that have not finished. */
@@ -101,26 +123,33 @@ class CheckSession {
    */
   async checkFrom(firstCheckerIndex: number, names: readonly string[]): Promise<CheckResult[]> {
     if (names.length === 0 || this.#whyEnded !== undefined) return names.map((name) => this.#giveUp(name));
+    const isShort = sum(this.#historyBlocks.map(({ length }) => length)) <= LONG_HISTORY_BYTES;
+    const usedWorker = spare.take(isShort ? this.#spareKey : undefined);
+    const worker =
+      usedWorker ?? startWorkerProcess(moduleBeside(import.meta.url, './check-worker'), PROCESS_OPTIONS);
     const timeoutMs = this.#remainingMs * CHECKER_TIME_SHARE;
-    const work = { request: this.#serializedRequest, firstCheckerIndex, timeoutMs };
-    const thread = new CheckThread(this.#request.targetModule, work, this.#historyBlocks);
+    worker.post({ request: this.#serializedRequest, firstCheckerIndex, timeoutMs });
+    for (const bytes of this.#historyBlocks) worker.write(bytes);
     const receive = (): Promise<CheckMessage | undefined> =>
-      Promise.race([thread.receive(), this.#ended.promise]);
+      Promise.race([worker.receive(), this.#ended.promise]);
 
     const plan = await receive();
     if (plan?.kind !== 'plan') {
-      // The thread is not replaced, because the next thread would fail in the same way.
-      thread.release();
+      void worker.end();
+      // Some files cannot be loaded twice, such as one that registers a model with a package.
+      if (usedWorker !== undefined) return this.checkFrom(firstCheckerIndex, names);
+      // A new process is not replaced, because the next one would fail in the same way.
       return names.map((name) => this.#giveUp(name, plan));
     }
     const results: CheckResult[] = [];
     let handover: Promise<CheckResult[]> | undefined;
+    let message: CheckMessage | undefined;
     for (const [offset, name] of plan.checkers.entries()) {
       const handOver = (): void => {
         handover ??= this.checkFrom(firstCheckerIndex + offset + 1, plan.checkers.slice(offset + 1));
       };
       const timer = setTimeout(handOver, Math.min(HANDOVER_MS_MAX, this.#remainingMs * HANDOVER_TIME_SHARE));
-      const message = await receive();
+      message = await receive();
       clearTimeout(timer);
       if (message?.kind !== 'result') {
         results.push(this.#giveUp(name, message));
@@ -128,13 +157,14 @@ class CheckSession {
       } else if (message.result !== undefined) results.push(message.result);
       if (handover !== undefined) break;
     }
-    thread.release();
+    if (message?.kind === 'result' && message.isReusable) spare.keep(worker, this.#spareKey);
+    else void worker.end();
     return [...results, ...((await handover) ?? [])];
   }
 
   /** At least 1, so that a thread which starts at the deadline still gets a valid time limit. */
   get #remainingMs(): number {
-    return Math.max(1, this.#request.timeoutMs - (performance.now() - this.#beganMs));
+    return Math.max(1, this.#timeoutMs - (performance.now() - this.#beganMs));
   }
 
   /** The `unknown` result of a checker whose thread has crashed, or that has not finished when the session ends. */

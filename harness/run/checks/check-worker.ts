@@ -1,7 +1,6 @@
 /**
  * The entry point of the thread in which a run's checkers work, so that a checker which hangs or runs out of memory can
- * be ended from outside. check-run.ts decides what to check, and check-thread.ts starts the thread and defines its
- * messages.
+ * be ended from outside. check-run.ts starts the thread, and decides what to check.
  *
  * For each run, the thread reads the history from its input, loads the target and the checkers by their URLs, and runs
  * one checker after another. Then it waits for the next run, until it is ended.
@@ -14,8 +13,34 @@ import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { NEVER_SETTLES, exitNow } from '../../base/threads/exit-guard.ts';
 import { MIB } from '../../base/threads/memory.ts';
 import { insideThread, readInput } from '../../base/threads/thread.ts';
-import type { PackedRequest } from './check-run.ts';
-import type { CheckMessage, CheckWork } from './check-thread.ts';
+import type { CheckResult } from '../../store/results.ts';
+import type { CheckRequest } from './check-run.ts';
+import type { Crash } from './worker-process.ts';
+
+/** The message that tells the thread to check a run. */
+export interface CheckWork {
+  /** The serialized PackedRequest. The process around the thread passes it on without decoding it. */
+  readonly request: Uint8Array;
+  /** The thread skips the checkers before this index, because another thread has begun them. */
+  readonly firstCheckerIndex: number;
+  readonly timeoutMs: number;
+}
+
+/** The history follows the request as the thread's input, in blocks of these byte sizes. */
+export interface PackedRequest extends Omit<CheckRequest, 'history'> {
+  readonly blockSizes: readonly number[];
+  readonly entryCount: number;
+}
+
+/**
+ * The thread first sends `plan` with the names of its checkers, and then a `result` for each of them, which is
+ * undefined if the checker does not apply. Each result is sent at once, so that it is not lost at the deadline.
+ * `isReusable` says that this was the last checker, and that the thread can take another run.
+ */
+export type CheckMessage =
+  | { readonly kind: 'plan'; readonly checkers: readonly string[] }
+  | { readonly kind: 'result'; readonly result: CheckResult | undefined; readonly isReusable: boolean }
+  | Crash;
 
 /** A process that has grown beyond this size is not reused, because it would hold that memory while it is idle. */
 const REUSABLE_BYTES_MAX = 384 * MIB;
@@ -42,12 +67,8 @@ for (;;) {
   startupMs = 0;
 }
 
-async function runAllCheckers({
-  request: serialized,
-  firstCheckerIndex,
-  timeoutMs,
-}: CheckWork): Promise<void> {
-  const { blockSizes, entryCount, ...request } = deserialize(serialized) as PackedRequest;
+async function runAllCheckers({ firstCheckerIndex, timeoutMs, ...work }: CheckWork): Promise<void> {
+  const { blockSizes, entryCount, ...request } = deserialize(work.request) as PackedRequest;
   const history = unpack(readBlocks(blockSizes), entryCount);
   const deadlineMs = performance.now() + timeoutMs;
   const target = await loadTarget(request.targetModule);
@@ -63,6 +84,7 @@ async function runAllCheckers({
   process.on('beforeExit', reportUnsettledPromise);
   const settings = {
     target,
+    variant: request.variant,
     findTimeoutMs: () => Math.max(1, deadlineMs - performance.now()),
     hasFinalOperations: workload.finalGenerator !== undefined,
   };

@@ -21,7 +21,7 @@ const ANY_ERROR = '';
  */
 export function downgradeExpectedErrors(
   logs: CheckContext['logs'],
-  faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[],
+  faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[] = [],
   harnessProblems: readonly { readonly explanation: string }[] = [],
 ): CheckContext['logs'] {
   const wasDiskFull = harnessProblems.some(({ explanation }) => tellsOfFullDisk(explanation));

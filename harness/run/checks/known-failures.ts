@@ -31,7 +31,7 @@ const RECHECK_TIME_SHARE = 0.25;
  */
 export async function checkBeyondKnownFailures(
   checker: Checker,
-  { history, faults = [], known = [] }: RecordedRun,
+  { history, faults = [], plan }: RecordedRun,
   timeoutMs: number,
   check: (history: History) => Promise<CheckResult>,
 ): Promise<CheckResult> {
@@ -41,7 +41,7 @@ export async function checkBeyondKnownFailures(
   const reads = new BlamedReads(history, faults);
   const faultKinds = confirmedKinds(faults);
   const isKnown = (problem: Problem): boolean =>
-    isKnownFailure(known, failureName(checker.name, problem), faultKinds);
+    isKnownFailure(plan?.known ?? [], failureName(checker.name, problem), faultKinds);
 
   const firstProblems = result.problems.map((problem) => reads.markIfAfterCrash(problem));
   let latestProblems = firstProblems;

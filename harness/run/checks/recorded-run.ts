@@ -13,10 +13,8 @@ export interface RecordedRun extends Pick<CheckContext, 'logs' | 'startedMs' | '
   /** With the plan, a violation counts if it precedes the faults that a claim does not cover (early-violations.ts). */
   readonly plan?: TestPlan;
   readonly faults?: readonly FaultRecord[];
-  /** The name of the target's variant, if any. */
-  readonly variant?: string | undefined;
-  /** The names of the failures that the user has listed as known (known-failures.ts). */
-  readonly known?: readonly string[] | undefined;
+  /** Failures of the harness, which may explain errors in the logs (expected-errors.ts). */
+  readonly problems?: readonly Problem[];
   /** The parts of the record that are incomplete. A verdict that may be due to a gap becomes `unknown`. */
   readonly gaps?: readonly Gap[];
 }

@@ -36,6 +36,7 @@ import {
   type Service,
   type Shown,
   decides,
+  formatProblem,
 } from '../../store/results.ts';
 import { type ServiceJudgement, judgeService } from './service.ts';
 import {
@@ -61,6 +62,8 @@ export interface Judgement {
   readonly problems: readonly Problem[];
   /** Reasons why the run does not pass although no check failed: one clause each, without a full stop. */
   readonly unknownReasons: readonly string[];
+  /** The most telling reason why the run cannot pass, of all kinds. Undefined if there is none. */
+  readonly whyNoPass: string | undefined;
   /** What a reader must know to trust the verdict (notes.ts). */
   readonly notes: readonly string[];
   /** How well the system has served its clients. */
@@ -101,8 +104,12 @@ export function judgeRun(recorded: Evidence): Judgement {
     explainNoWrite(evidence),
   ].filter((reason) => reason !== undefined);
   const decidingChecks = checks.filter((check) => decides(check.checker, claims));
-  const unknownCheck = decidingChecks.find(({ valid }) => valid === 'unknown');
-  const whyNoPass = problems.at(0)?.title ?? unknownCheck?.summary ?? unknownReasons.at(0);
+  const unknownChecks = decidingChecks.filter(({ valid }) => valid === 'unknown');
+  const whyNoPass = [
+    ...problems.map(formatProblem),
+    ...unknownChecks.map(describeCheck),
+    ...unknownReasons,
+  ].at(0);
   // A failed check outranks all reasons for `unknown`.
   const verdictUnlessFailed = whyNoPass === undefined ? true : 'unknown';
   const valid = worst([...decidingChecks.map((check) => check.valid), verdictUnlessFailed]);
@@ -130,10 +137,15 @@ export function judgeRun(recorded: Evidence): Judgement {
     claims,
     problems,
     unknownReasons,
+    whyNoPass,
     notes,
     service,
     shown,
   };
+}
+
+function describeCheck({ problems, summary }: CheckResult): string {
+  return problems.length === 0 ? summary : `${problems[0].title}: ${summary}`;
 }
 
 /** A search for races has no clients, and so neither claims nor service to judge. */

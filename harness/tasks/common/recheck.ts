@@ -10,7 +10,6 @@ import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';
-import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
 import { addStatements } from '../../run/checks/evidence/statements.ts';
 import { addTimeoutAdvice } from '../../history/time-up.ts';
@@ -71,12 +70,10 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   say?.(`checking the ${history.length} history entries that were recorded`);
   try {
     const evidence = await gatherEvidence(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
+    const checks = addTimeoutAdvice(evidence.checks, plan.invocation?.name);
     const checked = {
       ...run,
-      results: buildResults(
-        { ...evidence, plan, checks: addTimeoutAdvice(evidence.checks, plan.invocation?.name) },
-        run.results,
-      ),
+      results: buildResults({ ...run.results, ...evidence, checks }),
       complete: true,
     };
     const trouble = saveWarnings(await saveRun(directory, checked, []));
@@ -94,37 +91,26 @@ function addNote(run: LoadedRun, note: string): LoadedRun {
 
 async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
   const { plan, history, logs } = run;
-  const {
-    faults,
-    stopped,
-    startedMs,
-    watched,
-    misreports,
-    caveats,
-    harnessProblems: problems,
-    gaps = [],
-  } = run.results;
+  const { faults, stopped, startedMs, watched, misreports, caveats, gaps = [] } = run.results;
+  const problems = run.results.harnessProblems;
   const targetModule = withParam(resolveTargetModule(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
-  const explained = downgradeExpectedErrors(logs, faults, problems);
-  const recorded = { history, logs: explained, faults, startedMs, watched, misreports };
+  const recorded = { plan, history, logs, faults, startedMs, watched, misreports, problems };
   const { checkers } = findRunKind(plan).createDriver();
   const found =
     checkers === undefined
       ? await checkRun({
           ...recorded,
           ...stockTestbed(target, targetModule).modules,
-          plan,
           variant: plan.variant,
           workload: findWorkload(target, plan.workload).name,
-          known: plan.known,
           gaps: describeUnreadLogs(logs) === undefined ? gaps : [...gaps, 'logs'],
           timeoutMs,
         })
-      : await checkInThisThread({ ...recorded, plan }, target, checkers, timeoutMs);
+      : await checkInThisThread(recorded, target, checkers, timeoutMs);
   const placed = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
-  const checks = await addStatements(placed, run.directory, { history, startedMs });
-  return { plan, target, history, logs, checks, faults, stopped, problems, misreports, caveats };
+  const checks = await addStatements(placed, run.directory, recorded);
+  return { ...recorded, target, checks, stopped, caveats };
 }
 
 /** A failed check if a simulated node crashed or blocked the harness's process. The history cannot show that. */
