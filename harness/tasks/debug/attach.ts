@@ -1,13 +1,12 @@
 /** Opens the inspector of Node.js to a person's debugger, and runs a scenario under it. */
 import inspector from 'node:inspector';
 import { UsageError } from '../../base/errors.ts';
-import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
+import type { SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
-import { supervised, type Supervisor } from '../../simulator/guard/supervisor.ts';
 import type { Stop } from './first-line.ts';
-import { replayTimeouts, type Rehearsal } from './rehearsal.ts';
+import { revisitTurns, type Rehearsal } from './rehearsal.ts';
 
 /** A client of the inspector can run any code, so it listens only here. */
 const HOST = '127.0.0.1';
@@ -36,29 +35,23 @@ export async function runAttached(
 ): Promise<{ readonly run: SimulatedRun; readonly isReached: boolean }> {
   const session = new inspector.Session();
   let isReached = false;
-  let number = 0;
   // V8 stays paused while any session could resume it. This one leaves, so that detaching lets the run go on.
   session.on('Debugger.paused', ({ params: { hitBreakpoints = [] } }) => {
     if (hitBreakpoints.length === 0) return;
     isReached = true;
     session.post('Debugger.disable');
   });
-  const stopping: Supervisor = {
-    isInteractive: true,
-    call: replayTimeouts(timeouts),
-    turn({ world }, _cause, begin) {
-      if (number++ === stop?.turn.number) {
-        session.connect();
-        session.post('Debugger.enable');
-        session.post('Debugger.setBreakpoint', { location: stop.location });
-        world.whenSettled(() => session.disconnect());
-      }
-      return begin();
-    },
-  };
   waitForDebugger(port);
   try {
-    const run = await withoutEventLimit(() => supervised(stopping, () => simulate(scenario, testbed)));
+    const turns = stop === undefined ? [] : [stop.turn];
+    const run = await withoutEventLimit(() =>
+      revisitTurns({ scenario, testbed, timeouts, turns, isInteractive: true }, (_turn, world) => {
+        session.connect();
+        session.post('Debugger.enable');
+        session.post('Debugger.setBreakpoint', { location: stop?.location });
+        world.whenSettled(() => session.disconnect());
+      }),
+    );
     return { run, isReached };
   } finally {
     // Otherwise Node.js would not exit before the debugger detaches.

@@ -10,10 +10,8 @@ import { HarnessError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { sourceOf, type StackFrame } from '../../base/stack.ts';
 import { startThread } from '../../base/threads/thread.ts';
-import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { supervised, type Supervisor } from '../../simulator/guard/supervisor.ts';
-import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
+import { revisitTurns, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
 import type { FirstFrame, StepPlan } from './stepper-main.ts';
 
@@ -32,32 +30,22 @@ export async function findFirstLine(
 ): Promise<Stop | undefined> {
   const inTurn = sharedFlag();
   const found = sharedFlag();
-  const over = new AbortController();
-  let number = 0;
-  let passed = 0;
-  let turn = turns[0];
-  const stepping: Supervisor = {
-    isInteractive: false,
-    call: replayTimeouts(timeouts),
-    turn({ world }, _cause, begin) {
-      if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
-      passed++;
+  const isBuiltIn = testbed.target.nodeModule?.startsWith(TARGETS) === true;
+  let [turn] = turns;
+  let hasPassedAll = false;
+  const frame = await withStepper({ inTurn, found, targets: TARGETS, isBuiltIn }, () =>
+    revisitTurns({ scenario: run.scenario, testbed, timeouts, turns }, (visited, world, endRun) => {
+      hasPassedAll = visited === turns.at(-1);
       // One event can end several disk operations. The stepping covers all of them.
-      if (Atomics.load(inTurn, 0) === 1) return begin();
-      turn = turns[passed - 1];
+      if (Atomics.load(inTurn, 0) === 1) return;
+      turn = visited;
       world.whenSettled(() => {
         Atomics.store(inTurn, 0, 0);
-        if (passed === turns.length || Atomics.load(found, 0) === 1) over.abort();
+        if (hasPassedAll || Atomics.load(found, 0) === 1) endRun();
       });
       Atomics.store(inTurn, 0, 1);
       runInThisContext('debugger', { filename: '' });
-      return begin();
-    },
-  };
-  const isBuiltIn = testbed.target.nodeModule?.startsWith(TARGETS) === true;
-  const plan = { inTurn, found, targets: TARGETS, isBuiltIn };
-  const frame = await withStepper(plan, () =>
-    supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
+    }),
   );
   return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
 }

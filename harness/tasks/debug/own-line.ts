@@ -7,13 +7,11 @@ import { Session, type Debugger, type Profiler } from 'node:inspector';
 import { findSourceMap } from 'node:module';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { isOfPackage, pathOf, sourceOf } from '../../base/stack.ts';
-import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { runForNobody } from '../../simulator/guard/blame.ts';
-import { supervised, type Supervisor } from '../../simulator/guard/supervisor.ts';
 import type { Stop } from './first-line.ts';
 import type { Choice } from './points.ts';
-import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
+import { revisitTurns, type Rehearsal, type Turn } from './rehearsal.ts';
 
 /** The global function that the conditions call. */
 const NOTE = '$splitbrainPassed';
@@ -83,8 +81,6 @@ async function inspectTurns(
   testbed: Testbed,
   begin: (turn: Turn, post: Post) => () => boolean,
 ): Promise<void> {
-  const chosen = new Map(turns.map((turn) => [turn.number, turn]));
-  const over = new AbortController();
   const session = new Session();
   // A session within the thread answers before `post` returns.
   const post: Post = (method, parameters) => {
@@ -92,28 +88,17 @@ async function inspectTurns(
     session.post(method, parameters, (_error, result) => (answer = result));
     return answer;
   };
-  let number = 0;
-  const inspecting: Supervisor = {
-    isInteractive: false,
-    call: replayTimeouts(timeouts),
-    turn({ world }, _cause, perform) {
-      const turn = chosen.get(number++);
-      if (turn === undefined || over.signal.aborted) return perform();
-      runForNobody(() => {
-        const end = begin(turn, post);
-        world.whenSettled(() => {
-          if (end() || turn === turns.at(-1)) over.abort();
-        });
-      });
-      return perform();
-    },
-  };
   session.connect();
   post('Profiler.enable');
   post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
-  await supervised(inspecting, () => simulate(run.scenario, testbed, { signal: over.signal })).finally(() =>
-    session.disconnect(),
-  );
+  await revisitTurns({ scenario: run.scenario, testbed, timeouts, turns }, (turn, world, endRun) =>
+    runForNobody(() => {
+      const end = begin(turn, post);
+      world.whenSettled(() => {
+        if (end() || turn === turns.at(-1)) endRun();
+      });
+    }),
+  ).finally(() => session.disconnect());
 }
 
 /** The statements of the script's functions that were called. */

@@ -141,10 +141,37 @@ function traceLineage(_scenario: Scenario, testbed: Testbed): Tracer {
   };
 }
 
-/** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
-export function replayTimeouts(timeouts: Rehearsal['timeouts']): Supervisor['call'] {
-  let calls = 0;
-  return (_deadlineMs, run) => timeouts[calls++] ?? run(Infinity);
+interface Revisit {
+  readonly scenario: Scenario;
+  readonly testbed: Testbed;
+  readonly timeouts: Rehearsal['timeouts'];
+  readonly turns: readonly Turn[];
+  /** Whether a person's debugger is attached. */
+  readonly isInteractive?: boolean;
+}
+
+/**
+ * Repeats a rehearsed run without deadlines, and calls `visit` just before each of the chosen turns. A call of a
+ * function that timed out in the rehearsal does so at once. `endRun` skips the rest of the run.
+ */
+export function revisitTurns(
+  { scenario, testbed, timeouts, turns, isInteractive = false }: Revisit,
+  visit: (turn: Turn, world: Parameters<Supervisor['turn']>[0]['world'], endRun: () => void) => void,
+): Promise<SimulatedRun> {
+  const chosen = new Map(turns.map((turn) => [turn.number, turn]));
+  const over = new AbortController();
+  let turnCount = 0;
+  let callCount = 0;
+  const visiting: Supervisor = {
+    isInteractive,
+    call: (_deadlineMs, run) => timeouts[callCount++] ?? run(Infinity),
+    turn({ world }, _cause, run) {
+      const turn = chosen.get(turnCount++);
+      if (turn !== undefined && !over.signal.aborted) visit(turn, world, () => over.abort());
+      return run();
+    },
+  };
+  return supervised(visiting, () => simulate(scenario, testbed, { signal: over.signal }));
 }
 
 function describeCause(cause: Exclude<TurnCause, { readonly what: 'answer' }>): string {
