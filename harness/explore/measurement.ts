@@ -11,7 +11,7 @@ import { parseSettings } from '../simulator/options.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
 import { availabilityOf, type ClientAvailability, type Phases } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';
-import { listRequestedFaults } from '../history/faults.ts';
+import { type FaultSpan, listRequestedFaults } from '../history/faults.ts';
 import type { NodeId } from '../node/program.ts';
 import { lacksSuccess } from '../run/checks/claims.ts';
 import type { ClaimResult, FaultRecord } from '../store/results.ts';
@@ -83,12 +83,13 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
   // A control run has no fault, and so neither a family nor a record.
   const family = scenario.faults.at(0)?.plan.family;
   const record = faults.find((fault) => fault.family === family);
-  const clients = availabilityOf(history, concurrency, findActualPhases(history, family)).map((client) => {
+  const span = listRequestedFaults(history).find((fault) => fault.family === family);
+  const clients = availabilityOf(history, concurrency, findActualPhases(span)).map((client) => {
     const homeNode = nodes[client.thread % nodes.length];
     const side = findSide(homeNode, record);
     return side === undefined ? client : { ...client, side };
   });
-  const skipped = family === undefined ? undefined : explainSkippedFault(history, family, record);
+  const skipped = family === undefined ? undefined : explainSkippedFault(span, record);
   return {
     // `why` says why a claim was not tested. If it needs another workload or fault, it does not belong in this result.
     claims: claims.filter((claim) => claim.why === undefined || lacksSuccess(claim)),
@@ -103,17 +104,11 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
 
 /**
  * The phases as they happened, in nanoseconds. A fault may begin or end late, since the nemesis also probes it. A
- * control run, which has no `family`, keeps the planned times.
+ * control run, which has no fault, keeps the planned times.
  */
-function findActualPhases(history: History, family: string | undefined): Phases {
-  const findTimeNs = (action: 'start' | 'stop', plannedMs: number): number => {
-    const plannedNs = plannedMs * NANOS_PER_MS;
-    if (family === undefined) return plannedNs;
-    const entry = history.find(({ process, f }) => process === 'nemesis' && f === `${action}-${family}`);
-    return entry?.time ?? plannedNs;
-  };
-  const injectedNs = findTimeNs('start', INJECT_AT_MS);
-  const healedNs = findTimeNs('stop', HEAL_AT_MS);
+function findActualPhases(span: FaultSpan | undefined): Phases {
+  const injectedNs = span?.start ?? INJECT_AT_MS * NANOS_PER_MS;
+  const healedNs = span === undefined || span.stop === Infinity ? HEAL_AT_MS * NANOS_PER_MS : span.stop;
   return {
     quiet: [MEASUREMENT_PHASES.startMs * NANOS_PER_MS, injectedNs],
     fault: [injectedNs, healedNs],
@@ -134,11 +129,9 @@ function findSide(node: NodeId, record: FaultRecord | undefined): Side | undefin
  * The record calls the second case `masked`. Undefined for any other injected fault, even if no probe confirmed it.
  */
 function explainSkippedFault(
-  history: History,
-  family: string,
+  span: FaultSpan | undefined,
   record: FaultRecord | undefined,
 ): string | undefined {
   if (record !== undefined) return record.masked === true ? record.evidence : undefined;
-  const requested = listRequestedFaults(history).findLast((fault) => fault.family === family);
-  return requested?.whySkipped ?? 'the fault was never injected';
+  return span?.whySkipped ?? 'the fault was never injected';
 }

@@ -4,8 +4,9 @@
  * marks the beginning and the end of the phase with the two entries defined here, and the operations between them are
  * the proof. The engine writes these entries and the checker reads them, so neither depends on the other.
  */
-import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
-import { pairCalls, type Call, type History, type Operation } from './operation.ts';
+import type { Json } from '../base/json.ts';
+import { pairCalls, type Call, type History } from './operation.ts';
+import { type Marked, isMark } from './recovery.ts';
 
 /** Name of the checker that decides this property, and of the fault that tests it. */
 export const PROGRESS = 'progress';
@@ -46,28 +47,16 @@ export interface ProgressPhase {
 
 /** The progress phase of this history, if it has one. */
 export function findProgress(history: History): ProgressPhase | undefined {
-  const opening = history.find((entry) => started(entry) !== undefined);
-  const start = opening && started(opening);
-  if (opening === undefined || start === undefined) return undefined;
+  const opening = history.find((entry): entry is Marked<ProgressStart> =>
+    isMark(entry, PROGRESS_START, 'alone'),
+  );
+  if (opening === undefined) return undefined;
   const rest = history.slice(history.indexOf(opening));
-  const end = rest.findIndex((entry) => stopped(entry) !== undefined);
-  const phase = end === -1 ? rest : rest.slice(0, end + 1);
-  const closing = phase[phase.length - 1];
-  const stop = stopped(closing);
-  return { start, ...(stop && { stop }), calls: pairCalls(phase), window: [opening.time, closing.time] };
-}
-
-function started({ process, f, value }: Operation): ProgressStart | undefined {
-  if (process !== 'nemesis' || f !== PROGRESS_START || !isJsonObject(value)) return undefined;
-  const { alone, away, limitMs } = value;
-  return Array.isArray(alone) && Array.isArray(away) && typeof limitMs === 'number'
-    ? (value as ProgressStart)
-    : undefined;
-}
-
-/** At the end of an interrupted run, the nemesis heals with an entry of the same name, but without nodes. */
-function stopped({ process, f, value }: Operation): ProgressStop | undefined {
-  if (process !== 'nemesis' || f !== PROGRESS_STOP || !isJsonObject(value)) return undefined;
-  const { confirmed, nodes } = value as JsonObject;
-  return typeof confirmed === 'boolean' && isJsonObject(nodes) ? (value as ProgressStop) : undefined;
+  // At the end of an interrupted run, the nemesis heals with an entry of the same name, but without `confirmed`.
+  const closing = rest.find((entry): entry is Marked<ProgressStop> =>
+    isMark(entry, PROGRESS_STOP, 'confirmed'),
+  );
+  const phase = closing === undefined ? rest : rest.slice(0, rest.indexOf(closing) + 1);
+  const window = [opening.time, phase[phase.length - 1].time] as const;
+  return { start: opening.value, ...(closing && { stop: closing.value }), calls: pairCalls(phase), window };
 }
