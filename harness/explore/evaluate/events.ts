@@ -19,7 +19,6 @@ import type { SimEvent } from '../../simulator/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import { type SimJournal, EVENT, TURN } from '../../simulator/world.ts';
 import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
-import type { StopLog } from './stop-log.ts';
 
 export interface HandledEvent extends Omit<NodeEvent, 'code'> {
   /** The numbers of the turns in which the node worked on this event, in order. */
@@ -60,7 +59,11 @@ export abstract class EventLog implements SimObserver, SimJournal {
   /** The simulator adds an application's statements to this list. */
   readonly statements: SavedStatement[] = [];
   /** The deaths and pauses of nodes. */
-  abstract readonly stops: StopLog;
+  readonly stops: Entry<'life'>[] = [];
+  /** The messages and responses that nodes have sent, each with a description such as `vote to n2`. */
+  readonly outputs: { readonly time: number; readonly node: string; readonly description: string }[] = [];
+  /** Whether a node's first output after a restart tells the user anything. */
+  abstract readonly describesRestarts: boolean;
   protected readonly messagesById = new Map<number, SentMessage>();
   protected currentTurn = 0;
   /** The turn that scheduled the current turn. */
@@ -107,7 +110,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
       }
       case 'reply':
         if (entry.kind !== 'answer' || isProbe({ content: entry })) break;
-        this.stops.addOutput({ time, node: entry.node, description: `response to ${entry.path}` });
+        this.outputs.push({ time, node: entry.node, description: `response to ${entry.path}` });
         break;
       case 'timer':
         this.beginEvent({ time, node: entry.node, what: 'timer' });
@@ -117,7 +120,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
         if (entry.action !== 'damage') this.addCurrentTurnTo(this.byTurn.get(this.#parentTurn));
         break;
       case 'life':
-        if (entry.change === 'down' || entry.change === 'pause') this.stops.addStop(entry);
+        if (entry.change === 'down' || entry.change === 'pause') this.stops.push(entry);
         break;
       case 'state':
       case 'drop':
@@ -144,7 +147,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
     const name = typeOf(message);
     const cause = this.byTurn.get(this.currentTurn);
     if (!this.isRoutine({ what: 'message', name }))
-      this.stops.addOutput({ time, node, description: `${name} to ${to}` });
+      this.outputs.push({ time, node, description: `${name} to ${to}` });
     this.messagesById.set(id, { name, cause, ...this.describeMessage(entry, cause) });
   }
 

@@ -10,7 +10,6 @@ import type { SimEntry } from '../../simulator/observer.ts';
 import { EVENT } from '../../simulator/world.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { type Entry, type HandledEvent, type SentMessage, EventLog, isUserCode } from './events.ts';
-import { StopLog } from './stop-log.ts';
 
 /** The types of the messages that only open or close a connection of an external system. */
 const CONNECTION_MESSAGES: readonly string[] = ['connect', 'login', 'close'];
@@ -22,7 +21,7 @@ export interface EventLogOptions {
 
 export class ExternalEventLog extends EventLog {
   /** After a restart, an instance first sends its driver's greeting, which tells the user nothing. */
-  readonly stops = new StopLog({ describesRestarts: false });
+  readonly describesRestarts = false;
   readonly #readsStacks: boolean;
 
   constructor({ readsStacks }: EventLogOptions) {

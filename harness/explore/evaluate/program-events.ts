@@ -17,7 +17,6 @@ import {
   EventLog,
   toShortJson,
 } from './events.ts';
-import { StopLog } from './stop-log.ts';
 
 /** Reports quote statuses. This limit keeps a large status from filling the page. */
 const STATUS_FIELDS_MAX = 30;
@@ -34,7 +33,7 @@ interface StatusChange {
 }
 
 export class ProgramEventLog extends EventLog {
-  readonly stops = new StopLog({ describesRestarts: true });
+  readonly describesRestarts = true;
   readonly #latestInputByNode = new Map<string, HandledEvent>();
   readonly #statusChanges: StatusChange[] = [];
 

@@ -23,7 +23,7 @@ import {
   findDecidingCheck,
 } from '../../store/results.ts';
 import { findDiagnostics } from './diagnostics.ts';
-import type { EventLog } from './events.ts';
+import type { Entry, EventLog } from './events.ts';
 import type { WrongRead } from './future.ts';
 import type { Judgement, SimulatedRun } from './simulate.ts';
 
@@ -135,7 +135,7 @@ function withActualStart(fault: FaultRecord, { startedNs }: SimulatedRun, log: E
   const { family, nodes, start, effect, confirmed } = fault;
   const hasStoppedNode = effect?.stops === true && confirmed;
   if (family !== 'steps' || !hasStoppedNode) return fault;
-  const stop = log.stops.findStop(nodes[0], startedNs + start);
+  const stop = log.stops.find(({ node, time }) => node === nodes[0] && time >= startedNs + start);
   return stop === undefined ? fault : { ...fault, start: stop.time - startedNs };
 }
 
@@ -146,9 +146,18 @@ function describeInterruption(
   log: EventLog,
 ): { between?: [string, string]; lost?: string[] } {
   if (effect?.stops !== true) return {};
-  const between =
-    nodes.length === 1 ? log.stops.findOutputsAroundStop(nodes[0], startedNs + start) : undefined;
-  const lost =
-    effect.by === 'pause' ? [] : log.stops.listLostWrites(nodes, startedNs + start, startedNs + end);
+  const stops = log.stops.filter(({ node, time }) => nodes.includes(node) && time >= startedNs + start);
+  const between = nodes.length === 1 && stops.length > 0 ? findOutputsAround(stops[0], log) : undefined;
+  const deaths = effect.by === 'pause' ? [] : stops.filter(({ time }) => time <= startedNs + end);
+  const lost = [...new Set(deaths.flatMap((death) => death.lost ?? []))];
   return { ...defined({ between }), ...(lost.length > 0 && { lost }) };
+}
+
+/** The node's last output before its stop, and its first output after it. Undefined if either is missing. */
+function findOutputsAround(stop: Entry<'life'>, log: EventLog): [string, string] | undefined {
+  if (stop.change === 'down' && !log.describesRestarts) return undefined;
+  const outputs = log.outputs.filter(({ node }) => node === stop.node);
+  const before = outputs.findLast(({ time }) => time <= stop.time);
+  const after = outputs.find(({ time }) => time > stop.time);
+  return before && after && [before.description, after.description];
 }
