@@ -5,15 +5,14 @@
  *
  * No further run begins once the runs or the time budget are used up, or once the search is *stopped*: by a failure
  * (unless it is told to keep going), by a bug in the target's client, or by a harness that cannot make any run. Runs in
- * progress are still awaited and counted, with two exceptions: see `#canEndEarly` and `#isLostToBudget`.
+ * progress are still awaited and counted, with two exceptions: see `#canEndEarly` and `#makeRun`.
  */
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { type Evaluator, type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate/evaluate.ts';
 import { type Exploration, ExplorationTally, type FailurePolicy } from './exploration.ts';
-import type { Triage } from './findings/triage.ts';
-import { type RunLimit, findRunLimit } from './run-limit.ts';
+import type { Rerun, Triage } from './findings/triage.ts';
 
 export interface ExploreRequest extends FailurePolicy {
   /** Returns the scenario for a seed. */
@@ -42,16 +41,25 @@ export interface ExploreRequest extends FailurePolicy {
 const OBSERVE_EVERY_RUNS = 16;
 /** By default, the search gives up if the harness has failed in this many runs from the start. */
 const HARNESS_FAILURES_TO_GIVE_UP = 10;
+/** A simulated run may take this share of the budget, but at least `minMs`, so that a stuck run leaves time for more. */
+const SHARE_OF_RUN = { ofBudget: 1 / 3, minMs: 30_000 };
+/** How long a simulated run may outlast the budget. */
+const GRACE_MS = 5000;
+/** The first runs get at least this long, however small the budget is, because they also load the target. */
+const FIRST_RUN_MS_MIN = 15_000;
 
 /** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
 export const HARNESS_FAILURE_OUTCOME = { ...NO_MEASUREMENTS, valid: 'unknown', harnessFailed: true } as const;
 
-interface StartedRun {
-  /** Undefined without a budget, and on real clusters, where the evaluator limits the runs. */
-  readonly limit: RunLimit | undefined;
-  readonly seed: number;
-  readonly scenario: Scenario;
-  readonly startedAtMs: number;
+/**
+ * A run in which the harness fails gets no verdict, so that the other runs go on. Rejects only with an error that would
+ * hit every other run as well, or after an interruption.
+ */
+export function unknownIfHarnessFails(outcome: Promise<Outcome>, signal?: AbortSignal): Promise<Outcome> {
+  return outcome.catch((error: unknown) => {
+    if (error instanceof UsageError || signal?.aborted === true) throw error;
+    return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
+  });
 }
 
 export class Explorer {
@@ -100,20 +108,13 @@ export class Explorer {
   /** Makes one run after another. Several of these loops go on concurrently. */
   async #work(): Promise<void> {
     const { signal, triage } = this.#request;
-    while (this.#mayStartRun()) {
-      const isObserved = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
-      const run = this.#startRun();
-      try {
-        const outcome = await this.#evaluate(run.scenario, run.limit, isObserved);
-        if (this.#canEndEarly() || this.#isLostToBudget(run, outcome)) return;
-        this.#countRun(run, outcome);
-        if (this.#canEndEarly()) this.#earlyEnd.resolve(undefined);
+    try {
+      while (this.#mayStartRun() && (await this.#makeRun()))
         if (triage !== undefined && this.#isSimulated) await this.#makeReruns(triage);
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#isStopped = true;
-        throw error;
-      }
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#isStopped = true;
+      throw error;
     }
   }
 
@@ -126,43 +127,52 @@ export class Explorer {
     return this.#startedRuns === 0 || fitsBudget(draw(String(this.#nextSeed)));
   }
 
-  #startRun(): StartedRun {
+  /** Makes the run of the next seed, and returns whether it was counted. */
+  async #makeRun(): Promise<boolean> {
+    const { draw, triage, ended } = this.#request;
     const seed = this.#nextSeed;
-    this.#startedRuns++;
-    const scenario = this.#request.draw(String(seed));
+    const isObserved = this.#startedRuns++ % OBSERVE_EVERY_RUNS === 0;
+    const scenario = draw(String(seed));
     this.#inProgress.set(seed, scenario);
-    return { seed, scenario, startedAtMs: performance.now(), limit: this.#findLimit() };
-  }
+    const startedAtMs = performance.now();
+    const { shareMs, untilEndMs } = this.#findLimits();
+    const outcome = await this.#evaluate(scenario, isObserved);
 
-  #findLimit(): RunLimit | undefined {
-    const { budgetMs } = this.#request;
-    if (budgetMs === undefined || !this.#isSimulated) return undefined;
-    return findRunLimit({
-      budgetMs,
-      remainingMs: this.#remainingMs,
-      hasEndedRun: this.#tally.totals.runs > 0,
-    });
-  }
+    // A run that the end of the budget has cut short before it failed says nothing about the system. If no other run
+    // has ended, it is counted anyway, because it tells the user where the time went.
+    const hasBudgetEnded = this.#isSimulated ? untilEndMs < shareMs : this.#remainingMs <= 0;
+    const isLostToBudget = hasBudgetEnded && outcome.wasCutShort === true && outcome.valid !== false;
+    if (this.#canEndEarly() || (isLostToBudget && this.#tally.totals.runs > 0)) return false;
 
-  /** Rejects only with an error that would hit every other run as well, or when the search is interrupted. */
-  async #evaluate(scenario: Scenario, limit: RunLimit | undefined, features = false): Promise<Outcome> {
-    const { evaluator, signal, counted } = this.#request;
-    try {
-      return await evaluator.evaluate(scenario, defined({ features, counted, realLimitMs: limit?.limitMs }));
-    } catch (error) {
-      if (error instanceof UsageError || signal.aborted) throw error;
-      return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
-    }
-  }
-
-  #countRun({ seed, scenario, startedAtMs }: StartedRun, outcome: Outcome): void {
-    const { triage, ended } = this.#request;
     // If a failing run was cut short, `cut` is a shorter scenario that still reaches the failure.
     this.#tally.add(outcome.cut ?? scenario, outcome);
     if (this.#mustStopAfter(outcome)) this.#isStopped = true;
     triage?.add(scenario, outcome);
     ended?.(scenario, outcome, performance.now() - startedAtMs);
     this.#inProgress.delete(seed);
+    if (this.#canEndEarly()) this.#earlyEnd.resolve(undefined);
+    return true;
+  }
+
+  /** The two limits of a simulated run that begins now. Both are infinite without a budget. */
+  #findLimits(): { shareMs: number; untilEndMs: number } {
+    const { budgetMs = Infinity } = this.#request;
+    return {
+      shareMs: Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs),
+      untilEndMs: Math.max(this.#remainingMs + GRACE_MS, this.#tally.totals.runs > 0 ? 0 : FIRST_RUN_MS_MIN),
+    };
+  }
+
+  #evaluate(scenario: Scenario, features = false): Promise<Outcome> {
+    const { evaluator, signal, counted, budgetMs } = this.#request;
+    const { shareMs, untilEndMs } = this.#findLimits();
+    // On real clusters, the evaluator limits the runs (strategies/real-budget.ts).
+    const isLimited = budgetMs !== undefined && this.#isSimulated;
+    const realLimitMs = isLimited ? Math.ceil(Math.min(shareMs, untilEndMs)) : undefined;
+    return unknownIfHarnessFails(
+      evaluator.evaluate(scenario, defined({ features, counted, realLimitMs })),
+      signal,
+    );
   }
 
   /** Call after the tally has counted the outcome. */
@@ -189,26 +199,11 @@ export class Explorer {
     return [...this.#inProgress.values()].every(isLongerThanAFailedRun);
   }
 
-  /**
-   * Whether the end of the budget has cut the run short before it failed. Such a run says nothing about the system, and
-   * is not counted. If no other run has ended, it is counted anyway, because it tells the user where the time went.
-   */
-  #isLostToBudget({ limit }: StartedRun, outcome: Outcome): boolean {
-    const hasBudgetEnded = this.#isSimulated ? limit?.isEndOfBudget === true : this.#remainingMs <= 0;
-    const wasCutWithoutFailure = outcome.wasCutShort === true && outcome.valid !== false;
-    return hasBudgetEnded && wasCutWithoutFailure && this.#tally.totals.runs > 0;
-  }
-
   /** Lets triage repeat failing runs with fewer faults, for as long as it has questions and the budget has time. */
   async #makeReruns(triage: Triage): Promise<void> {
     const hasTime = (): boolean => this.#remainingMs > 0 && !this.#request.signal.aborted;
-    const rerun = async (scenario: Scenario): Promise<Outcome | undefined> => {
-      if (!hasTime()) return undefined;
-      return this.#evaluate(scenario, this.#findLimit());
-    };
-    while (hasTime()) {
-      const hasInvestigated = await triage.investigate(rerun);
-      if (!hasInvestigated) return;
-    }
+    const rerun: Rerun = async (scenario) => (hasTime() ? this.#evaluate(scenario) : undefined);
+    let hasQuestions = true;
+    while (hasQuestions && hasTime()) hasQuestions = await triage.investigate(rerun);
   }
 }

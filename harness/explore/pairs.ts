@@ -25,34 +25,31 @@ export function countsAsPassed({ valid, isKnown, shown }: Outcome): boolean {
 }
 
 export class PairTally {
-  /** The names of the fault types that are still untested, by workload. */
-  readonly #untested: ReadonlyMap<string, Set<string>>;
-  readonly #pairCount: number;
+  /** The names of the fault types to test, by workload. */
+  readonly #planned: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The workloads of the passing runs in which a fault type was confirmed, by the name of that type. */
+  readonly confirmed = new Map<string, Set<string>>();
 
   /** Each workload is paired with the search's regular fault types, and with any that the strategy plans for it. */
   constructor({ workloads, parts }: SearchSpace, { listPlanned }: Strategy) {
     const listFaultTypes = (workload: string): string[] =>
       [...parts, ...(listPlanned?.(workload) ?? [])].map(({ family }) => family.name);
-    this.#untested = new Map(workloads.map((workload) => [workload, new Set(listFaultTypes(workload))]));
-    this.#pairCount = this.#countUntested();
+    this.#planned = new Map(workloads.map((workload) => [workload, new Set(listFaultTypes(workload))]));
   }
 
   /** Records a finished run of this workload. */
   add(workload: string, outcome: Outcome): void {
     if (!countsAsPassed(outcome)) return;
-    for (const faultType of outcome.confirmed ?? []) this.#untested.get(workload)?.delete(faultType);
+    for (const family of outcome.confirmed ?? []) this.confirmed.getOrInsert(family, new Set()).add(workload);
   }
 
   get coverage(): PairCoverage {
-    const missed = [...this.#untested].filter(([, faultTypes]) => faultTypes.size > 0);
-    return {
-      tested: this.#pairCount - this.#countUntested(),
-      all: this.#pairCount,
-      missed: Object.fromEntries(missed.map(([workload, faultTypes]) => [workload, [...faultTypes]])),
-    };
-  }
-
-  #countUntested(): number {
-    return sum([...this.#untested.values()].map((faultTypes) => faultTypes.size));
+    const missed: Record<string, string[]> = {};
+    for (const [workload, families] of this.#planned) {
+      const untested = [...families].filter((family) => !this.confirmed.get(family)?.has(workload));
+      if (untested.length > 0) missed[workload] = untested;
+    }
+    const all = sum([...this.#planned.values()].map(({ size }) => size));
+    return { tested: all - Object.values(missed).flat().length, all, missed };
   }
 }

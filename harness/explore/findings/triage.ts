@@ -20,7 +20,6 @@ import { foldCompanions } from './companions.ts';
 import { FailureRecord, type TriagedFinding } from './failure-record.ts';
 import { findTriggersForName, joinFindings } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
-import { type Rerun, Reruns } from './reruns.ts';
 import { avoidFaults, hasNoFaultAtAll, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
 
 export interface TriageOptions {
@@ -34,20 +33,29 @@ export interface TriageOptions {
   readonly announce?: (line: string) => void;
 }
 
+/** Runs and checks a scenario. Resolves with undefined if there is no time left. */
+export type Rerun = (scenario: Scenario) => Promise<Outcome | undefined>;
+
 const MS_PER_SECOND = 1000;
+/**
+ * Reruns may take a share of the budget. The remainder is for finding new failures. Without a budget, there may be one
+ * rerun for every two runs, and `min` even in a short search.
+ */
+const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
 
 export class Triage {
   readonly #options: TriageOptions;
   readonly #isReal: boolean;
   readonly #startedAtMs = performance.now();
   readonly #recordsByName = new Map<string, FailureRecord>();
-  readonly #reruns: Reruns;
+  /** By the scenario as JSON. Several failures of one run ask for the same reruns. */
+  readonly #reruns = new Map<string, Promise<Outcome | undefined>>();
+  #rerunsMs = 0;
   #runCount = 0;
 
   constructor(options: TriageOptions) {
     this.#options = options;
     this.#isReal = options.isReal ?? false;
-    this.#reruns = new Reruns(options.budgetMs);
   }
 
   /** The findings so far. The earliest comes first. */
@@ -74,10 +82,10 @@ export class Triage {
    */
   async investigate(rerun: Rerun): Promise<boolean> {
     const next = this.#pickNextInvestigation();
-    if (next === undefined || !this.#reruns.hasShareLeft(this.#runCount)) return false;
+    if (next === undefined || !this.#mayRerun) return false;
     const { record, witness } = next;
     const retry: Retry = async (scenario) => {
-      const outcome = await this.#reruns.run(scenario, rerun, this.#runCount);
+      const outcome = await this.#rerunOnce(scenario, rerun);
       if (outcome === undefined) return { failure: 'unknown' };
       // A rerun often shows further failures that the original run had hidden, so all of them are recorded.
       const witnessesByName = this.#recordFailures(scenario, outcome, witness);
@@ -90,6 +98,26 @@ export class Triage {
     record.endInvestigation(witness);
     if (cause !== undefined) this.#addCause(record, cause);
     return true;
+  }
+
+  get #mayRerun(): boolean {
+    const { budgetMs } = this.#options;
+    return budgetMs === undefined
+      ? this.#reruns.size < Math.max(RERUNS.min, RERUNS.perRun * this.#runCount)
+      : this.#rerunsMs < RERUNS.budgetShare * budgetMs;
+  }
+
+  /** Reuses the outcome of an equal scenario. Undefined if there is none, and the reruns have used up their share. */
+  #rerunOnce(scenario: Scenario, rerun: Rerun): Promise<Outcome | undefined> | undefined {
+    const key = JSON.stringify(scenario);
+    if (!this.#reruns.has(key) && this.#mayRerun) {
+      const startMs = performance.now();
+      this.#reruns.set(
+        key,
+        rerun(scenario).finally(() => (this.#rerunsMs += performance.now() - startMs)),
+      );
+    }
+    return this.#reruns.get(key);
   }
 
   /** The failure with the fewest investigations goes first, so that a frequent failure does not take all reruns. */

@@ -1,14 +1,12 @@
 /** Runs the measurements of `splitbrain cap`, in the simulator on all cores, and makes its table. */
 import { join } from 'node:path';
 import { type CapCell, type CapReport, type CapTarget, capPage } from '../../../reports/index.ts';
-import { HarnessError, messageOf } from '../../base/errors.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { fromHere } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
-import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
-import { HARNESS_FAILURE_OUTCOME } from '../../explore/explore.ts';
+import { unknownIfHarnessFails } from '../../explore/explore.ts';
 import { MEASUREMENT_PHASES } from '../../explore/measurement.ts';
 import type { CapPlan, PlannedTarget } from '../../plan/cap.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -73,9 +71,11 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
   );
   const queue = all.values();
   const work = async (): Promise<void> => {
-    for (const scenario of queue)
-      if (!watch.signal.aborted)
-        done.set(scenario, { scenario, outcome: await evaluate(evaluator, scenario) });
+    for (const scenario of queue) {
+      if (watch.signal.aborted) return;
+      const outcome = await unknownIfHarnessFails(evaluator.evaluate(scenario, { availability: true }));
+      done.set(scenario, { scenario, outcome });
+    }
   };
   await Promise.all(Array.from({ length: evaluator.width }, work));
   if (watch.signal.aborted) return undefined;
@@ -87,16 +87,6 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
       cells.push({ ...buildCell(family, measurements), ...(await storeFirstFailure(measurements, context)) });
   }
   return { name, summary, workload: context.workloads[0].name, nodes: context.nodes.length, cells };
-}
-
-/** A run in which the harness fails gets no verdict, and the other runs go on. */
-async function evaluate(evaluator: Evaluator, scenario: Scenario): Promise<Outcome> {
-  try {
-    return await evaluator.evaluate(scenario, { availability: true });
-  } catch (error) {
-    if (!(error instanceof HarnessError)) throw error;
-    return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
-  }
 }
 
 async function storeFirstFailure(

@@ -12,7 +12,7 @@ import { ClusterReuse } from '../../explore/evaluate/cluster-reuse.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { markKnown } from '../../explore/evaluate/outcome.ts';
 import { summarizeRecord } from '../../explore/evaluate/real-evaluator.ts';
-import { countsAsPassed } from '../../explore/pairs.ts';
+import type { PairTally } from '../../explore/pairs.ts';
 import { RealBudget } from '../../explore/strategies/real-budget.ts';
 import { listParts } from '../../explore/strategies/strategy.ts';
 import { waitsIn } from '../../history/recovery.ts';
@@ -32,12 +32,10 @@ export class RealRuns implements Evaluator {
   readonly width = 1;
   /** The directory of each run, by its seed. */
   readonly directories = new Map<string, string>();
+  readonly clusters: ClusterReuse;
   readonly budget: RealBudget | undefined;
   readonly #prepared: PreparedExploration;
   readonly #watch: Watch;
-  readonly #clusters: ClusterReuse;
-  /** The families of which a valid run had a confirmed fault. */
-  readonly #confirmed = new Set<string>();
 
   constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
@@ -46,7 +44,7 @@ export class RealRuns implements Evaluator {
       prepared.budgetMs === undefined
         ? undefined
         : new RealBudget(prepared.budgetMs, prepared.workloads.length);
-    this.#clusters = new ClusterReuse({
+    this.clusters = new ClusterReuse({
       ...prepared,
       ...watch,
       store: prepared.flags.out,
@@ -56,13 +54,12 @@ export class RealRuns implements Evaluator {
 
   async evaluate(scenario: Scenario): Promise<Outcome> {
     const { observer, signal } = this.#watch;
-    const { directory, record } = await this.#clusters.run(scenario, (runtime) =>
+    const { directory, record } = await this.clusters.run(scenario, (runtime) =>
       this.#store(scenario, runtime),
     );
     this.budget?.recordClosingTime(measureClosingMs(record));
     const outcome = markKnown(summarizeRecord(record), scenario.known);
     if (outcome.valid !== false) signal.throwIfAborted();
-    if (countsAsPassed(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
     observer.phase(`${outcome.isKnown ? 'KNOWN' : verdictWords(outcome.valid).word} ${fromHere(directory)}`);
     return outcome;
   }
@@ -98,27 +95,7 @@ export class RealRuns implements Evaluator {
   }
 
   close(): Promise<void> {
-    return this.#clusters.close();
-  }
-
-  /** Why runs did not share a cluster. */
-  get notes(): readonly string[] {
-    return this.#clusters.notes;
-  }
-
-  /** See `ClusterReuse.doubt`. */
-  get doubt(): string | undefined {
-    return this.#clusters.unknownReason;
-  }
-
-  get reach(): Omit<NonNullable<ExplorationReport['real']>, 'missing'> {
-    const families = listParts(this.#prepared.space).map(({ family }) => family.name);
-    return {
-      runtime: this.#prepared.runtime.name,
-      confirmed: families.filter((name) => this.#confirmed.has(name)),
-      leftOut: explainLeftOut(this.#prepared),
-      unconfirmed: families.filter((name) => !this.#confirmed.has(name)),
-    };
+    return this.clusters.close();
   }
 }
 
@@ -130,14 +107,25 @@ function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRu
   return Date.now() - startedMs - (endNs + removalsNs) / NANOS_PER_MS;
 }
 
-/** `real.missing` of the JSON report. Programs read it, so its words and their order do not change. */
-export function listMissing(missing: readonly MissingRequirement[]): string[] {
+/** `real` of the JSON report. Programs read it, so the words of `missing` and their order do not change. */
+export function describeReach(
+  prepared: PreparedExploration,
+  { confirmed }: PairTally,
+  missing: readonly MissingRequirement[],
+): NonNullable<ExplorationReport['real']> {
+  const families = listParts(prepared.space).map(({ family }) => family.name);
   const names = (prefix: string): string[] =>
     missing.flatMap(({ requirement }) =>
       requirement.startsWith(prefix) ? requirement.slice(prefix.length) : [],
     );
-  return [
-    ...names('workload ').map((name) => `the workload ${name}`),
-    ...names('fault ').map((name) => `a confirmed fault of the family ${name}`),
-  ];
+  return {
+    runtime: prepared.runtime.name,
+    confirmed: families.filter((name) => confirmed.has(name)),
+    leftOut: explainLeftOut(prepared),
+    unconfirmed: families.filter((name) => !confirmed.has(name)),
+    missing: [
+      ...names('workload ').map((name) => `the workload ${name}`),
+      ...names('fault ').map((name) => `a confirmed fault of the family ${name}`),
+    ],
+  };
 }

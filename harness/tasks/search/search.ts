@@ -23,7 +23,7 @@ import { withEvaluator } from '../common/runs.ts';
 import { type SearchContext, addFindingsPage, followUpSearch, storeUnknownRun } from './failures.ts';
 import { openSearchJournal } from './journal.ts';
 import type { PreparedExploration } from './plan.ts';
-import { RealRuns, listMissing } from './real.ts';
+import { RealRuns, describeReach } from './real.ts';
 import { buildReport, summarizeProgress } from './report.ts';
 
 /** A real cluster that does not start takes a minute to say so. */
@@ -74,17 +74,17 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   });
   // A kept cluster would take CPU time and fixed ports from shrinking.
   await realRuns?.close();
-  const allNotes = [...notes.notes, ...(realRuns?.notes ?? [])];
+  const allNotes = [...notes.notes, ...(realRuns?.clusters.notes ?? [])];
   const assertions = tally.countAssertions(await written, required);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? listUnmetAssertions(assertions, required) : [];
   const verdict = judgeSearch(exploration);
-  const doubt = realRuns?.doubt;
+  const doubt = realRuns?.clusters.unknownReason;
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || doubt !== undefined;
   const leftOut = realRuns ? [] : explainLeftOut(context);
   const leftOutFaults = listLeftOut(context).map(([, name]) => name);
-  const real = realRuns && { ...realRuns.reach, missing: listMissing(missing) };
+  const real = realRuns && describeReach(context, pairs, missing);
   const unlisted = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
     ...defined({ real, doubt }),
