@@ -41,7 +41,7 @@ export interface ExploreRequest extends FailurePolicy {
 const OBSERVE_EVERY_RUNS = 16;
 /** By default, the search gives up if the harness has failed in this many runs from the start. */
 const HARNESS_FAILURES_TO_GIVE_UP = 10;
-/** A simulated run may take this share of the budget, but at least `minMs`, so that a stuck run leaves time for more. */
+/** A simulated run may take this share of the budget, but at least `minMs`, so that others get time too. */
 const SHARE_OF_RUN = { ofBudget: 1 / 3, minMs: 30_000 };
 /** How long a simulated run may outlast the budget. */
 const GRACE_MS = 5000;
