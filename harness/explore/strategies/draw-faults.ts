@@ -125,7 +125,8 @@ export function drawSchedule(
     const shouldCover = allowsAnyPartition(part) && random.chance(coveringChance);
     return shouldCover ? withCoveringPartitions(faults, family, nodes, random) : faults;
   };
-  return numberFaults(parts.flatMap(drawFamilyFaults).map((fault) => ({ ...fault, keepsLength: true })));
+  const faults = parts.filter(({ kinds }) => kinds.length > 0).flatMap(drawFamilyFaults);
+  return numberFaults(faults.map((fault) => ({ ...fault, keepsLength: true })));
 }
 
 /** Whether the family cuts links along any sides that it is given, and the search may use all of its kinds. */

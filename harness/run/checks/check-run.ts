@@ -15,7 +15,6 @@
  * the next run of the same target. It loads the user's files again for each run, so their variables do not carry over.
  */
 import { serialize } from 'node:v8';
-import type { History } from '../../history/operation.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
 import { sum } from '../../base/collections.ts';
 import { moduleBeside } from '../../base/module-url.ts';
@@ -23,24 +22,10 @@ import { MIB, releaseMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import type { CheckResult } from '../../store/results.ts';
 import { TIMED_OUT } from '../../history/time-up.ts';
-import type { CheckMessage, CheckWork, PackedRequest } from './check-worker.ts';
+import type { CheckMessage, CheckRequest, CheckWork, PackedRequest } from './check-worker.ts';
 import { downgradeExpectedErrors } from './expected-errors.ts';
-import type { RecordedRun } from './recorded-run.ts';
 import { unfinishedResult } from './run-checker.ts';
 import { SpareWorker, type WorkerProcess, startWorkerProcess } from './worker-process.ts';
-
-export interface CheckRequest extends Omit<RecordedRun, 'history'> {
-  readonly history: History | PackedHistory;
-  /** The URL of the module whose default export is the target. A thread cannot receive functions, so it loads them. */
-  readonly targetModule: string;
-  /** The name of the workload, whose checkers run. */
-  readonly workload: string;
-  readonly variant?: string | undefined;
-  /** The URL of a module that exports `standardCheckers`, which run with every workload. */
-  readonly standardModule: string;
-  /** The time limit for all checks together. */
-  readonly timeoutMs: number;
-}
 
 type CheckProcess = WorkerProcess<CheckWork, CheckMessage>;
 

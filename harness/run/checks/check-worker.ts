@@ -14,8 +14,23 @@ import { NEVER_SETTLES, exitNow } from '../../base/threads/exit-guard.ts';
 import { MIB } from '../../base/threads/memory.ts';
 import { insideThread, readInput } from '../../base/threads/thread.ts';
 import type { CheckResult } from '../../store/results.ts';
-import type { CheckRequest } from './check-run.ts';
+import type { PackedHistory } from '../../history/formats/packed.ts';
+import type { History } from '../../history/operation.ts';
+import type { RecordedRun } from './recorded-run.ts';
 import type { Crash } from './worker-process.ts';
+
+export interface CheckRequest extends Omit<RecordedRun, 'history'> {
+  readonly history: History | PackedHistory;
+  /** The URL of the module whose default export is the target. A thread cannot receive functions, so it loads them. */
+  readonly targetModule: string;
+  /** The name of the workload, whose checkers run. */
+  readonly workload: string;
+  readonly variant?: string | undefined;
+  /** The URL of a module that exports `standardCheckers`, which run with every workload. */
+  readonly standardModule: string;
+  /** The time limit for all checks together. */
+  readonly timeoutMs: number;
+}
 
 /** The message that tells the thread to check a run. */
 export interface CheckWork {

@@ -1,6 +1,6 @@
 /** Operations whose values come from fast-check arbitraries. The target's invariants are their only check. */
 import type * as fc from 'fast-check';
-import { xorshift128plus } from 'pure-rand/generator/xorshift128plus';
+import type * as generator from 'pure-rand/generator/xorshift128plus';
 import { invariants } from '../../../checkers/standard/invariants.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Json } from '../../../harness/base/json.ts';
@@ -9,10 +9,10 @@ import type { Workload } from '../../../harness/run/target/workload.ts';
 
 const RATE = 100;
 
-/** Loaded on demand, because every process of a test imports all workloads. */
-const loadFastCheck = (): typeof fc =>
+/** Packages are loaded on demand, because every process of a test imports all workloads, even a node without them. */
+const load = (name: string): unknown =>
   // oxlint-disable-next-line no-restricted-globals -- generators run in the harness, and never in a node
-  process.getBuiltinModule('node:module').createRequire(import.meta.url)('fast-check') as typeof fc;
+  process.getBuiltinModule('node:module').createRequire(import.meta.url)(name);
 
 export function requireArbitraries(where: string, arbitraries: object): void {
   const entries = Object.entries<{ generate?: unknown } | undefined>({ ...arbitraries });
@@ -53,7 +53,8 @@ export function randomOperations(
     ),
     rate: RATE,
     generator() {
-      const { Random } = loadFastCheck();
+      const { Random } = load('fast-check') as typeof fc;
+      const { xorshift128plus } = load('pure-rand/generator/xorshift128plus') as typeof generator;
       return fromFunction((index, { random }) => {
         const f = random.pick(names);
         const arbitrary = arbitraries[f] as fc.Arbitrary<unknown>;

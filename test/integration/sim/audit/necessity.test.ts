@@ -10,7 +10,7 @@ import { ROOT } from '../../../support/e2e/cli.ts';
 import { testbedOf } from '../../../support/simulate.ts';
 
 const TARGET = pathToFileURL(join(ROOT, 'test/fixtures/cases/audit/server.ts')).href;
-/** The first pause shows that the server fails over. n2 is away longest, and with this seed does not lead at the end. */
+/** The first pause shows that the server fails over. n2 is away longest, and with this seed is not the last leader. */
 const SEED = '1';
 const FAULTS = [
   { id: 0, start: 1000, end: 2500, plan: { family: 'pause', kind: 'one', parameters: ['n1'] } },
