@@ -49,13 +49,12 @@ for (const name of ['process', 'docker'])
       const schedule = buildSchedule(given, faults, NODES, createRandom(1), 1000);
       const nemesis = new Nemesis({
         families: faults,
-        schedule,
         ledger,
         time: ledger.cluster.time,
         abilities: new Map(),
       });
-      for (const { id } of schedule) await nemesis.perform('start-', id);
-      return nemesis;
+      for (const fault of schedule) await nemesis.start(fault);
+      return Object.assign(nemesis, { heal: (index) => nemesis.stop(schedule[index]) });
     }
     const post = (node, path, body = {}) =>
       owned.cluster.system.access(node, 30_000).post('client', `/v3/${path}`, body);
@@ -71,7 +70,7 @@ for (const name of ['process', 'docker'])
       ]) {
         const nemesis = await inject({ family: 'maintenance', kind });
         await until(() => actions > 0);
-        await nemesis.perform('stop-', 0);
+        await nemesis.heal(0);
         const [record] = nemesis.records;
         assert.match(record.evidence, evidence);
         assert.deepEqual([record.confirmed, record.masked], [confirmed, masked]);
@@ -82,7 +81,7 @@ for (const name of ['process', 'docker'])
       await post('n1', 'kv/put', { key: btoa('k'), value: btoa('kept') });
       const given = { family: 'scenario', kind: 'rolling-upgrade', parameters: { order: ['n1'] } };
       const nemesis = await inject(given);
-      await nemesis.perform('stop-', 0);
+      await nemesis.heal(0);
       assert.equal(await owned.cluster.awaitReady(), undefined);
       assert.deepEqual([nemesis.failures, NODES.filter(isUpgraded)], [[], ['n1']]);
       assert.deepEqual((await inject(given)).records, []);
@@ -95,8 +94,8 @@ for (const name of ['process', 'docker'])
         { family: 'kill', kind: 'n2' },
         { family: 'membership', kind: 'leave', parameters: { node: 'n1' } },
       );
-      assert.match((await nemesis.perform('stop-', 1)).value, /ends after the other faults/);
-      await nemesis.perform('stop-', 0);
+      assert.match((await nemesis.heal(1)).value, /ends after the other faults/);
+      await nemesis.heal(0);
       assert.deepEqual([nemesis.failures, nemesis.inForce, nemesis.records[1].confirmed], [[], [], true]);
       const again = await read();
       assert.notEqual(again.header.member_id, header.member_id);
@@ -106,7 +105,7 @@ for (const name of ['process', 'docker'])
     it('should not take a list of other names for a removal', async () => {
       members.list = () => ['8e9e05c52164694d'];
       const nemesis = await inject({ family: 'membership', kind: 'leave', parameters: { node: 'n3' } });
-      await nemesis.perform('stop-', 0);
+      await nemesis.heal(0);
       assert.match(nemesis.failures[0], /n3 could not leave: .*members.list must return some of n1, n2, n3/);
       assert.equal(await owned.cluster.state('n3'), 'running');
     });

@@ -7,7 +7,7 @@ import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
 import { listRequirements } from '../../../../../harness/explore/strategies/requirements.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { Checklist } from '../../../../../harness/run/checks/checklist.ts';
-import { listMissing } from '../../../../../harness/tasks/search/real.ts';
+import { describeReach } from '../../../../../harness/tasks/search/real.ts';
 
 const TALLY = join(ROOT, 'test/fixtures/external/tally/target.ts');
 
@@ -135,15 +135,15 @@ describe('a search on real clusters', () => {
     assert.deepEqual(await required('kill,pause'), ['fault kill', 'fault pause', ...workloads]);
     assert.deepEqual(await required('none'), ['workload a', 'workload b']);
   });
-});
 
-describe('the JSON report of a search on real clusters', () => {
-  it('should list missing workloads and faults in the released words', () => {
+  it('should list missing workloads and faults in the released words of the JSON report', async () => {
+    const prepared = await prepare(TALLY);
+    const list = (missing) => describeReach(prepared, { confirmed: new Set() }, missing).missing;
     const checklist = new Checklist(['fault', 'fault pause', 'workload lock under a confirmed fault']);
-    assert.deepEqual(listMissing(checklist.missing), [
+    assert.deepEqual(list(checklist.missing), [
       'the workload lock under a confirmed fault',
       'a confirmed fault of the family pause',
     ]);
-    assert.deepEqual(listMissing([]), []);
+    assert.deepEqual(list([]), []);
   });
 });
