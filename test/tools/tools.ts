@@ -23,6 +23,7 @@ export const TOOLS: ReadonlyMap<string, Tool> = new Map([
     { summary: 'measures how many bugs a search finds in containers', folder: 'mutants/yardstick/real' },
   ],
   ['reference', { summary: "writes the manual's reference from the help texts and the exports" }],
+  ['regressions', { summary: "renews the project's own regressions against their bugs" }],
   ['scenarios', { summary: 'prints what 200 seeds give, to compare two checkouts' }],
   [
     'schedulers',

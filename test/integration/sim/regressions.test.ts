@@ -1,10 +1,15 @@
-/** Bugs that searches found in the correct targets. Each file is the `repro.json` of one, and must pass. */
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+/** Bugs that searches found in the correct targets. Each file is the `repro.json` of one. */
+import assert from 'node:assert/strict';
 import { assertMended } from '../../../harness/api/mended.ts';
-
-const FOLDER = join(import.meta.dirname, '../../fixtures/regressions');
+import { REGRESSIONS, catchesBug, fileOf } from '../../tools/regressions/with-bug.ts';
 
 describe('regressions of the correct targets', () => {
-  for (const file of readdirSync(FOLDER)) it(`should pass ${file}`, () => assertMended(join(FOLDER, file)));
+  for (const name of REGRESSIONS) {
+    it(`should pass ${name}`, () => assertMended(fileOf(name)));
+
+    it(`should fail ${name} with its bug @full`, async () => {
+      const isCaught = await catchesBug(name, new AbortController().signal);
+      assert.ok(isCaught, `renew it: npm run tool -- regressions ${name}`);
+    });
+  }
 });
