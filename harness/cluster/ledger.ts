@@ -279,11 +279,12 @@ function trackMembers(cluster: FullCluster, membership: Membership | undefined):
       settleMembers: () => Promise.resolve({ members, pending: false, epoch: 0 }),
     };
   }
+  let latestEpoch = -Infinity;
   const survey = async (): Promise<MembershipView | undefined> => {
     const views = await Promise.all([...nodes, ...spares].map((node) => membership.view(cluster, node)));
     const merged = mergeViews(views.filter((view) => view !== undefined));
-    // An undecided change does not change the members yet.
-    if (merged !== undefined) members = merged.members;
+    // An undecided change does not change the members yet. Nor does an old view, as of a node that was removed.
+    if (merged !== undefined && merged.epoch >= latestEpoch) ({ members, epoch: latestEpoch } = merged);
     return merged;
   };
   return {

@@ -125,7 +125,7 @@ async function renew(
   if (!isOwn) return { words: `Its runs fail in another way, which \`replay\` shows: ${notFixed.why}` };
   const words = `Its bug is still there: ${failure.summary}`;
   // A run that still fails as it was stored needs no shrinking.
-  if (failing.scenario === stored.scenario) return { renewed: unchanged, words };
+  if (failing.scenario === stored.scenario) return { renewed: { ...unchanged, failure }, words };
   const shrunk = await shrinkIfSimulated({ ...failing, failure }, testbed, options, watch);
   const kept = stored.kept && { kept: { failure: stored.kept.failure } };
   return { renewed: { ...kept, ...withoutVersions(shrunk) }, words };

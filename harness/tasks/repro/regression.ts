@@ -131,7 +131,8 @@ export function planRegressionRuns(
 /** Whether the run fails the check or the invariant that the regression has failed. */
 export function isOwnFailure({ failure: own }: Regression, { failure }: Outcome): boolean {
   if (failure === undefined || failure.kind !== own?.kind) return false;
-  return listCheckRequirements(failure).join() === listCheckRequirements(own).join();
+  const [name, ownName] = [failure, own].map(({ summary }) => /invariant "(.*?)"/s.exec(summary)?.[1]);
+  return name === ownName;
 }
 
 export interface NotFixed {
