@@ -25,7 +25,10 @@ const FEW_FAULTS_MAX = 3;
 const EARLY_MEASUREMENT = { runs: 3, runsWithoutFailure: 6, budgetShare: 0.2 };
 /** Gives the rate that the user sees. Candidates leave up to `budgetShare` of the time for it. */
 const FINAL_MEASUREMENT = { runs: 5, runsWithoutFailure: 10, budgetShare: 0.3 };
-/** A candidate gets so many tries that, if it fails as often as the best scenario, all pass only by `missChance`. */
+/**
+ * A smaller scenario may still have the bug, and pass by luck. So it is run several times: often enough that the chance
+ * of missing the bug is below `missChance`, judged by how often the best scenario fails, but `most` times at most.
+ */
 const MEASURED_TRIES = { missChance: 0.15, most: 6 };
 /** The replacement of a recipe must fail again: `failures` times, before it has passed `passes` times. */
 const CONFIRMATION = { usual: { failures: 1, passes: 5 }, withLessLoad: { failures: 2, passes: 1 } };

@@ -20,7 +20,7 @@ const isOneOf =
   ({ name }, kind) =>
     names.includes(`${name}:${splitKind(kind).kind}`);
 
-const any: FaultSelection = () => true;
+const anyFault: FaultSelection = () => true;
 /** A fault is *long* if its family declares `lastsMs`, as an outage of a database does. It takes half of a run. */
 const short: FaultSelection = ({ lastsMs }) => lastsMs === undefined;
 /** The first kind of a long family is its most common. */
@@ -83,7 +83,7 @@ export const APPLICATION_TURNS: TurnLists = {
     },
     { faults: shortRestarts },
     { ...LEAK_TEST, timeLimitMs: 18_000, start: 'broken' },
-    { faults: any },
+    { faults: anyFault },
     { faults: short, start: 'delayed' },
   ],
   simulated: [
@@ -93,9 +93,9 @@ export const APPLICATION_TURNS: TurnLists = {
     { faults: connections, timeLimitMs: 4000, ...FREQUENT_FAULTS },
     { faults: shortRestarts, ...LIGHT_LOAD },
     { faults: short, timeLimitMs: 4000, ...FREQUENT_FAULTS },
-    { faults: any, ...LIGHT_LOAD },
+    { faults: anyFault, ...LIGHT_LOAD },
     { faults: connections, timeLimitMs: 2000, ...FREQUENT_FAULTS },
-    { faults: any, rate: { low: 20, high: 60 } },
+    { faults: anyFault, rate: { low: 20, high: 60 } },
     { ...START_TEST, start: 'delayed' },
     SIMULATED_LEAK_TEST,
     { ...START_TEST, start: 'broken' },
@@ -125,7 +125,7 @@ export const APPLICATION_TURNS: TurnLists = {
 export const DEVICE_TURNS: TurnLists = {
   real: [
     { faults: noRestarts, ...LIGHT_LOAD },
-    { faults: any, ...LIGHT_LOAD },
+    { faults: anyFault, ...LIGHT_LOAD },
   ],
   simulated: [
     { faults: connections, timeLimitMs: 8000, ...LIGHT_LOAD },

@@ -1,7 +1,7 @@
 /**
- * The *record of service*: what has worked and what keeps failing, by operation, node and key (tally.ts). Whoever asks
- * whether the system serves asks this record: the waits for a failover or a recovery, the audit, and the verdict. It is
- * a function of the history alone, so `splitbrain check` builds the same record from a stored run.
+ * The *record of service* counts successes and failures by operation, node and key (tally.ts). The waits for a failover
+ * or a recovery, the audit and the verdict all read it to decide whether the system serves. It is computed from the
+ * history alone, so `splitbrain check` builds the same record from a stored run.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import {

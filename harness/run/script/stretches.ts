@@ -36,7 +36,10 @@ export const DEVICE_ROUND_MS = 160_000;
 const OFFLINE_SHARE = 0.8;
 /** The time that a long fault must leave for the rest of its round. A round that is too short gets no long fault. */
 const REST_OF_ROUND_MS_MIN = 5000;
-/** A run begins without faults for `ms`, so that pools can connect, but for at most `share` of its first stretch. */
+/**
+ * The time without faults at the start of a run, in which connection pools can connect. It lasts `ms` milliseconds, or
+ * `share` of the first stretch if that is shorter.
+ */
 const WARM_UP = { ms: 1000, share: 0.2 };
 /** Faults of connections take no time to inject, so this many fit into an interval. Each nearly fills its slot. */
 const CONNECTION_SLOTS_PER_INTERVAL = 2;
