@@ -47,7 +47,7 @@ import {
 } from './claimed-faults.ts';
 import { type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
-import { countSeed } from './values.ts';
+import { countSeed } from '../base/seeds.ts';
 
 interface PlannedFaults {
   readonly nemesis: readonly NemesisPart[];

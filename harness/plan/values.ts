@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { LIMITS, type Limit, withinLimit } from '../base/limits.ts';
+import { seedAfter } from '../base/seeds.ts';
 import { parseDuration } from '../base/time.ts';
 import { OWNER_ONLY, makeDirectory } from '../store/directory.ts';
 
@@ -58,20 +59,6 @@ export function prepareOutDirectory(path: string): string {
 export function listSeeds(first: string | undefined, count: number): string[] {
   const seed = first ?? String(randomInt(1_000_000));
   return Array.from({ length: count }, (_, index) => seedAfter(seed, index));
-}
-
-const NUMERIC_SEED = /^\d{1,15}$/;
-
-export function seedAfter(seed: string, steps: number): string {
-  if (steps === 0) return seed;
-  return NUMERIC_SEED.test(seed) ? String(Number(seed) + steps) : `${seed}+${steps}`;
-}
-
-/** A number that grows by one from each seed to the next. */
-export function countSeed(seed: string): number {
-  if (NUMERIC_SEED.test(seed)) return Number(seed);
-  const match = /^(.*)\+(\d{1,15})$/s.exec(seed);
-  return match === null ? 1 : countSeed(match[1]) + Number(match[2]);
 }
 
 export interface ClusterOptions {

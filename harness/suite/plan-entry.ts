@@ -34,7 +34,8 @@ import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../plan/opti
 import { type Runs, type Subject, loadSubject, requireSimulator } from '../plan/plan.ts';
 import { planSearch } from '../plan/search.ts';
 import { planTest } from '../plan/test.ts';
-import { duration, seedAfter } from '../plan/values.ts';
+import { duration } from '../plan/values.ts';
+import { seedAfter } from '../base/seeds.ts';
 
 export interface EntryRequest {
   readonly entry: Entry;

@@ -11,6 +11,7 @@
  */
 import { defined } from '../../base/json.ts';
 import { type Random, logBetween } from '../../base/random.ts';
+import { countSeed } from '../../base/seeds.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { StartTrouble } from '../../history/external/startup.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -20,7 +21,7 @@ import { generateDeviceStretches, generateStretches } from '../../run/script/str
 import { APPLICATION_TURNS, type ApplicationTurn, DEVICE_TURNS } from './application-turn-lists.ts';
 import { buildScenario, createSearchRandom } from './build-scenario.ts';
 import { drawApplicationNetwork } from './draw-settings.ts';
-import { type SearchSpace, type Strategy, listParts, pickPartnerIndex, toRunNumber } from './strategy.ts';
+import { type SearchSpace, type Strategy, listParts, pickPartnerIndex } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
 /**
@@ -45,7 +46,7 @@ export function createApplicationTurns(
   const cycleLength = workloads.length * turns.length;
   const draw = (seed: string): Scenario => {
     const random = createSearchRandom(seed);
-    const runNumber = toRunNumber(seed);
+    const runNumber = countSeed(seed);
     const turnIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
     const turn = turns[turnIndex];
     const finishedCycles = Math.floor(Math.max(0, runNumber - 1) / cycleLength);

@@ -39,7 +39,7 @@ export function drawFocus(
 ): { workload: string; parts: NemesisPart[] } | undefined {
   const { focus, unweighted } = WEIGHTS.faults;
   if (!isFocusSeed(seed) || parts.length <= unweighted.fewMax) return undefined;
-  const focusNumber = Math.abs(seed) / focus.everyRuns;
+  const focusNumber = seed / focus.everyRuns;
   const focused = parts[pickPartnerIndex(focusNumber, workloads.length, parts.length)];
   const candidates = parts.filter((part) => part !== focused && hasSearchShare(part));
   const extras = random.shuffle(candidates).slice(0, random.pick(focus.extraFamilyCounts));

@@ -27,7 +27,7 @@ export function listRequirements(
   nemesis: string | undefined,
   faultlessWorkloads: readonly string[] = [],
   couldHaveFaults = listParts(space).length > 0,
-): Requirement[] {
+): readonly Requirement[] {
   const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
   const faults = needsFaults ? listRequiredFaults(nemesis) : [];
 
@@ -39,13 +39,12 @@ export function listRequirements(
 
   // A user who chooses the faults asks for a failover only if the system is known to have a leader.
   const expectsFailover = nemesis === undefined || space.attacks?.namesLeader === true;
-  // A strategy that attacks the leader does so in its first run.
-  const needsFailover = expectsFailover && attacksLeader(strategy.draw('1'));
-  return [
+  const requirements = [
     ...new Set([...faults, ...listLongFaults(space)]),
-    ...(needsFailover ? [FAILOVER] : []),
+    ...(expectsFailover ? [FAILOVER] : []),
     ...workloads,
   ];
+  return dropUnplannedAttack(requirements, (index) => strategy.draw(String(index + 1)), strategy.cycleLength);
 }
 
 /** Brief faults say nothing about devices that come back after a long time. So devices need each type of long fault. */

@@ -15,6 +15,7 @@
 import assert from 'node:assert';
 import { sum } from '../../base/collections.ts';
 import { type Random, logBetween } from '../../base/random.ts';
+import { countSeed } from '../../base/seeds.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import {
@@ -42,7 +43,7 @@ export function createRounds(space: RoundSpace): Strategy {
     listPlanned: (workload) =>
       round.flatMap((run) => (run.workload === workload ? run.stretches.map(({ part }) => part) : [])),
     draw(seed) {
-      const recipe = round.at((Number(seed) - 1) % round.length);
+      const recipe = round.at((countSeed(seed) - 1) % round.length);
       assert(recipe !== undefined, 'a round has a run for each workload');
       const { workload, inSteps, fewerNodes: nodes = space.nodes } = recipe;
       const random = createSearchRandom(seed);

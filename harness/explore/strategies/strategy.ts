@@ -8,8 +8,8 @@
  * the kinds of it that the search may use.
  */
 import { interleave } from '../../base/collections.ts';
-import { fnv1a } from '../../base/fnv.ts';
 import type { JsonObject } from '../../base/json.ts';
+import { countSeed } from '../../base/seeds.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
@@ -77,11 +77,6 @@ export function listParts({
   return [...parts, ...rareParts];
 }
 
-/** The seed of a suite's entry may be any text. It is hashed, unless it is an integer that a `number` holds exactly. */
-export function toRunNumber(seed: string): number {
-  return /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
-}
-
 /**
  * Pairs each workload with each *partner*, such as a fault type. Run number `n` has the workload `n % workloadCount`,
  * and this function returns the index of its partner. The runs from 1 to `workloadCount * partnerCount` have each pair
@@ -119,7 +114,7 @@ export function mixStrategies(
     ...strategies[0],
     cycleLength: cycle.length,
     draw(seed) {
-      const earlierRuns = Math.max(0, toRunNumber(seed) - 1);
+      const earlierRuns = Math.max(0, countSeed(seed) - 1);
       const { strategy, index } = cycle[earlierRuns % cycle.length];
       const ownSeed = Math.floor(earlierRuns / cycle.length) * strategy.cycleLength + index + 1;
       return { ...strategy.draw(String(ownSeed)), seed };

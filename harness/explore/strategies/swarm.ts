@@ -10,6 +10,7 @@
  * more often than fresh scenarios, and a seed alone would not repeat them.
  */
 import type { Random } from '../../base/random.ts';
+import { countSeed } from '../../base/seeds.ts';
 import type { NodeId } from '../../node/program.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -39,9 +40,10 @@ export function drawScenario(
 ): Scenario {
   const random = createSearchRandom(seed);
   const nodes = options.fixedNodes ?? nodeNames(drawNodeCount(space.nodeCounts, random));
-  const focus = drawFocus(space, Number(seed), random);
+  const runNumber = countSeed(seed);
+  const focus = drawFocus(space, runNumber, random);
   const workload = focus?.workload ?? random.pick(space.workloads);
-  const failovers = options.forcesFailovers ? drawFailoverRun(space, Number(seed), nodes, random) : undefined;
+  const failovers = options.forcesFailovers ? drawFailoverRun(space, runNumber, nodes, random) : undefined;
   const run = {
     seed,
     workload,

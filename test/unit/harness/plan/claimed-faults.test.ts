@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { hasFirstAttacks } from '../../../../harness/explore/strategies/attacks.ts';
 import type { RunOptions } from '../../../../harness/plan/options.ts';
 import { type Subject, loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
@@ -160,6 +161,22 @@ describe('the default faults of a test', () => {
 });
 
 describe('the default faults of a search', () => {
+  it('should require a failover if any claim has a fault for it, whichever claim comes first', async () => {
+    const needsFailover = async (unders: Claim['under'][]) =>
+      planSearch(await withClaims(PROGRAM, unders), {}).requirements.includes('failover');
+    assert.equal(await needsFailover([['partition'], ['clock']]), true);
+    assert.equal(await needsFailover([['clock'], ['partition']]), true);
+    assert.equal(await needsFailover([['clock'], []]), false);
+  });
+
+  it('should attack the leader in turn with the other runs, also if the seed is a word', async () => {
+    const search = planSearch(await withClaims(PROGRAM, ['any']), {});
+    for (const first of ['1', 'nightly']) {
+      const attacks = listSeeds(first, 3).map((seed) => hasFirstAttacks(search.createScenario(seed).faults));
+      assert.deepEqual(attacks, [true, false, false], first);
+    }
+  });
+
   for (const file of [PROGRAM, SERVER, APPLICATION])
     it(`should test each of the claims that have no fault in common: ${file}`, async () => {
       const subject = await withClaims(file, [['kill'], ['pause', 'statements', 'clients'], []]);
