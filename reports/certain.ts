@@ -9,7 +9,6 @@ const VALUE_MAX = 30;
 
 /** `n2 handled vote-request from n1`. */
 export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): string {
-  if (what === 'answer') return `a client handled ${node}'s response to ${name}`;
   if (what === 'loss') return `the ${name} from ${from} to ${node} was lost`;
   const done = {
     message: `handled ${name} from ${from}`,
@@ -20,19 +19,17 @@ export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): 
   return `${node} ${done[what]}`;
 }
 
-export function describeCertain({ event, futures, invariant }: Certain): string {
+export function describeCertain({ event, futures }: Certain): string {
   const handler = event.code.at(0);
   const when = event.time < 0 ? 'Before the clients began' : `At ${seconds(event.time)}`;
   const place = handler ? ` (${placeWords(handler)})` : '';
-  const fail = invariant === undefined ? 'fail' : 'break an invariant';
   const share = `${futures.after} of ${futures.drawn}`;
-  return `${when}, ${describeEvent(event)}${place}. Once this has happened, ${share} reruns ${fail}.`;
+  return `${when}, ${describeEvent(event)}${place}. Once this has happened, ${share} reruns fail.`;
 }
 
 /** Follows `describeCertain`. */
-export function describeFutures({ futures: { drawn, before }, invariant }: Certain): string {
-  const which = invariant === undefined ? '' : ` The invariant is "${invariant}".`;
-  return `Just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.${which}`;
+export function describeFutures({ futures: { drawn, before } }: Certain): string {
+  return `Just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */

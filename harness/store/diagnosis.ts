@@ -14,11 +14,8 @@ const nodeEvent = z.object({
   /** Nanoseconds since the start of the test. */
   time: z.number(),
   node: z.string(),
-  /**
-   * A `loss` is a fault's strike at a message for the node. An `answer` comes from the node, and a client handles it;
-   * only runs of earlier releases have one.
-   */
-  what: z.enum(['message', 'request', 'timer', 'start', 'loss', 'answer']),
+  /** A `loss` is a fault's strike at a message for the node. */
+  what: z.enum(['message', 'request', 'timer', 'start', 'loss']),
   /** The type of the message, or the name of the request. */
   name: z.string().exactOptional(),
   from: z.string().exactOptional(),
@@ -55,8 +52,6 @@ const sighting = z.object({
 export const certainShape = sighting.extend({
   /** How many futures were drawn, and how many of them failed if drawn just before the event and just after it. */
   futures: z.object({ drawn: count, before: count, after: count }),
-  /** Only in runs of earlier releases: the futures were judged by this invariant. */
-  invariant: z.string().exactOptional(),
 });
 
 export const needShape = z.union([

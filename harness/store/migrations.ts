@@ -66,7 +66,7 @@ const migrateScheduled = forObjects(({ until, ...fault }) => ({
 
 /** By fault family: the parameters that chose between an older behaviour and today's. */
 const DROPPED_PARAMETERS = new Map([
-  ['statements', ['doubtful']],
+  ['statements', ['doubtful', 'turns']],
   ['crash-point', ['inBackground']],
   ['slow-link', ['sized']],
   ['packets', ['sized']],
@@ -78,6 +78,39 @@ export const migrateFault = forObjects((fault) => {
   const { family, parameters } = fault;
   const dropped = DROPPED_PARAMETERS.get(family as string);
   return dropped && isJsonObject(parameters) ? { ...fault, parameters: omit(parameters, dropped) } : fault;
+});
+
+/** The content of `results.json`. */
+export const migrateResults = forObjects((results) => {
+  const withFaults = (run: JsonObject): JsonObject => mapField(run, 'faults', forItems(migrateFaultRecord));
+  const migrateDiagnosis = forObjects((diagnosis) =>
+    mapField(withFaults(diagnosis), 'certain', migrateCertain),
+  );
+  return mapField(withFaults(results), 'diagnosis', migrateDiagnosis);
+});
+
+/** One line of `running.jsonl`. */
+export const migrateFacts = forObjects((facts) => mapField(facts, 'faults', forItems(migrateFaultRecord)));
+
+/** A hold did not name its victims. If the leader was unknown, the fault's kind is its node, as in `kill:n2`. */
+const migrateFaultRecord = forObjects((fault) =>
+  mapField(
+    fault,
+    'hold',
+    forObjects((hold) => ({ victims: [hold['leader'] ?? fault['kind']], ...hold })),
+  ),
+);
+
+/** Reruns were once judged by one `invariant`. A rerun that breaks an invariant fails, so the counts still hold. */
+const migrateCertain = forObjects((certain) =>
+  mapField(mapField(omit(certain, ['invariant']), 'event', migrateEvent), 'earlier', forItems(migrateEvent)),
+);
+
+/** A client's handling of a node's response was a kind of event of its own. */
+const migrateEvent = forObjects((event) => {
+  const { what, node, name } = event;
+  if (what !== 'answer' || typeof name !== 'string') return event;
+  return { ...event, node: 'a client', what: 'message', name: `the response to ${name}`, from: node };
 });
 
 /** The examples in `targets/external` were in `targets/outside`. A project may have its own folder of that name. */
@@ -136,6 +169,18 @@ function stamp(file: JsonObject): JsonObject {
 
 function forObjects(migrate: (object: JsonObject) => JsonObject): (value: unknown) => Json {
   return (value) => (isJsonObject(value) ? migrate(value) : (value as Json));
+}
+
+/** Migrates each item of a list, or each value of an object. */
+function forItems(migrate: (item: Json) => Json): (items: Json) => Json {
+  const migrateValues = forObjects((items) =>
+    Object.fromEntries(Object.entries(items).map(([name, item]) => [name, migrate(item)])),
+  );
+  return (items) => (Array.isArray(items) ? items.map(migrate) : migrateValues(items));
+}
+
+function mapField(object: JsonObject, name: string, migrate: (value: Json) => Json): JsonObject {
+  return Object.hasOwn(object, name) ? { ...object, [name]: migrate(object[name]) } : object;
 }
 
 function asObject(value: Json | undefined): JsonObject {

@@ -345,7 +345,7 @@ export interface Hold {
   /** The node that began to lead during the wait, if any. */
   readonly successor?: string | undefined;
   /** The nodes that the fault has taken away. */
-  readonly victims?: readonly string[] | undefined;
+  readonly victims: readonly string[];
   /** Whether another node began to lead, or keys that had stopped working were served again. */
   readonly isObserved?: boolean | undefined;
 }

@@ -15,7 +15,7 @@ import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, sanitizeProblem } from './problem-shape.ts';
 import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } from './results.ts';
-import { migratePlan } from './migrations.ts';
+import { migrateFacts, migratePlan, migrateResults } from './migrations.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
@@ -28,7 +28,7 @@ export function readPlan(directory: string): TestPlan {
 
 /** Throws like `readPlan`, but never because of a malformed problem. */
 export function readResults(directory: string): RunResults {
-  const results = readShaped<RunResults>(join(directory, RUN_FILES.results), resultsShape);
+  const results = readShaped<RunResults>(join(directory, RUN_FILES.results), resultsShape, migrateResults);
   const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(sanitizeProblem) }));
   const { diagnosis } = results;
   return {
@@ -45,7 +45,10 @@ export function readFacts(directory: string): RunFacts {
   const text = tryReadFile(join(directory, RUN_FILES.running));
   if (text === '') return {};
   const isFacts = (value: unknown): value is RunFacts => factsShape.safeParse(value).success;
-  const lines = text.split('\n').flatMap((line) => parseLine(line, isFacts) ?? []);
+  const lines = text
+    .split('\n')
+    .map((line): unknown => migrateFacts(tryParseJson(line)))
+    .filter(isFacts);
   const faults = Object.fromEntries(lines.flatMap((line) => Object.entries(line.faults ?? {})));
   return { ...lines.reduce((all, line) => ({ ...all, ...line }), {}), faults };
 }
@@ -60,7 +63,7 @@ export function parseLine<T>(line: string, isEntry: (value: unknown) => value is
 function readShaped<T>(
   path: string,
   shape: z.ZodType & { readonly shape: FieldShapes<T> },
-  migrate = (value: unknown): unknown => value,
+  migrate: (value: unknown) => unknown,
 ): T {
   const value = migrate(readJson(path));
   const issue = shape.safeParse(value).error?.issues[0];
@@ -199,7 +202,7 @@ const faultShape = z.object({
       waitedMs: z.number(),
       leader: z.string().optional(),
       successor: z.string().optional(),
-      victims: z.array(z.string()).optional(),
+      victims: z.array(z.string()),
       isObserved: z.boolean().optional(),
     } satisfies FieldShapes<Hold>)
     .optional(),

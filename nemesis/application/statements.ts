@@ -84,20 +84,18 @@ export const statements = defineFamily({
     ...AIMED,
     share: z.number().min(0).max(1),
     delayMs: z.number().min(0),
-    /** For `commit`: how many replies each type of commit loses without being left to chance. */
-    turns: z.int().min(1).exactOptional(),
   }),
   draw: (kind, nodes, random, aim = 'all') => ({
     ...drawAim(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
     delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
-    ...(kind === 'commit' && { turns: TURNS }),
   }),
 
-  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, turns } }, ledger) {
+  aim({ kind: name, parameters: { nodes: candidates, share, delayMs } }, ledger) {
     const found = findCandidates('instances', candidates, ledger);
     if (typeof found === 'string') return Promise.resolve(found);
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
+    const turns = kind === 'commit' ? TURNS : 1;
     let end = (): Promise<StatementTally> => Promise.resolve({ affected: 0, wasUsed: true });
     const { time } = ledger.cluster;
     let [began, armed] = [0, 0];

@@ -8,10 +8,13 @@ import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import { RUN_FILES } from '../../store/directory.ts';
+import { migrateFault } from '../../store/migrations.ts';
 import { summarizeRecord } from '../evaluate/real-evaluator.ts';
 import type { TryOutcome } from './runner.ts';
 
-const faultPlansShape = z.array(z.object({ family: z.string(), kind: z.string(), parameters: z.json() }));
+const faultPlansShape = z.array(
+  z.preprocess(migrateFault, z.object({ family: z.string(), kind: z.string(), parameters: z.json() })),
+);
 
 export async function readOutcome(
   { directory, record }: WrittenRun,

@@ -20,8 +20,6 @@ interface AttackedRun {
   readonly faults: readonly FaultRecord[];
 }
 
-type Attack = Hold & { readonly victims: readonly string[] };
-
 export function collectFailoverEvidence({ plan, target, history, faults }: AttackedRun): Shown {
   // A target that says that it needs all of these nodes owes no failover.
   const needsAllNodes = target.mayMiss?.(plan.nodes.length) === 0;
@@ -43,24 +41,21 @@ export function hasAttackedLeader(faults: readonly FaultRecord[], nodes: readonl
   return hasHitLeader || haveHitEach(attacks, nodes);
 }
 
-function listAttacks(faults: readonly FaultRecord[]): Attack[] {
-  return faults.flatMap(({ confirmed, hold, kind }) =>
-    // Without `victims`, the fault's kind may be the name of its node, as in `kill:n2`.
-    confirmed && hold?.event === FAILOVER ? { ...hold, victims: hold.victims ?? [kind] } : [],
-  );
+function listAttacks(faults: readonly FaultRecord[]): Hold[] {
+  return faults.flatMap(({ confirmed, hold }) => (confirmed && hold?.event === FAILOVER ? hold : []));
 }
 
 /** A successor counts even if it serves only after the healing, because the checkers then see its data. */
-function showsFailover({ leader, successor, isReached, isObserved }: Attack): boolean {
+function showsFailover({ leader, successor, isReached, isObserved }: Hold): boolean {
   return isObserved === true || (leader !== undefined && (isReached || successor !== undefined));
 }
 
-function haveHitEach(attacks: readonly Attack[], nodes: readonly string[]): boolean {
+function haveHitEach(attacks: readonly Hold[], nodes: readonly string[]): boolean {
   const victims = attacks.flatMap((attack) => attack.victims);
   return victims.length > 0 && nodes.every((node) => victims.includes(node));
 }
 
-function describeVainAttack({ leader, victims, waitedMs }: Attack): string {
+function describeVainAttack({ leader, victims, waitedMs }: Hold): string {
   const victim = leader === undefined ? victims.join(' ') : `the leader ${leader}`;
   return `${NO_TAKEOVER} from ${victim} within ${formatDuration(waitedMs)}`;
 }

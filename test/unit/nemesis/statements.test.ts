@@ -47,10 +47,9 @@ describe('statements:commit', () => {
     it(`should ${confirmed ? '' : 'not '}be confirmed by ${what}`, async () =>
       assert.equal((await inject(plan, tally)).confirmed, confirmed));
 
-  it('should give each type of commit several turns, unless it comes from an older repro', async () => {
-    const { turns: _, ...parameters } = plan.parameters;
+  it('should give each type of commit several turns', async () => {
     assert.equal((await inject(plan, { affected: 1 })).trouble.turns, 4);
-    assert.equal((await inject({ ...plan, parameters }, { affected: 1 })).trouble.turns, undefined);
+    assert.equal((await inject({ ...plan, kind: 'delay' }, { affected: 1 })).trouble.turns, 1);
   });
 
   describe('after its planned end', () => {

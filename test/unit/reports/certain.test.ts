@@ -1,11 +1,12 @@
 /** The sentences about the event of a stored diagnosis. */
 import assert from 'node:assert/strict';
 import { certainShape } from '../../../harness/store/diagnosis.ts';
+import { migrateResults } from '../../../harness/store/migrations.ts';
 import { describeCertain, describeFutures } from '../../../reports/certain.ts';
 
 function render(event, rest) {
   const stored = { event: { node: 'n2', code: [], ...event }, tied: 0, earlier: [], states: [], ...rest };
-  const certain = certainShape.parse(stored);
+  const certain = certainShape.parse(migrateResults({ diagnosis: { certain: stored } }).diagnosis.certain);
   return [describeCertain(certain), describeFutures(certain)];
 }
 
@@ -23,9 +24,9 @@ describe('the event of a diagnosis', () => {
   it('should be reported in the forms that only earlier releases store', () => {
     const rest = { futures: { drawn: 8, before: 4, after: 8 }, invariant: 'one vote' };
     assert.deepEqual(render({ time: -1, what: 'answer', name: 'read' }, rest), [
-      "Before the clients began, a client handled n2's response to read. " +
-        'Once this has happened, 8 of 8 reruns break an invariant.',
-      'Just before this event, 4 of 8 do. The invariant is "one vote".',
+      'Before the clients began, a client handled the response to read from n2. ' +
+        'Once this has happened, 8 of 8 reruns fail.',
+      'Just before this event, 4 of 8 do.',
     ]);
   });
 });

@@ -7,7 +7,14 @@ import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
-import { ENGINE, migrateJournal, migratePlan, migrateRepro } from '../../../../harness/store/migrations.ts';
+import {
+  ENGINE,
+  migrateFacts,
+  migrateJournal,
+  migratePlan,
+  migrateRepro,
+  migrateResults,
+} from '../../../../harness/store/migrations.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
 const STORED = join(import.meta.dirname, '../../../fixtures/stored');
@@ -71,6 +78,7 @@ describe('a migration', () => {
     assert.deepEqual(migrateScenario(old), { settings: { loss: 0 } });
     for (const [family, name] of [
       ['statements', 'doubtful'],
+      ['statements', 'turns'],
       ['crash-point', 'inBackground'],
       ['slow-link', 'sized'],
       ['packets', 'sized'],
@@ -96,6 +104,24 @@ describe('a migration', () => {
     const chain = [{ ...fault, until: { event: 'failover', unitMs: 500, needsAllReady: true } }, fault];
     assert.deepEqual(migrateScenario({ faults: chain }).faults, held);
     assert.deepEqual(migratePlan({ schedule: chain }).schedule, held);
+  });
+
+  it('should give each hold its victims, in the results and in the facts of an unfinished run', () => {
+    const withHold = (kind, hold) => ({ kind, hold });
+    const old = [
+      withHold('n2', {}),
+      withHold('leader', { leader: 'n1' }),
+      withHold('one', { victims: ['n3'] }),
+      {},
+    ];
+    const listVictims = (records) => Object.values(records).map(({ hold }) => hold?.victims);
+    const results = migrateResults({ faults: old, diagnosis: { faults: old } });
+    for (const migrated of [
+      results,
+      results.diagnosis,
+      migrateFacts({ faults: Object.fromEntries(old.entries()) }),
+    ])
+      assert.deepEqual(listVictims(migrated.faults), [['n2'], ['n1'], ['n3'], undefined]);
   });
 
   it("should follow an example that has moved, but no file of the user's", () => {
