@@ -22,8 +22,10 @@ const SURVEY_MS = 100;
 export interface FaultLedger
   extends NodeTracker, CutTracker, ConditionTracker, DiskTracker, ClientCuts, MemberTracker {
   readonly cluster: FullCluster;
-  /** Present if the run follows its leader. It knows more than a single question to the nodes can show. */
-  readonly findLeader?: (() => Promise<Leader | undefined>) | undefined;
+  /** The healthy node that says it leads, with the highest epoch if there are several. */
+  readonly findLeader: () => Promise<Leader | undefined>;
+  /** The name of that node. */
+  leader(): Promise<NodeId | undefined>;
 }
 
 export interface Leader {
@@ -31,24 +33,30 @@ export interface Leader {
   readonly epoch: number;
 }
 
-/** Makes the ledger of a cluster, with a `membership` if the members of the target can change. */
+/**
+ * Makes the ledger of a cluster, with a `membership` if the members of the target can change.
+ *
+ * @param followLeader given by a run that follows its leader, and so knows more than one question to the nodes shows
+ */
 export function createLedger(
   cluster: Cluster,
   membership?: Membership,
-  findLeader?: FaultLedger['findLeader'],
+  followLeader?: FaultLedger['findLeader'],
 ): FaultLedger {
   const full = withEveryPart(cluster);
   // Faults change links concurrently. Serialising the changes keeps the ledger in step with the cluster.
   const enqueue = oneAtATime();
   const members = trackMembers(full, membership);
-  const nodes = trackNodes(full, members);
+  const nodes = trackNodes(members);
   const cuts = trackCuts(full, enqueue);
   const conditions = trackConditions(full, enqueue);
   const disks = trackDisks(full, nodes, conditions);
+  const findLeader = followLeader ?? (() => askForLeader(full, nodes.healthy()));
   return {
     cluster: full,
     ...nodes,
-    ...(findLeader && { findLeader, leader: async () => (await findLeader())?.node }),
+    findLeader,
+    leader: async () => (await findLeader())?.node,
     ...cuts,
     ...conditions,
     ...disks,
@@ -75,11 +83,9 @@ interface NodeTracker {
   noteUpheaval(): void;
   /** The number of those upheavals so far. */
   upheavals(): number;
-  /** The healthy node that says it leads, with the highest epoch if there are several. */
-  leader(): Promise<NodeId | undefined>;
 }
 
-function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
+function trackNodes(tracker: MemberTracker): NodeTracker {
   const struck = new Marks();
   const healthy = (): NodeId[] => tracker.members().filter((node) => !struck.has(node));
   let upheavals = 0;
@@ -91,7 +97,6 @@ function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
     upheavals: () => upheavals,
     strike: (node) => struck.add(node),
     release: (node) => struck.remove(node),
-    leader: () => askForLeader(cluster, healthy()),
   };
 }
 
@@ -113,7 +118,7 @@ class Marks {
   }
 }
 
-async function askForLeader(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId | undefined> {
+async function askForLeader(cluster: Cluster, nodes: readonly NodeId[]): Promise<Leader | undefined> {
   const claims = await Promise.all(
     nodes.map(async (node) => {
       const role = await probeRole(cluster, node, STATUS_TIMEOUT_MS);
@@ -121,7 +126,7 @@ async function askForLeader(cluster: Cluster, nodes: readonly NodeId[]): Promise
     }),
   );
   const leaders = claims.filter((claim) => claim !== undefined).sort((a, b) => b.epoch - a.epoch);
-  return leaders.at(0)?.node;
+  return leaders.at(0);
 }
 
 /** Tracks cut links. A cut is identified by the array object that was passed to `cut`. */

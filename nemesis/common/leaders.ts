@@ -1,5 +1,5 @@
 /**
- * Helpers for faults that attack leaders: they find the leader, wait for the next one, and make one cut after another.
+ * Helpers for faults that attack leaders: they wait for the next leader, and make one cut after another.
  *
  * To the rest of the harness, such a fault is an ordinary one that begins and ends. Only the fault itself watches who
  * leads, on the cluster's clock.
@@ -7,29 +7,15 @@
 import type { Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { Leader } from '../../harness/cluster/ledger.ts';
-import { probeRole } from '../../harness/cluster/probe.ts';
 import type { BackgroundLoop } from './background-loop.ts';
 import { maskedBecause } from './confirm.ts';
 
-const ANSWER_MS = 500;
 /** How often to poll during an election, so as not to miss its end, and how long to wait for it. */
 const ELECTION = { pollMs: 3, limitMs: 3000 };
 /** How long to wait for the first leader. */
 const FIRST_MS = 15_000;
 /** Long enough to see a new leader before its first entry arrives, short enough for elections to succeed. */
 export const ELECTION_DELAY = { delayMs: 20, jitterMs: 30 };
-
-/** The leader of the highest epoch among nodes that no fault strikes. */
-export async function findLeader(ledger: FaultLedger): Promise<Leader | undefined> {
-  if (ledger.findLeader !== undefined) return ledger.findLeader();
-  const found = await Promise.all(
-    ledger.healthy().map(async (node) => ({ node, role: await probeRole(ledger.cluster, node, ANSWER_MS) })),
-  );
-  const leaders = found.flatMap(({ node, role }) =>
-    role?.leads === true ? [{ node, epoch: role.epoch }] : [],
-  );
-  return leaders.sort((a, b) => b.epoch - a.epoch)[0];
-}
 
 /** Waits for a leader of a later epoch than this one; undefined when there is none in time. */
 export function awaitLeader(
@@ -38,7 +24,7 @@ export function awaitLeader(
   loop: BackgroundLoop,
 ): Promise<Leader | undefined> {
   return loop.poll(ELECTION.limitMs, ELECTION.pollMs, async () => {
-    const leader = await findLeader(ledger);
+    const leader = await ledger.findLeader();
     return leader !== undefined && leader.epoch > after && leader;
   });
 }

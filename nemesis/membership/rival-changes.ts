@@ -24,7 +24,7 @@ import type { Random } from '../../harness/base/random.ts';
 import { NODES } from '../common/aim.ts';
 import { confirmCarrying, eventually, joint, maskedBecause } from '../common/confirm.ts';
 import { drawRounds, roundsSchema } from '../common/family.ts';
-import { awaitLeader, Cuts, ELECTION_DELAY, findLeader } from '../common/leaders.ts';
+import { awaitLeader, Cuts, ELECTION_DELAY } from '../common/leaders.ts';
 import { killIfAlive, startIfDown } from '../common/outage.ts';
 import { MembershipChanges, mayBeHindered } from './membership-changes.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
@@ -99,7 +99,7 @@ class Rivals extends RepeatingFault<RivalPlan> {
 
   protected async step(): Promise<void> {
     const view = await this.ledger.surveyMembers();
-    const first = await findLeader(this.ledger);
+    const first = await this.ledger.findLeader();
     const missing = this.plan.wanted.filter((node) => view?.members.includes(node) === false);
     if (view === undefined || view.pending || first === undefined) {
       await this.loop.pause(POLL_MS);

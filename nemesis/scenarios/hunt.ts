@@ -23,7 +23,7 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
 import { confirmAnswering, confirmCarrying, joint } from '../common/confirm.ts';
 import { defineFamily, drawWhole, mapValues, type Range } from '../common/family.ts';
-import { confirmFirstAttack, findLeader } from '../common/leaders.ts';
+import { confirmFirstAttack } from '../common/leaders.ts';
 import { STRIKES, type Strike, type StrikeKind } from './node-strike.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
@@ -196,7 +196,7 @@ class Hunt extends RepeatingFault<HuntPlan> {
   protected async step(): Promise<void> {
     const { time } = this.ledger.cluster;
     if (this.#held !== undefined && time.now() >= this.#held.untilNs) await this.#release();
-    const leader = await findLeader(this.ledger);
+    const leader = await this.ledger.findLeader();
     const isNew = leader?.node !== this.#last?.node || leader?.epoch !== this.#last?.epoch;
     if (leader === undefined || !isNew) await this.loop.pause(POLL_MS);
     else await this.#chase(leader);

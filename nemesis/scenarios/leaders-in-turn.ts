@@ -20,7 +20,7 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
 import { confirmCarrying } from '../common/confirm.ts';
 import { drawRounds, roundsSchema } from '../common/family.ts';
-import { awaitLeader, confirmFirstAttack, Cuts, ELECTION_DELAY, findLeader } from '../common/leaders.ts';
+import { awaitLeader, confirmFirstAttack, Cuts, ELECTION_DELAY } from '../common/leaders.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
 import { confirmSilence } from '../network/partition.ts';
 import { defineScenario } from './scenario-kind.ts';
@@ -76,7 +76,7 @@ class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   }
 
   protected async step(): Promise<void> {
-    const first = await findLeader(this.ledger);
+    const first = await this.ledger.findLeader();
     if (first === undefined) {
       await this.loop.pause(POLL_MS);
       return;

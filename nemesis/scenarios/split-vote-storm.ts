@@ -11,7 +11,6 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { confirmCarrying } from '../common/confirm.ts';
 import { drawRounds, drawWhole, roundsSchema, type Range } from '../common/family.ts';
-import { findLeader } from '../common/leaders.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { confirmSilence } from '../network/partition.ts';
 import { defineScenario } from './scenario-kind.ts';
@@ -49,7 +48,7 @@ class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
       await this.loop.pause(peaceMs);
       return;
     }
-    const leader = await findLeader(this.ledger);
+    const leader = await this.ledger.findLeader();
     if (leader !== undefined && leader.node !== this.#deposed?.node) await this.#depose(leader.node);
     const { burstMs, gapMs } = gusts[this.#gusts++ % gusts.length];
     await this.#withAllLinksCut(() => this.loop.pause(burstMs));
