@@ -29,7 +29,7 @@ import {
   hasCustomHeader,
 } from './hint-rule.ts';
 
-/** A function that has returned nothing fewer times than this may have done so by chance. */
+/** A function that has returned nothing for written keys fewer times than this may have met a few lost writes. */
 const BLANK_RESULTS_MIN = 5;
 /** How the recorded text of a body ends if the body was not text. */
 const BINARY_BODY_SUFFIX = ' binary data)';
@@ -124,10 +124,16 @@ function findBlankResults(
   { calls, signatures }: RuleContext,
 ): string | undefined {
   if (!Object.hasOwn(signatures, f) || signatures[f].returns === undefined) return undefined;
-  const results = calls.flatMap(({ invoke, completion }) =>
-    invoke.f === f && completion.type === 'ok' ? [completion.value] : [],
-  );
-  if (results.length < BLANK_RESULTS_MIN || !results.every(isBlank)) return undefined;
+  const successes = calls.filter(({ completion }) => completion.type === 'ok');
+  const reads = successes.filter(({ invoke }) => invoke.f === f);
+  const results = reads.map(({ completion }) => completion.value);
+  if (!results.every(isBlank)) return undefined;
+  // A key is rightly empty until it has been written.
+  const writes = successes.filter(({ invoke }) => hasArgument(invoke));
+  const followsWrite = ({ invoke }: RecordedCall): boolean =>
+    writes.some((write) => write.completion.index < invoke.index && haveSameKey(write.invoke, invoke));
+  if (reads.values().filter(followsWrite).take(BLANK_RESULTS_MIN).toArray().length < BLANK_RESULTS_MIN)
+    return undefined;
   return (
     `returned ${show(results[0])} in all of its ${plural(results.length, 'success', 'successes')}. Compare its ` +
     "request, and the requests that write, with the system's API."

@@ -15,6 +15,7 @@ const request = (method, fields) => ({
 const get = (response = '1') => request('GET', { status: 200, response });
 const post = (fields) => request('POST', { status: 200, ...fields });
 const LOST = { status: undefined, error: 'timed out' };
+const WRITE = ['write', 7, 'ok', 7, post({ body: '7' })];
 const READ = ['read', null, 'ok', 7, get('7')];
 
 /** Each call is its function, argument, outcome, result and exchanges. The last call is the culprit. */
@@ -74,8 +75,13 @@ describe('a hint about the client', () => {
     ],
     'results that are always empty': [
       /returned 0 in all of its 5 successes/,
-      readFiveTimes(0),
-      readFiveTimes(3),
+      [WRITE, ...readFiveTimes(0)],
+      [WRITE, ...readFiveTimes(3)],
+    ],
+    'results that are empty although the key was written': [
+      /returned 0 in all of its 10 successes/,
+      [...readFiveTimes(0), WRITE, ...readFiveTimes(0)],
+      [...readFiveTimes(0), WRITE, readFiveTimes(0)[0]],
     ],
   };
   for (const [what, [words, wrong, right]] of Object.entries(signs))
