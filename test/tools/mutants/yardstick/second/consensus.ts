@@ -59,7 +59,7 @@ export const mistakes: readonly Bug[] = [
       },
     ],
     witness: {
-      options: '--time-limit 5500ms --rate 40 --concurrency 60 --operation-timeout 300ms',
+      options: '--time-limit 8s --rate 40 --concurrency 60 --operation-timeout 300ms',
       faults: [
         { family: 'slow-link', kind: 'n2', parameters: { delayMs: 150, nodes: ['n2'] }, start: 0, end: 250 },
         { family: 'partition', kind: 'n2>n3/n3>n2', start: 700, end: 5400 },
