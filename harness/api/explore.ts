@@ -2,8 +2,8 @@
 // First, because fast-check fails on an old Node without saying why.
 import '../base/node-version.ts';
 
-/** The package fast-check, with the function `check` of its version 4. */
-export * as fc from './fast-check.ts';
+/** The package fast-check, in the version that `clusterProperty` needs. */
+export * as fc from 'fast-check';
 export type { Failure } from '../explore/evaluate/evaluate.ts';
 export { assertMended } from './mended.ts';
 export { clusterProperty } from './property.ts';

@@ -10,7 +10,6 @@ import { readEnvironment, withVariables } from '../base/environment.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
-import { abortAfter } from './drive/cut.ts';
 import { type RunObserver, SILENT_OBSERVER } from './drive/request.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import { ENGINE } from '../store/migrations.ts';
@@ -25,7 +24,7 @@ import type { RequestedFaults, Scenario } from './repro/scenario.ts';
 import { toTestPlan } from './repro/stored-plan.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../base/json.ts';
-import { version as ownVersion } from '../base/version.ts';
+import { version } from '../base/version.ts';
 import { prepareRun } from './setup.ts';
 
 export interface WriteRunOptions {
@@ -33,8 +32,6 @@ export interface WriteRunOptions {
   readonly store: string;
   /** The run's directory and id, if the caller has created them already. */
   readonly run?: NewRun | undefined;
-  /** The version of splitbrain to record in the plan. Default: this version. */
-  readonly version?: string;
   readonly reporters: readonly Reporter[];
   /** Default: the simulator. Other runtimes ignore the scenario's simulator settings. */
   readonly runtime?: Runtime;
@@ -54,8 +51,6 @@ export interface WriteRunOptions {
   readonly wasChecked?: boolean;
   /** What to do with the started cluster. Default: clients send operations while faults are injected. */
   readonly driver?: Driver | undefined;
-  /** The real time after which the run is cut short. The cluster's start counts towards it, but is never cut short. */
-  readonly realLimitMs?: number | undefined;
   /** Whether to write `trace.jsonl`. Only the simulator can do that. */
   readonly trace?: boolean;
   /** Interrupts the run. What was recorded until then is kept. */
@@ -88,7 +83,6 @@ export async function writeRun(
     directory,
     reporters: options.reporters,
     signal,
-    timeUp: abortAfter(options.realLimitMs),
     observer,
     trace,
     driver: options.driver,
@@ -103,14 +97,7 @@ const REPLAY_INVOCATION = { name: 'replay' };
 function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,
-  {
-    command,
-    invocation = REPLAY_INVOCATION,
-    requested,
-    version = ownVersion(),
-    checkLimitMs,
-    replaysOutdated,
-  }: WriteRunOptions,
+  { command, invocation = REPLAY_INVOCATION, requested, checkLimitMs, replaysOutdated }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtimeName: string,
 ): TestPlan {
@@ -126,7 +113,7 @@ function buildStoredPlan(
     started,
     command: command ?? withVariables(scenario, `npx splitbrain replay ${quoted(fromHere(directory))}`),
     invocation: command === undefined ? REPLAY_INVOCATION : invocation,
-    versions: { splitbrain: version, node: process.versions.node, engine: ENGINE },
+    versions: { splitbrain: version(), node: process.versions.node, engine: ENGINE },
   });
   const simulatorSettings = runtimeName === simRuntime.name ? defined({ settings }) : {};
   return {

@@ -20,7 +20,7 @@ export class ProgramHost extends SimHost {
     this.random = random;
   }
 
-  /** The work that modules await while they load takes no time and no event, so stored runs do not depend on it. */
+  /** The work that modules await while they load takes no time and no event, so a run does not depend on it. */
   override after(ms: number, run: () => void, cause?: Cause): () => void {
     if (!this.isLoading || cause !== 'io') return super.after(ms, run, cause);
     const context = new AsyncResource('Simulated');

@@ -305,7 +305,7 @@ function exampleOf(
 export function commandFor({ command, kind, kept }: JournalEntry, seed: string): string | undefined {
   if (kept !== undefined && seed !== kept.seed) return undefined;
   if (command === undefined || kind === 'regression') return command;
-  // The stored command ends with the flag that takes the seed. Released journals tell a search in no other way.
+  // The stored command ends with the flag that takes the seed. Only a search has `--seeds`.
   const seedFlag = command.split(' ').at(-1);
   if (seedFlag !== '--seeds') return `${command} ${quoted(seed)}`;
   // `explore` takes only numbers for seeds.

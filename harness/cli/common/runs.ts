@@ -1,4 +1,4 @@
-/** `--runs`, and the other flags for the number of runs. Those were released, so they stay, but the help hides them. */
+/** `--runs`, and the other flags for the number of runs, which the manual shows but the help hides. */
 import { Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';

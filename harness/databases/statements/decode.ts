@@ -1,6 +1,6 @@
 /**
  * Takes the facts of a saved statement from its words: the reading from its text, and the reply from its outcome. The
- * logs of releases have nothing else. Newer logs leave out the facts that the words give back, and so stay as small.
+ * logs leave out the facts that the words give back, and so stay small.
  */
 import { type Reading, type Reply, type Statement, isHttpWrite } from '../../history/external/statement.ts';
 import { NO_REPLIES } from '../framing.ts';

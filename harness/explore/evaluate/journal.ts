@@ -6,14 +6,13 @@
  * each description only once.
  */
 import { isJsonObject } from '../../base/json.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
+import { NANOS_PER_SECOND } from '../../base/time.ts';
 import { checksumOf } from '../../simulator/checksum.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
 
 /** The number of events for which there is room at first. The array doubles whenever it is full. */
 const INITIAL_CAPACITY = 16_384;
-const NANOS_PER_SECOND = 1000 * NANOS_PER_MS;
 /** Times are printed in seconds, with enough decimals to show nanoseconds. */
 const TIME_DECIMALS = 9;
 const KIND_NAMES = new Map<number, string>(Object.entries(EVENT).map(([name, kind]) => [kind, name]));

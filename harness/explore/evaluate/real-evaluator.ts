@@ -19,8 +19,7 @@ export function createStoringEvaluator(testbed: Testbed, writeOptions: WriteRunO
   return {
     width: 1,
     async evaluate(scenario, options = {}): Promise<Outcome> {
-      const { realLimitMs } = options;
-      const { record, directory } = await writeRun(scenario, testbed, { ...writeOptions, realLimitMs });
+      const { record, directory } = await writeRun(scenario, testbed, writeOptions);
       const { results, history } = record;
       return {
         ...summarizeRecord(record),

@@ -12,14 +12,7 @@ import { type TargetSource, findBase, loadsTarget } from '../app/instance-progra
 import { type LoadedTarget, forwardsOperations } from '../app/instance.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
-import {
-  type PlacedRole,
-  isBystander,
-  listNodes,
-  placeRoles,
-  splitApplication,
-  withRoles,
-} from '../roles.ts';
+import { type PlacedRole, isBystander, listNodes, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
 import { startsNode } from './command.ts';
 import { SimulatedDeployment } from './deployment.ts';
@@ -38,10 +31,8 @@ const USE_PROCESSES = 'use --runtime process';
 export async function simulateSystem(system: Service | Roles, target: TargetSource): Promise<Runtime> {
   const roles = placeRoles(system);
   const base = findBase(target);
-  // A released application with other volumes runs here, if it can do without their files.
-  if (splitApplication(roles) === undefined)
-    for (const { name, spec } of roles)
-      requireVolumesInPlace(spec, base, name === '' ? 'system' : `${name}: system`, 'use --runtime docker');
+  for (const { name, spec } of roles)
+    requireVolumesInPlace(spec, base, name === '' ? 'system' : `${name}: system`, 'use --runtime docker');
   const hasServers = roles.some(({ spec }) => spec.findServer !== undefined);
   const obstacle = (hasServers ? findTurnsObstacle() : undefined) ?? (await testSimulator());
   if (obstacle !== undefined) throw new UsageError(`--runtime sim: ${obstacle}; or ${USE_PROCESSES}`);

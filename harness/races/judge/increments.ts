@@ -5,7 +5,7 @@
  * has allowed the increment, so the finding must be `stale check [event]`.
  */
 import type { Observation } from '../observation/observation.ts';
-import { type ObservedStatement, listUsedTables, reads, writes } from '../observation/statement.ts';
+import { listUsedTables, reads, writes } from '../observation/statement.ts';
 import type { Cause } from './cause.ts';
 import type { Evidence } from './evidence.ts';
 import { findStaleRead } from './stale-read.ts';
@@ -13,7 +13,16 @@ import { findStaleRead } from './stale-read.ts';
 /** Returns the cause unchanged unless its wrong columns were only incremented. */
 export function blameReadBeforeIncrement(cause: Cause, evidence: Evidence): Cause {
   if (!isOnlyIncremented(cause, evidence.trial)) return cause;
-  return blameRead(cause, findStaleRead(evidence, cause.row));
+  const { row, column } = cause;
+  const staleRead = findStaleRead(evidence, row);
+  const readsWrongTable = staleRead !== undefined && reads(staleRead, row);
+  if (staleRead !== undefined && !readsWrongTable) {
+    const staleTable = listUsedTables(staleRead).at(0);
+    if (staleTable !== undefined) return { kind: 'stale check', row, column, staleTable };
+  }
+  // Unlike `lost update`, this name is right for increments: both have counted, and together they have gone too far.
+  if (cause.kind === 'limit exceeded') return cause;
+  return { kind: readsWrongTable ? 'stale check' : 'inconsistent data', row, column };
 }
 
 /** Whether both requests write some of the wrong columns, and change all of those by atomic increments only. */
@@ -26,17 +35,4 @@ function isOnlyIncremented({ row, contestedColumns = [] }: Cause, trial: Observa
   );
   const isAtomic = (column: string): boolean => incremented.includes(column) && !overwritten.includes(column);
   return contestedColumns.length > 0 && contestedColumns.every((column) => isAtomic(column.toLowerCase()));
-}
-
-/** Renames the cause after the stale read. `staleRead` is undefined if no such read was found. */
-function blameRead(cause: Cause, staleRead: ObservedStatement | undefined): Cause {
-  const { row, column } = cause;
-  const readsWrongTable = staleRead !== undefined && reads(staleRead, row);
-  if (staleRead !== undefined && !readsWrongTable) {
-    const staleTable = listUsedTables(staleRead).at(0);
-    if (staleTable !== undefined) return { kind: 'stale check', row, column, staleTable };
-  }
-  // Unlike `lost update`, this name is right for increments: both have counted, and together they have gone too far.
-  if (cause.kind === 'limit exceeded') return cause;
-  return { kind: readsWrongTable ? 'stale check' : 'inconsistent data', row, column };
 }

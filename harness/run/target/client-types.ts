@@ -15,7 +15,7 @@ import type { Json } from '../../base/json.ts';
 import type { TypeOf } from '../../client/signature.ts';
 import type { TagsOf } from '../../history/tag.ts';
 import type { Perform } from '../../external/clients/client.ts';
-import type { ReplaceNumbers, MatchesSignature } from './may-match.ts';
+import type { MatchesSignature } from './may-match.ts';
 
 /**
  * A union with one member per workload: an object of its signatures by operation name, or `undefined` if it declares
@@ -61,13 +61,6 @@ type DeclaredValue<Declared, F> = F extends (undefined extends Declared ? never 
 type UndeclaredValue<F> = F extends 'cas' ? readonly [expected: Json, next: Json] : Json;
 
 /**
- * A `number` for which `value as string` compiles. Clients write that cast for the `Json` values of workloads without
- * signatures, and must still compile if the workload has signatures. The compiler allows a cast only between types that
- * overlap, so the union has a second member, which no value has. `NoInfer` keeps the compiler from dropping it.
- */
-type CastableNumber = number | (number & NoInfer<string & { readonly 'is text': never }>);
-
-/**
  * Gives the parameter of each client function its type, so that users need no annotations. A function that annotates
  * its parameter passes here as a `CallableFunction`, and `RequireMatchingTypes` checks it.
  *
@@ -81,7 +74,7 @@ type CastableNumber = number | (number & NoInfer<string & { readonly 'is text': 
  */
 export type TypedFunctions<Declared, Connection, Port extends string> = {
   readonly [F in string & (OperationNames<Declared> | 'cas')]?:
-    | Perform<ReplaceNumbers<DeclaredValue<Declared, F>, CastableNumber>, Connection, Port>
+    | Perform<DeclaredValue<Declared, F>, Connection, Port>
     | (F extends OperationNames<Declared> ? CallableFunction : never);
 } & OtherFunctions<Connection, Port> &
   ([Declared] extends [unknown] ? Partial<Record<OperationNames<Declared> | 'cas', unknown>> : never);

@@ -12,7 +12,7 @@
 import type { JsonObject } from '../../base/json.ts';
 
 /** `Value` with `Replacement` in place of each number, also inside arrays and tuples. */
-export type ReplaceNumbers<Value, Replacement> = Value extends number
+type ReplaceNumbers<Value, Replacement> = Value extends number
   ? Replacement
   : Value extends unknown[]
     ? { [Index in keyof Value]: ReplaceNumbers<Value[Index], Replacement> }

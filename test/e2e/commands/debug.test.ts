@@ -39,7 +39,7 @@ describe('replay --debug', () => {
     const testbed = await testbedOf(TARGET);
     const drawn = scenarioOf(testbed, { seed: 1, rate: 300, timeLimitMs: 200 });
     const scenario = { ...drawn, target: TARGET, nodes: ['n1', 'n2'], faults: [] };
-    const written = await writeRun(scenario, testbed, { store: store.path, version: '0', reporters: [] });
+    const written = await writeRun(scenario, testbed, { store: store.path, reporters: [] });
     directory = written.directory;
     rehearsal = await rehearse(scenario, testbed);
     assert.deepEqual(rehearsal.run.history, written.record.history);

@@ -88,7 +88,7 @@ describe('first screen in a browser', () => {
         ...options,
         seed,
       });
-      const run = await writeRun(scenario, testbed, { store, version: 'test', reporters: [tallest] });
+      const run = await writeRun(scenario, testbed, { store, reporters: [tallest] });
       const { valid, checks } = run.record.results;
       const isCaught = valid === false && checks.some((check) => check.checker === caughtBy && !check.valid);
       if (caughtBy === undefined ? valid === true : isCaught) return run;

@@ -34,7 +34,6 @@ describe('replaying simulated runs', function () {
   function write(scenario: Scenario, options: Partial<WriteRunOptions> = {}): Promise<WrittenRun> {
     return writeRun(scenario, testbed, {
       store,
-      version: '0.0.0',
       reporters: [],
       wasChecked: true,
       ...options,

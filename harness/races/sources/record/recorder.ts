@@ -32,6 +32,8 @@ export interface Segment extends SegmentId {
 
 interface RecorderOptions extends ReaderOptions {
   readonly log: ChangeLog;
+  /** Whether the recording runs inside the user's tests, and is raced after each test. */
+  readonly isCutByTests?: boolean;
   /** Waits until the work of the last request has reached the databases, and returns its parsed statements. */
   readonly settle: () => Promise<readonly Reading[]>;
   /** Called with each segment that is lost. */

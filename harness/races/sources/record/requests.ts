@@ -19,7 +19,7 @@ import { type Field, findGraphqlError, findGraphqlOperation, listRequestFields }
 import type { Exchange, SentRequest } from './exchange.ts';
 import { KnownValues } from './known-values.ts';
 import { type NamerOptions, RequestNamer } from './namer.ts';
-import { isPlainWords, looksHandwritten } from './route-words.ts';
+import { looksHandwritten } from './route-words.ts';
 
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 
@@ -58,11 +58,6 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
 export interface ReaderOptions extends NamerOptions {
   /** Tells real changes from changes that are not compared, such as a worker's heartbeat. */
   readonly noise: Noise;
-  /**
-   * Whether the recording runs inside the user's tests, and is raced after each test. Only then does an ordinary word
-   * count as an id once a statement looks it up. Users' regressions from `--record` have such words in their names.
-   */
-  readonly isCutByTests?: boolean;
 }
 
 /** The values that a request sends. */
@@ -179,8 +174,7 @@ export class RequestReader {
     known.learnFromRequest(credentials, fields);
     const grants = response === undefined ? [] : known.learnFromResponse(response);
     const writtenIds = writes.flatMap((change) => known.learnFromRow(change, index, sentValues));
-    const mayBeId = (part: string): boolean => this.#options.isCutByTests === true || !isPlainWords(part);
-    known.learnFromLookups(readings, pathParts.filter(mayBeId));
+    known.learnFromLookups(readings, pathParts);
     return { dependsOnIndex, grants, writtenIds };
   }
 

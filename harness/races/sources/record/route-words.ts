@@ -25,7 +25,7 @@ const IDENTIFIER = new RegExp(
 const SEPARATOR = /[-_.:$]/;
 
 /** Whether the text consists of ordinary words, such as `orders` or `reset-password`. */
-export function isPlainWords(text: string): boolean {
+function isPlainWords(text: string): boolean {
   return toRoute(text) === text;
 }
 

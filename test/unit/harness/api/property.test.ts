@@ -50,7 +50,10 @@ describe('clusterProperty and the kind of problem', () => {
     return clusterProperty(failing, { timeLimit: '1s', rate: 30, shrinkBudget: '300ms' });
   }
   const failureOf = async (property: ReturnType<typeof failingWith>, seed = 1, endOnFailure = false) =>
-    String((await fc.check(property, { seed, numRuns: 1, endOnFailure })).errorInstance);
+    fc.assert(property, { seed, numRuns: 1, endOnFailure }).then(
+      () => 'passed',
+      (error) => String(error.cause),
+    );
 
   it('should not shrink to another kind of problem of the same checker', async () => {
     assert.match(await failureOf(failingWith((writes) => (writes > 1 ? 'many' : 'few'))), /many/);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import * as fc from '../../../../../harness/api/fast-check.ts';
+import * as fc from 'fast-check';
 import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
 import { CHEAP_RUNS } from '../../../../../harness/explore/shrink/effort.ts';
 import type { ShrinkRules } from '../../../../../harness/explore/shrink/rules.ts';
@@ -65,10 +65,13 @@ describe('ScenarioArbitrary', () => {
             rules,
             () => true,
           );
-    const property = fc.property(scenarios, (scenario) => !fails(scenario));
-    const { counterexample } = await fc.check(property, { seed: 1, numRuns: 1 });
-    assert.ok(counterexample !== null);
-    return counterexample[0];
+    const failing: Scenario[] = [];
+    const property = fc.property(scenarios, (scenario) => {
+      if (fails(scenario)) failing.push(scenario);
+      return failing.at(-1) !== scenario;
+    });
+    await assert.rejects(fc.assert(property, { seed: 1, numRuns: 1 }), /Counterexample/);
+    return failing.at(-1);
   }
 
   it('should end with only the final operations if everything fails', async () => {

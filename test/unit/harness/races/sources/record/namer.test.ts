@@ -19,7 +19,6 @@ function read(requests, options = {}) {
   const reader = new RequestReader({
     noise: createProfile().noise,
     routes: createRoutes(),
-    isCutByTests: true,
     ...options,
   });
   return requests.map(([path, texts, changes = []], at) => {
