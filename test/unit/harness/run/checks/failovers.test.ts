@@ -3,8 +3,7 @@ import { collectFailoverEvidence } from '../../../../../harness/run/checks/failo
 
 const attack = (node, hold) => ({
   confirmed: true,
-  kind: node,
-  hold: { event: 'failover', waitedMs: 5000, ...hold },
+  hold: { event: 'failover', waitedMs: 5000, victims: [node], ...hold },
 });
 const RUN = { plan: { nodes: ['n1', 'n2'] }, target: {}, history: [] };
 const collect = (...faults) => collectFailoverEvidence({ ...RUN, faults });
