@@ -1,4 +1,4 @@
-/** The small systems that lie beside the corpus, in cases/recovery. Each row names its exit codes. */
+/** The small systems that lie beside the corpus, in the folders of `cases`. Each row names its exit codes. */
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,13 @@ import { corpusDirectory, expectedRows } from '../../corpus/corpus.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { skip } from '../../support/skip.ts';
 
-const FOLDERS = { recovery: /./, 'real-search': /^late-first-election$/ };
+/** The cases that are left out take a minute or more. */
+const FOLDERS = {
+  recovery: /./,
+  audit: /./,
+  failover: /^(?!view-change$)/,
+  'real-search': /^(?:late-first-election|duplicate-elided)$/,
+};
 
 /** What the output must say, by the start of a row's folder and arguments. An exit code alone could have any cause. */
 const SAYS = {
@@ -21,13 +27,21 @@ const SAYS = {
   'kill-tears-append': /The kill tore a write to "log"/,
   'stuck-shard explore': /recovery: key did not recover/,
   'late-first-election': /^(?!.*FAIL)/,
+  'logs-not-collected': /violated its claim "durable"/,
+  'old-error-quoted': /"timed out after 10000 ms". That began after the fault kill:n1 at 1 s/,
+  'many-stuck-keys': /on 150 keys .*"status 503: locked". That began after the fault kill:n1 at 6 s/,
+  'limit-not-named': /more than 1,000 digits|more than 104 days/,
+  'long-cut-misses-leader': /missed write/,
+  'unclaimed-checker': /no claim names this check/,
+  'duplicate-elided': /saw element 18 twice.*17,18,19,20,18,19/,
 };
 
 describe('the cases of recovery', () => {
   const rows = Object.entries(FOLDERS).flatMap(([group, wanted]) =>
     expectedRows(`../cases/${group}`)
       .filter(({ folder }) => wanted.test(folder))
-      .map((row) => ({ ...row, group })),
+      // The files have different names for the third column.
+      .map((row) => ({ ...row, right: Object.values(row)[2], group })),
   );
   const copy = temporaryDirectory();
   after(copy.remove);
