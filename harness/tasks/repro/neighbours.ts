@@ -59,6 +59,8 @@ const RETIMING = {
   shiftMs: { low: 5, high: 1500 },
   /** The delay of the faults against the operations. */
   faultLagMs: { low: 1, high: 100 },
+  /** The time by which the last fault of each family is prolonged. */
+  prolongationMs: { low: 100, high: 2000 },
 } as const;
 
 /** A constant delay is replaced by a uniform delay between these multiples of it. */
@@ -131,7 +133,7 @@ function varySettings(settings: SimSettings, random: Random): SimSettings {
   return { ...settings, ...random.pick([{}, spreadDelays, defaultDelays]) };
 }
 
-/** Stretches and postpones all times, and postpones the faults a little more. Each change is left out by chance. */
+/** Stretches and postpones all times, and postpones and prolongs the faults. Each change is left out by chance. */
 function retime(scenario: Scenario, random: Random): Scenario {
   const { slightStretch, largestStretch } = RETIMING;
   const stretchMax = Math.max(
@@ -147,11 +149,17 @@ function retime(scenario: Scenario, random: Random): Scenario {
   const moved = mapTimes(scenario, (ms) => shiftMs + ms * stretch);
   // Stretching does not separate a fault from an operation that begins at the same time.
   const lagMs = random.pick([0, logBetween(random, RETIMING.faultLagMs)]);
-  return {
-    ...moved,
-    faults: moved.faults.map((fault) => ({ ...fault, start: fault.start + lagMs, end: fault.end + lagMs })),
-    timeLimitMs: Math.ceil(moved.timeLimitMs + lagMs),
-  };
+  // Nor does it lengthen a fault that shrinking has left without a length, and that only the end of the run kept active.
+  const longerMs = random.pick([0, logBetween(random, RETIMING.prolongationMs)]);
+  const lastByFamily = new Map(
+    moved.faults.toSorted((a, b) => a.end - b.end).map((fault) => [fault.plan.family, fault]),
+  );
+  const faults = moved.faults.map((fault) => ({
+    ...fault,
+    start: fault.start + lagMs,
+    end: fault.end + lagMs + (lastByFamily.get(fault.plan.family) === fault ? longerMs : 0),
+  }));
+  return { ...moved, faults, timeLimitMs: Math.ceil(moved.timeLimitMs + lagMs + longerMs) };
 }
 
 /** Drops the listed operations, so that the workload generates its own, and chains retimed copies of the faults. */

@@ -82,7 +82,8 @@ describe('SQLite in the simulator', () => {
   });
 
   it('should run an application with knex and drizzle', async () => {
-    const options = { nemesis: 'kill,steps', timeLimit: '8s' };
+    // An instance is killed only after each operation has worked there again, which takes long at a low rate.
+    const options = { nemesis: 'kill,steps', timeLimit: '8s', rate: '50' };
     const first = await run(options, 1, ORMS);
     assert.equal(first.valid, true, first.objections.join('\n'));
     assert.ok(first.faults.includes('kill'));
