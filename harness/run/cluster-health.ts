@@ -106,7 +106,10 @@ export async function findProblemAfterHealing(
     await cluster.time.sleep(POLL_INTERVAL_MS, signal);
   }
 
-  const why = await findLinkProblem(cluster, nodes);
+  let why = await findLinkProblem(cluster, nodes);
+  // The simulator's record has shown that no fault is left on a link, so a slow link is slow by the user's settings.
+  if (why !== undefined && isHealed && cluster.record !== undefined)
+    why = await findLinkProblem(cluster, nodes, LINK_DELIVERY_LIMIT_MS);
   return why === undefined ? undefined : { why, nodes: [], blamesSystem: false };
 }
 

@@ -122,7 +122,7 @@ describe('the reports of one failure', () => {
     testCases('gate', {
       // Only the run that fails has the workload that tests the locks.
       'should not list them as not tested in a suite': {
-        command: 'suite --jobs 1 --seed 1',
+        command: 'suite --jobs 1 --seed 2',
         config: { tests: [{ ...lock, runs: 3, shrink: false }] },
         exit: 1,
         says: /violated its claim "fencing tokens increase and are obeyed"/,

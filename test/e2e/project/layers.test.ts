@@ -16,7 +16,7 @@ describe('the layers', function () {
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
       [
-        join(copy.path, 'node_modules/dependency-cruiser/bin/dependency-cruise.mjs'),
+        join(copy.path, 'node_modules/dependency-cruiser/bin/dependency-cruiser.mjs'),
         '--config',
         '.dependency-cruiser.cjs',
         `--include-only=${files.join('|')}`,

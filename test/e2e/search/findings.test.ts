@@ -7,7 +7,7 @@ import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
 const TARGET = resolve(ROOT, 'test/fixtures/external/app/five-bugs.ts');
-const FLAGS = '--runtime sim --keep-going --runs 3 --time-limit 2s --rate 40 --jobs 1 --no-shrink --json';
+const FLAGS = '--runtime sim --keep-going --runs 8 --time-limit 2s --rate 40 --jobs 1 --no-shrink --json';
 
 describe('explore --keep-going', () => {
   const folder = temporaryDirectory();
@@ -55,6 +55,6 @@ describe('explore --keep-going', () => {
 
   it('should list none for the corrected application', async () => {
     const { code, stdout, report } = await explore('--param', 'isFixed=true');
-    assert.deepEqual([code, report.runs, report.findings], [0, 3, []], stdout);
+    assert.deepEqual([code, report.runs, report.findings], [0, 8, []], stdout);
   });
 });

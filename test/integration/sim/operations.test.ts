@@ -17,7 +17,7 @@ import { targets } from '../../../targets/index.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 import { simulated } from '../../support/targets/simulated.ts';
 
-const RUN = { seed: 1, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
+const RUN = { seed: 2, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
 
 /** Functions whose results a short run without faults cannot falsify, each with what judges it instead. */
 const JUDGED_OTHERWISE: Readonly<Record<string, Record<string, string>>> = {

@@ -16,7 +16,7 @@ const SEEDS = {
   repeatedReply: '11',
   calm: '13',
   commitsLostAtStart: '44',
-  pauses: ['16', '32', '48', '64', '80', '96'],
+  pauses: ['112', '128', '144', '160', '176', '192'],
 };
 
 async function run(name, seed, options, change = {}) {

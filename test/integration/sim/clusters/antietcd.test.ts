@@ -22,11 +22,11 @@ describe('antietcd in the simulator', () => {
   shareCommandProcess();
 
   it('should crash', async () => {
-    assert.match(await search('--nemesis=partition --seeds=5..5', 1), /revision \d+ not locked/);
+    assert.match(await search('--nemesis=partition --seeds=4..4', 1), /revision \d+ not locked/);
   });
 
   it('should serve a stale read under partitions', async () => {
-    assert.match(await search('--nemesis=partition --seeds=2..2', 1), /linearizable: stale read/);
+    assert.match(await search('--nemesis=partition --seeds=15..15', 1), /linearizable: stale read/);
   });
 
   it('should lose a write with its power, unless it syncs its directory', async () => {

@@ -71,6 +71,18 @@ describe('a healthy cluster', () => {
     await assert.rejects(assertHealthy(cluster), /before the test began no message was delivered on n1>n2/);
     await cluster.stop();
   });
+
+  it('should be allowed to have a slow simulated network after its faults, unless one was not healed', async () => {
+    const cluster = await simulated();
+    await cluster.links.shape([THERE], { delayMs: 2000 });
+    const { signal } = new AbortController();
+    const judge = (isHealed) => findProblemAfterHealing(cluster, cluster.nodes, { isHealed, limitMs: 0, signal });
+    assert.equal(await judge(true), undefined);
+    assert.match((await judge(false)).why, /^no message was delivered on n1>n2/);
+    await cluster.links.cut([THERE]);
+    assert.match((await judge(true)).why, /^no message was delivered on n1>n2/);
+    await cluster.stop();
+  });
 });
 
 describe('watchNodes', () => {
