@@ -45,7 +45,9 @@ describe('replay --debug', () => {
     assert.deepEqual(rehearsal.run.history, written.record.history);
     const { node, time } = rehearsal.turns.filter(({ does }) => does.includes('disk'))[2];
     const failure = { kind: 'linearizable', summary: '' };
-    writeRepro(directory, { scenario: { ...scenario, timeLimitMs: 100 }, failure, certain: { node, time } });
+    const shrunk = { operations: 30, nodes: 2, faults: [], finished: true };
+    const certain = { node, time };
+    writeRepro(directory, { scenario: { ...scenario, timeLimitMs: 100 }, failure, shrunk, certain });
   });
   after(() => store.remove());
 

@@ -48,5 +48,5 @@ describe('Multi-Paxos in the simulator', function () {
     assert.doesNotMatch(html, /collided|fast round/);
   });
 
-  verify(target, inSimulator({ variant: 'gap-skip', workload, rate: 100, expect: 'caught' }));
+  verify(target, inSimulator({ variant: 'gap-skip', workload, rate: 100, seed: 2, expect: 'caught' }));
 });

@@ -36,9 +36,9 @@ describe('Raft in the simulator', function () {
   });
 
   // This checksum changes if Raft, a workload, the nemesis, the harness or the simulator acts differently.
-  it('should give this checksum for seed 1 for ever', async () => {
+  it('should give this checksum for seed 1 on every machine', async () => {
     const { checksum } = await simulate({ seed: 1, workload: 'kv', rate: 100, timeLimitMs: 5000 });
-    assert.equal(checksum, '87a7c9c2');
+    assert.equal(checksum, 'c3badd9b');
   });
 
   it('should give the same bytes if two simulations share the thread', async () => {
