@@ -59,7 +59,7 @@ function explainOutages(
   const others =
     otherKeyCount === undefined
       ? ''
-      : ` At least these keys are stuck: the audit gave up with ${formatCount(otherKeyCount)} more left to try.`;
+      : ` At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`;
   const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
   const lanes: Lane[] =
     nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));

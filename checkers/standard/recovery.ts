@@ -49,13 +49,24 @@ function findWholeAudit(history: History): Marked<AuditResult> | undefined {
   return audit?.value.wasStopped ? undefined : audit;
 }
 
-/** The fault after which these failures began. Empty unless their functions had worked before a fault. */
-function findOnset({ isOwed }: Wait, ends: History, history: History): string {
+/**
+ * The fault after which these failures began.
+ *
+ * @param inRow how many successes in a row show that the function worked: more than one if it fails only now and then
+ */
+function findOnset(ends: History, history: History, inRow = 1): string {
   const last = ends.at(-1);
-  if (isOwed === undefined || last === undefined) return '';
+  if (last === undefined) return '';
   const nodes = new Set(ends.map(({ node }) => node));
-  const own = history.filter(({ f, node, time }) => f === last.f && nodes.has(node) && time <= last.time);
-  const servedNs = own.findLast(({ type }) => type === 'ok')?.time ?? 0;
+  const own = history.filter(
+    ({ f, type, node, time }) => f === last.f && type !== 'invoke' && nodes.has(node) && time <= last.time,
+  );
+  let successes = 0;
+  let servedNs = 0;
+  for (const { type, time } of own) {
+    successes = type === 'ok' ? successes + 1 : 0;
+    if (successes >= inRow) servedNs = time;
+  }
   const message = describeErrorMessage(last);
   const first = own.find((entry) => entry.time > servedNs && describeErrorMessage(entry) === message) ?? last;
   return describeOnset({ servedNs, failedNs: first.time }, faultSpans(history));
@@ -84,7 +95,7 @@ function stillStuck(mark: Marked<Wait>, history: History): Finding {
   const what = stuck.length === 0 ? 'operation' : stuck.join(' and no ');
   const calm = faultSpans(history).length === 0 ? 'no fault was injected' : 'all faults were healed';
   const doubt = doubtOf(history, mark, ends, stuck);
-  const onset = findOnset(mark.value, ends, history);
+  const onset = mark.value.isOwed ? findOnset(ends, history) : '';
   const outage = onset && ` The errors: ${errorWords(ends)}.${onset}`;
   const wait = { from: healed, to: time };
   const lanes: Lane[] = [
@@ -130,13 +141,14 @@ function stillLagging(mark: Marked<Wait>, history: History): Finding {
       ? `Clients tried ${plural(ends.length, 'time')}`
       : `${sum('errors')} of the last ${sum('attempts')} ended in an error. The errors since the healing`;
   const tried = errors.length === 0 ? '' : ` ${count}: ${errorWords(errors)}.`;
+  const onset = findOnset(errors, history, rates.at(0)?.attempts);
   const lag = `${formatList(nodes)} ${symptom} for ${spanWords(time - healed)}`;
   const marks = [{ from: healed, to: time, label: symptom, look: 'wrong' } as const];
   const problem = {
     title: `${formatList(nodes)} did not recover`,
     kind: 'instance did not recover',
     origin: symptom,
-    sentence: `${lag}, though all faults were healed.${tried}${findOnset(mark.value, errors, history)}`,
+    sentence: `${lag}, though all faults were healed.${tried}${onset}`,
     explanation:
       `Each instance must recover without a restart. From ${spanWords(healed)} on, no fault was active. ` +
       (doubt ?? suggestRemedy(mark.value, errors)),

@@ -88,7 +88,7 @@ export type AuditResult = {
   readonly outages: readonly Outage[];
   /** The number of keys with an outage. Absent if `outages` lists them all. */
   readonly stuckKeyCount?: number;
-  /** The number of further keys that may be stuck, because the audit gave up before it tried them. */
+  /** The number of further keys that may be stuck, and that the audit could not try. */
   readonly otherKeyCount?: number;
   /** The keys with an acknowledged write that no final operation has reached, although none is known to be failing. */
   readonly unread: readonly Json[];

@@ -12,7 +12,7 @@ describe('the audit of writes that are not repeatable', () => {
     'should fail old keys that are unavailable, and say that there may be more': {
       command: test('behaviour=unavailable', '3s'),
       exit: 1,
-      says: /No node served write on the keys .* More keys may be stuck/,
+      says: /No node served write on \d\d keys .* At least these keys are stuck: the audit could not try \d\d more/,
     },
     'should pass a server that rejects the repeats as duplicates': {
       command: test('behaviour=rejects-duplicates', '3s'),

@@ -146,7 +146,9 @@ export class Audit {
       isExhaustive: true,
       deadlineNs,
     });
-    return describeUnmet(run, new Map([...failed, ...others]));
+    const { outages, untried } = describeUnmet(run, new Map([...failed, ...others]));
+    // A key has no demand if the operation has never succeeded on it, but it may be stuck as well.
+    return { outages, untried: [...untried, ...this.#demands.listFailingKeys([...failed.keys()])] };
   }
 
   /** Summarises what each node has done for the clients, before and after the faults. */

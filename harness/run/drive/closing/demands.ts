@@ -114,10 +114,16 @@ export class Demands {
   /** The same operations at the same nodes, on all other keys. */
   listAlike(demands: readonly Demand[]): Demand[] {
     const known = new Set(demands.map(({ tally }) => tally));
-    const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
-    return [...byScope.values()]
-      .flatMap(([{ activity, node }]) => this.#listOnKeys(activity, node))
+    return listScopesLike(demands)
+      .flatMap((scope) => this.#createDemand(scope) ?? [])
       .filter(({ tally }) => !known.has(tally));
+  }
+
+  /** The keys on which the clients' latest attempt at these operations has failed, although no fault was active. */
+  listFailingKeys(demands: readonly Demand[]): KeyTally['key'][] {
+    return listScopesLike(demands).flatMap(({ key, tally }) =>
+      tally?.failing?.faultFreeCount ? [key?.key] : [],
+    );
   }
 
   /** The demands for what keeps failing or has not succeeded since the faults: all required ones, and a sample. */
@@ -140,8 +146,8 @@ export class Demands {
     return [...groups.required, ...optional.slice(0, sample)];
   }
 
-  #listOnKeys(activity: Activity, node?: NodeId): Demand[] {
-    return listKeyScopes(activity, node).flatMap((scope) => this.#createDemand(scope) ?? []);
+  #listOnKeys(activity: Activity): Demand[] {
+    return listKeyScopes(activity, undefined).flatMap((scope) => this.#createDemand(scope) ?? []);
   }
 
   /** Chooses the invocation to repeat. Undefined if no invocation in this scope is sure to be valid a second time. */
@@ -185,6 +191,12 @@ function listKeyScopes(activity: Activity, node: NodeId | undefined): Scope[] {
     key,
     tally: node ? key.nodes.get(node) : key,
   }));
+}
+
+/** The scopes of the same operations at the same nodes, one for each key. */
+function listScopesLike(demands: readonly Demand[]): Scope[] {
+  const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
+  return [...byScope.values()].flatMap(([{ activity, node }]) => listKeyScopes(activity, node));
 }
 
 /** Undefined if the scope needs no demand, because it has succeeded since `sinceNs` and does not keep failing. */

@@ -76,7 +76,8 @@ describe('a healthy cluster', () => {
     const cluster = await simulated();
     await cluster.links.shape([THERE], { delayMs: 2000 });
     const { signal } = new AbortController();
-    const judge = (isHealed) => findProblemAfterHealing(cluster, cluster.nodes, { isHealed, limitMs: 0, signal });
+    const judge = (isHealed) =>
+      findProblemAfterHealing(cluster, cluster.nodes, { isHealed, limitMs: 0, signal });
     assert.equal(await judge(true), undefined);
     assert.match((await judge(false)).why, /^no message was delivered on n1>n2/);
     await cluster.links.cut([THERE]);
