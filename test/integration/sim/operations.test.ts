@@ -17,7 +17,9 @@ import { targets } from '../../../targets/index.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 import { simulated } from '../../support/targets/simulated.ts';
 
-const RUN = { seed: 2, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
+const RUN = { seed: 1, timeLimitMs: 5000, intervalMs: 1500, rate: 40 };
+/** Only one in a hundred operations of this workload is a `delete`. */
+const LONGER = { expiring: { timeLimitMs: 30_000 } };
 
 /** Functions whose results a short run without faults cannot falsify, each with what judges it instead. */
 const JUDGED_OTHERWISE: Readonly<Record<string, Record<string, string>>> = {
@@ -39,7 +41,12 @@ async function offeredBy(target: Target): Promise<string[]> {
 async function runOf(testbed: Testbed, workload: Workload, nemesis: string, answered: Set<string>) {
   const call = mock.method(SimCluster.prototype, 'call');
   try {
-    const scenario = scenarioOf(testbed, { ...RUN, workload: workload.name, nemesis });
+    const scenario = scenarioOf(testbed, {
+      ...RUN,
+      ...LONGER[workload.name],
+      workload: workload.name,
+      nemesis,
+    });
     const spares = nemesis === 'none' ? {} : { spares: nodeNames(1, scenario.nodes.length) };
     const run = await simulate({ ...scenario, ...spares }, testbed);
     for (const { arguments: request, result } of call.mock.calls) {
