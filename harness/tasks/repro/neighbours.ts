@@ -149,7 +149,7 @@ function retime(scenario: Scenario, random: Random): Scenario {
   const moved = mapTimes(scenario, (ms) => shiftMs + ms * stretch);
   // Stretching does not separate a fault from an operation that begins at the same time.
   const lagMs = random.pick([0, logBetween(random, RETIMING.faultLagMs)]);
-  // Nor does it lengthen a fault that shrinking has left without a length, and that only the end of the run kept active.
+  // Nor does it lengthen a fault that shrinking has left without a length, which only the end of the run kept active.
   const longerMs = random.pick([0, logBetween(random, RETIMING.prolongationMs)]);
   const lastByFamily = new Map(
     moved.faults.toSorted((a, b) => a.end - b.end).map((fault) => [fault.plan.family, fault]),
