@@ -97,13 +97,19 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
  * For a statement whose own stacks have only plumbing: the user's frames in the last of these stacks that has any. An
  * `await` that they no longer show may be over, and `return` of a lazy query leaves no stack. Then the function's
  * first line stands for it.
+ *
+ * @param awaiting the stacks of the `await`s of lazy queries that are known not to be over
  */
-export function findLatestFrames(stacks: readonly Error[]): StackFrame[] {
+export function findLatestFrames(stacks: readonly Error[], awaiting: WeakSet<Error>): StackFrame[] {
   const isOwn = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
   // A compiler's helpers, such as `__awaiter`, lie in the user's file and have no line.
   const latest = stacks.findLast((stack) => readSites(stack).some(isOwn) && findFrames([stack]).length > 0);
   const site = readSites(latest).find(isOwn);
   if (site?.isAsync() !== true) return findFrames([latest]);
+  const isAtSameLine = (other: NodeJS.CallSite | undefined): boolean =>
+    other?.getFileName() === site.getFileName() && other?.getLineNumber() === site.getLineNumber();
+  const open = stacks.findLast((stack) => awaiting.has(stack) && isAtSameLine(readSites(stack).find(isOwn)));
+  if (open !== undefined) return findFrames([open]);
   return (
     attempt(() => [locate(site, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1)]) ??
     []

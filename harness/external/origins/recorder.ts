@@ -111,6 +111,8 @@ export class Recorder {
   readonly #requests: [string, string | null][] = [];
   readonly #stops: (() => void)[];
   readonly #sampler: StackSampler;
+  /** The stacks of the promises in which an `await` has wrapped a query, until they settle. */
+  readonly #awaiting = new WeakSet<Error>();
   readonly #background = createContext(null);
   readonly #unknown = createContext(undefined);
   #emitting: Context | undefined;
@@ -182,6 +184,7 @@ export class Recorder {
     const outer = (executionAsyncResource() as Resource)[CALL]?.own;
     const stack = isWanted ? captureStack() : undefined;
     if (stack && this.#keepsStacks(context)) context.stacks.push(stack);
+    if (stack && made === parent) this.#awaiting.add(stack);
     made[CALL] = {
       order: this.#count++,
       context,
@@ -199,6 +202,7 @@ export class Recorder {
     const call = promise[CALL];
     if (call === undefined) return;
     promise[CALL] = undefined;
+    if (call.own.stack !== undefined) this.#awaiting.delete(call.own.stack);
     const current = this.#findContext();
     // This stack shows the `await` that ends.
     if (this.#keepsStacks(current)) current.stacks.push(captureStack());
@@ -215,7 +219,10 @@ export class Recorder {
         const found = findFrames([own.stack, outer?.stack]);
         return found.length > 0
           ? found
-          : findLatestFrames(context.stacks.slice(Math.max(0, earlier - EARLIER_MAX), earlier));
+          : findLatestFrames(
+              context.stacks.slice(Math.max(0, earlier - EARLIER_MAX), earlier),
+              this.#awaiting,
+            );
       });
     connection.settled.push({ order, cause: context.cause, read: findPosition(connection), frames });
     context.responses++;
