@@ -1,7 +1,7 @@
 /** `races -- <tests>` with runners that are started in other ways, have no hook, or lie behind Turborepo. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoted } from '../../../../harness/base/shell.ts';
 import { listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
@@ -105,13 +105,18 @@ describe('runners of tests', () => {
   describe('after Ctrl-C', () => {
     // This script also ignores the request to end.
     const HANG = `process.on('SIGTERM', () => {}); console.log('waiting for the queue');
-      require('node:fs').writeFileSync('hangs', ''); setInterval(() => {}, 1000);`;
+      setInterval(() => {}, 1000);`;
 
     async function interrupt(command) {
       write('hang.js', HANG);
       let child;
       const searching = search(command, {}, { started: (started) => (child = started) });
-      await until(() => existsSync(join(project.path, 'hangs')));
+      // The line reaches the log through a pipe, some time after the script has printed it.
+      const listLogs = () =>
+        globSync(join(child.spawnargs[child.spawnargs.indexOf('--out') + 1], '*/*/*.log'));
+      await until(
+        () => child && listLogs().some((log) => readFileSync(log, 'utf8').includes('waiting for the')),
+      );
       child.kill('SIGINT');
       return (await searching).doubts.map(({ sentence }) => sentence).join('\n');
     }
