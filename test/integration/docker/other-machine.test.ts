@@ -18,6 +18,9 @@ const TEST = [
   'raft',
   '--runtime',
   'docker',
+  // In two seconds on a busy machine, every `cas` of the default workload may fail, which gives no verdict.
+  '--workload',
+  'append',
   '--nodes',
   '2',
   '--time-limit',
