@@ -15,10 +15,7 @@ describe('the repro of splitbrain cap', () => {
   before(() => writeFileSync(join(scratch.path, 'target.mjs'), TARGET));
   after(() => scratch.remove());
 
-  for (const [runtime, stored] of [
-    ['process', 'process'],
-    ['sim', undefined],
-  ])
+  for (const runtime of ['process', 'sim'])
     it(`should be repeated on ${runtime}, where it failed`, async () => {
       const args = [
         'cap',
@@ -34,6 +31,6 @@ describe('the repro of splitbrain cap', () => {
       const { code, stdout, stderr } = await splitbrain(args, { cwd: scratch.path });
       assert.equal(code, 1, stdout + stderr);
       const file = JSON.parse(stdout).targets[0].cells[0].repeat.split(' ')[3];
-      assert.equal(readRepro(join(scratch.path, file)).runtime, stored);
+      assert.equal(readRepro(join(scratch.path, file)).runtime, runtime);
     });
 });
