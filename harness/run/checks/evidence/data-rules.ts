@@ -7,7 +7,7 @@
  * describes the bug that the rule looks for.
  */
 import { tryParseJson } from '../../../base/attempt.ts';
-import { equal, listScalars } from '../../../base/json.ts';
+import { canonical, equal, listScalars } from '../../../base/json.ts';
 import { plural } from '../../../base/words.ts';
 import {
   CUT,
@@ -129,11 +129,14 @@ function findBlankResults(
   const results = reads.map(({ completion }) => completion.value);
   if (!results.every(isBlank)) return undefined;
   // A key is rightly empty until it has been written.
-  const writes = successes.filter(({ invoke }) => hasArgument(invoke));
-  const followsWrite = ({ invoke }: RecordedCall): boolean =>
-    writes.some((write) => write.completion.index < invoke.index && haveSameKey(write.invoke, invoke));
-  if (reads.values().filter(followsWrite).take(BLANK_RESULTS_MIN).toArray().length < BLANK_RESULTS_MIN)
-    return undefined;
+  const toKey = ({ invoke }: RecordedCall): string => canonical(invoke.key ?? null);
+  const writes = Map.groupBy(
+    successes.filter(({ invoke }) => hasArgument(invoke)),
+    toKey,
+  );
+  const followsWrite = (read: RecordedCall): boolean =>
+    (writes.get(toKey(read))?.[0].completion.index ?? Infinity) < read.invoke.index;
+  if (reads.filter(followsWrite).length < BLANK_RESULTS_MIN) return undefined;
   return (
     `returned ${show(results[0])} in all of its ${plural(results.length, 'success', 'successes')}. Compare its ` +
     "request, and the requests that write, with the system's API."
