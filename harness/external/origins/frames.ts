@@ -107,7 +107,7 @@ export function findLatestFrames(stacks: readonly Error[], awaiting: WeakSet<Err
   const site = readSites(latest).find(isOwn);
   if (site?.isAsync() !== true) return findFrames([latest]);
   const isAtSameLine = (other: NodeJS.CallSite | undefined): boolean =>
-    other?.getFileName() === site.getFileName() && other?.getLineNumber() === site.getLineNumber();
+    other?.getFileName() === site.getFileName() && other.getLineNumber() === site.getLineNumber();
   const open = stacks.findLast((stack) => awaiting.has(stack) && isAtSameLine(readSites(stack).find(isOwn)));
   if (open !== undefined) return findFrames([open]);
   return (
