@@ -4,7 +4,8 @@
  */
 import { z } from 'zod';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
-import { effectOf, type Condition } from '../../harness/cluster/condition.ts';
+import { effectOf, isSlowed, type Condition } from '../../harness/cluster/condition.ts';
+import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -17,6 +18,7 @@ const BUSY_MS: Range = [6, 25];
 const ANSWERS = 3;
 /** Longer than a normal answer. Only an overloaded node takes more. */
 const ANSWER_MS = 500;
+const BASELINE_MS = 2000;
 
 /** The time of the fastest of several answers. Infinity when one did not come in time, NaN when the node is down. */
 async function fastestMs(cluster: Cluster, node: NodeId): Promise<number> {
@@ -27,6 +29,21 @@ async function fastestMs(cluster: Cluster, node: NodeId): Promise<number> {
       return (await cluster.state(node)) === 'down' ? NaN : Infinity;
     fastest = Math.min(fastest, (cluster.time.now() - asked) / NANOS_PER_MS);
   }
+  return fastest;
+}
+
+/**
+ * The time of an answer before the fault. A real machine has busy moments, whose answers are as slow as the fault's, so
+ * this goes on measuring until an answer is faster than `quickMs`, or `BASELINE_MS` have passed.
+ */
+async function baselineMs(node: NodeId, quickMs: number, ledger: FaultLedger): Promise<number> {
+  const { cluster } = ledger;
+  const isSteady = cluster.record !== undefined || isSlowed(node, ledger.conditions());
+  let fastest = Infinity;
+  await eventually(cluster.time, isSteady ? 0 : BASELINE_MS, async () => {
+    fastest = Math.min(fastest, await fastestMs(cluster, node));
+    return fastest < quickMs || !Number.isFinite(fastest);
+  });
   return fastest;
 }
 
@@ -61,7 +78,7 @@ export const slowNode = defineNodeFamily({
     return {
       ...inState(nodes, `busy for ${busyMs} ms with everything`),
       async inject() {
-        const fastest = await Promise.all(nodes.map((node) => fastestMs(cluster, node)));
+        const fastest = await Promise.all(nodes.map((node) => baselineMs(node, busyMs / 2, ledger)));
         nodes.forEach((node, index) => before.set(node, fastest[index]));
         await ledger.impose(condition);
       },

@@ -130,6 +130,20 @@ describe('faults that others hide', () => {
     }
   });
 
+  it('should compare a slowed node with its answers after a busy moment', async () => {
+    for (const { calmsDown, expected } of [
+      { calmsDown: true, expected: SEEN },
+      { calmsDown: false, expected: MASKED },
+    ]) {
+      const cluster = await startedProbed();
+      await cluster.processors.slow('n1', 25);
+      const begun = begin(createLedger(cluster), 'slow-node', 'one', 1, { nodes: ['n1'], busyMs: 25 });
+      await cluster.time.sleep(500);
+      if (calmsDown) await cluster.processors.slow('n1', 0);
+      assert.deepEqual(told(await (await begun).confirm()), expected);
+    }
+  });
+
   it('should give a node time to be as fast as before', async () => {
     for (const { catchesUp, expected } of [
       { catchesUp: true, expected: SEEN },
