@@ -16,7 +16,7 @@ export interface FaultEvidence extends Evidence {
   readonly sentenceStart: string;
   /** Whether the fault was injected into a background job of the request, and not into the request itself. */
   readonly isInJob: boolean;
-  /** The rows that the request changes when it runs without the fault. */
+  /** The rows that the request changes without the fault, with its jobs in the order nearest to the trial. */
   readonly expected: State;
   /** The differences from `expected` that no rule has excused so far. */
   readonly mismatches: readonly Mismatch[];

@@ -17,7 +17,13 @@ import {
   findBreakpointStatement,
   hasSucceeded,
 } from '../observation/observation.ts';
-import { type Mismatch, type State, listMismatches, toMismatch } from '../observation/state.ts';
+import {
+  type Mismatch,
+  type State,
+  listMismatches,
+  measureDistance,
+  toMismatch,
+} from '../observation/state.ts';
 import type { Evidence } from './evidence.ts';
 import { judgeFailedRequest, judgeLoss } from './failed-request.ts';
 import type { FaultEvidence } from './fault-evidence.ts';
@@ -39,8 +45,10 @@ export function judgeFault(generalEvidence: Evidence, fault: Fault): Anomaly[] {
 }
 
 function gatherFaultEvidence(evidence: Evidence, fault: Fault): FaultEvidence {
-  const { trial, excuses, trialState, aloneStates } = evidence;
-  const [expected] = aloneStates;
+  const { trial, excuses, trialState, serialStates } = evidence;
+  // An interrupted job is done later, so the request's other jobs may overtake it.
+  const distanceTo = (state: State): number => measureDistance(listMismatches(trialState, state));
+  const [expected] = serialStates.toSorted((a, b) => distanceTo(a) - distanceTo(b));
   const mismatches = listMismatches(trialState, expected).filter(
     (mismatch) => !excuses.tryExcuse(mismatch.table, 'cache', { mismatch, serialStates: [] }),
   );

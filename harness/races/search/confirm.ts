@@ -17,7 +17,7 @@ import {
 } from '../execution/app-session.ts';
 import { withExceptions } from '../execution/exception.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';
-import { ALONE, type Schedule, isHold, listSerialSchedules } from '../observation/observation.ts';
+import { ALONE, type Schedule, listSerialSchedules } from '../observation/observation.ts';
 import { matchStatements } from '../observation/statement.ts';
 import type { LiveExperiment, SerialRuns } from './experiment.ts';
 import { runJobOrders } from './job-orders.ts';
@@ -82,7 +82,7 @@ async function runTrialAndSerialRuns(
   if (serialRuns === undefined) return undefined;
   const places =
     schedule.fault === 'kill' ? await locateWithoutKill(session, trial, precautions) : locateStatements();
-  const jobOrders = isHold(schedule) ? await runJobOrders(session, serialRuns, precautions) : [];
+  const jobOrders = schedule.breakpoint ? await runJobOrders(session, serialRuns, precautions) : [];
   return { schedule, precautions, trial, jobOrders, ...serialRuns, places, exceptions };
 }
 

@@ -8,7 +8,7 @@
  *
  * The search forces such an order by *holding* (pausing) a job before its first statement, or by *deferring* all jobs
  * until both requests have responded. Each run has to wait for the workers to poll, so submit.ts asks for these runs
- * only after a race has looked wrong. `first` is the index, in the pair, of the request that begins.
+ * only after a trial has looked wrong. `first` is the index, in the pair, of the request that begins.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';

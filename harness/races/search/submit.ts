@@ -47,14 +47,14 @@ export async function submitExperiment(submitted: LiveExperiment, context: State
   else findings.suspicions.add(experiment);
 }
 
-/** If a race of requests with background jobs looks wrong, adds the other orders in which those jobs may run. */
+/** If a trial of requests with background jobs looks wrong, adds the other orders in which those jobs may run. */
 async function addJobOrders(
   experiment: LiveExperiment,
   { session, findings }: StateContext,
 ): Promise<LiveExperiment> {
-  const { schedule, precautions, trial, orders, alone } = experiment;
-  const isRaceWithJobs = isHold(schedule) && session.profile.jobs.list(trial.requests).length > 0;
-  if (!isRaceWithJobs || !findings.suspicions.showsAnomaly(experiment)) return experiment;
+  const { precautions, trial, orders, alone } = experiment;
+  const hasJobs = session.profile.jobs.list(trial.requests).length > 0;
+  if (!hasJobs || !findings.suspicions.showsAnomaly(experiment)) return experiment;
   const jobOrders = getOrInsert(jobOrdersByRun, orders.at(0) ?? alone[0], () =>
     runJobOrders(session, experiment, precautions),
   );

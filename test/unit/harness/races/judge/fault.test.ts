@@ -81,6 +81,20 @@ describe('a job that meets a fault', () => {
     assert.deepEqual(judgeMails('kill', mail), []);
   });
 
+  it('should let another job overtake an interrupted one, but not let a job run twice', () => {
+    const INVOICE = ['job', 'INSERT INTO invoice VALUES ($1, $2)'];
+    const invoices = (...customers) =>
+      customers.map((customer, index) => insert('invoice', { customer, number: index + 1 }));
+    const inOrder = (...customers) => run('bill:ok', invoices(...customers), [INVOICE, INVOICE]);
+    const judgeInvoices = (...customers) => {
+      const trial = run('bill:ok', invoices(...customers), [...withRetry(...INVOICE), INVOICE]);
+      const [experiment, profile] = prepareSingle('kill', trial, () => inOrder(7, 8));
+      return judge({ ...experiment, jobOrders: [inOrder(8, 7)] }, profile).anomalies.map(name);
+    };
+    assert.deepEqual(judgeInvoices(8, 7), []);
+    assert.deepEqual(judgeInvoices(7, 8, 7), ['warning: repeated job [invoice]']);
+  });
+
   it('should owe a job to a killed request only if that has left data, whatever a start writes', () => {
     assert.deepEqual(judgeTrial('kill', serial, 'pay:failed', [insert('orders')], [ORDER]), [
       'warning: lost job [pay]',
