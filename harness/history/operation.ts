@@ -128,6 +128,12 @@ export function callsAt(indices: readonly number[], history: History): Call[] {
   return [...calls.values()].sort((left, right) => left.invoke.index - right.invoke.index);
 }
 
+/** The entries of these calls, in the order of their history. */
+export function toHistory(calls: readonly Call[]): History {
+  const entries = calls.flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]));
+  return entries.sort((a, b) => a.index - b.index);
+}
+
 /** The position of the entry with this index. In a partial history, the two differ. */
 function placeOf(index: number, history: History): number {
   return firstIndexWhere(0, history.length, (place) => history[place].index >= index);

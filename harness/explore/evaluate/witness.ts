@@ -10,7 +10,7 @@ import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
-import { type Call, type History, type Operation, callsAt, pairCalls } from '../../history/operation.ts';
+import { callsAt, pairCalls, toHistory } from '../../history/operation.ts';
 import { attributeStatements } from '../../run/checks/evidence/attribute.ts';
 import { withStatements } from '../../run/checks/evidence/statements.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
@@ -91,12 +91,6 @@ async function locateFirstProblem(check: CheckResult, { target, modules }: Testb
   const [locatedCheck] = await addCodeLocations([check], { target, ...modules, plan });
   const { linearization: _linearization, unlisted: _unlisted, ...problem } = locatedCheck.problems[0];
   return problem;
-}
-
-function toHistory(calls: readonly Call[]): History {
-  const listEntries = ({ invoke, completion }: Call): Operation[] =>
-    completion ? [invoke, completion] : [invoke];
-  return calls.flatMap(listEntries).sort((a, b) => a.index - b.index);
 }
 
 /** Adds the database statements that explain a problem. A stored run would read them from its directory. */

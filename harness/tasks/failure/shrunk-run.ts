@@ -2,7 +2,7 @@
 import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
-import { callsAt } from '../../history/operation.ts';
+import { callsAt, toHistory } from '../../history/operation.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { writeRun } from '../../run/write-run.ts';
 import { RUN_FILES, discardDisks, makeDirectory } from '../../store/directory.ts';
@@ -61,9 +61,7 @@ export async function storeRealShrunkRun(
     concurrency: plan.concurrency,
     checker,
     problem,
-    history: callsAt(named, history)
-      .flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]))
-      .sort((a, b) => a.index - b.index),
+    history: toHistory(callsAt(named, history)),
     faults: results.faults,
     startedMs: results.startedMs,
   };
