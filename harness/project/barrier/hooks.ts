@@ -7,7 +7,7 @@
  */
 import childProcess from 'node:child_process';
 import { syncBuiltinESMExports } from 'node:module';
-import { Socket } from 'node:net';
+import { Server, Socket } from 'node:net';
 import { quoted } from '../../base/shell.ts';
 import { wrapMethod } from '../../base/wrap-method.ts';
 import { hostAndPort } from '../../cluster/access.ts';
@@ -84,6 +84,8 @@ function guardSockets(): void {
 function checkWrite(socket: Socket, data: unknown): Error | undefined {
   const guard = findGuard();
   if (guard === undefined && errorsByServer.size === 0) return undefined;
+  // The peer of an accepted socket is a client. Its port is random, and may be that of a database, such as 33060.
+  if (Reflect.get(socket, 'server') instanceof Server) return undefined;
   const { remoteAddress, remotePort } = socket;
   const peer =
     remoteAddress === undefined ? undefined : { host: remoteAddress, endpoint: String(remotePort) };
