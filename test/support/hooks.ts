@@ -51,8 +51,15 @@ export async function stopSimulations(): Promise<void> {
   await Promise.allSettled([...running.keys()].map((cluster) => cluster.stop()));
 }
 
+/** Mocha's workers send only an error's enumerable fields. Without its cause, `fetch failed` explains nothing. */
+function keepCause(this: Mocha.Context): void {
+  const error = this.currentTest?.err;
+  if (error?.cause !== undefined)
+    Object.defineProperty(error, 'cause', { value: error.cause, enumerable: true });
+}
+
 export const mochaHooks = {
-  afterEach: [restoreClock, stopDebugging],
+  afterEach: [keepCause, restoreClock, stopDebugging],
   /** Mocha runs this after each file if files run in parallel, otherwise after the last file. */
   async afterAll(): Promise<void> {
     // Other processes of the tests then need not strip and compile the same sources.
