@@ -38,16 +38,21 @@ export function toEach(
 /** Whether a node shows the expected effect. Undefined when it cannot be observed. */
 export type Observation = boolean | undefined;
 
-/** Confirmed when at least one node can be observed, and every such node shows the effect. */
+/**
+ * Confirmed when at least one node can be observed, and every such node shows the effect.
+ *
+ * @param unobserved describes the nodes that cannot be observed
+ */
 export async function confirmEach(
   nodes: readonly NodeId[],
   state: string,
   probe: (node: NodeId) => Promise<Observation>,
+  unobserved = 'taken by other faults',
 ): Promise<Confirmation> {
   const found = (await Promise.all(nodes.map(probe))).filter((sight) => sight !== undefined);
   const count = found.filter(Boolean).length;
   const unable = nodes.length - found.length;
-  const others = unable === 0 ? '' : `, ${unable} taken by other faults`;
+  const others = unable === 0 ? '' : `, ${unable} ${unobserved}`;
   const evidence = `${count} of ${nodes.length} nodes ${state}${others}`;
   if (found.length === 0) return maskedBecause(evidence);
   return { confirmed: count === found.length, evidence };

@@ -82,7 +82,7 @@ export const slowNode = defineNodeFamily({
         nodes.forEach((node, index) => before.set(node, fastest[index]));
         await ledger.impose(condition);
       },
-      confirm: () => confirmEach(nodes, `slower by ${busyMs} ms`, isSlower),
+      confirm: () => confirmEach(nodes, `slower by ${busyMs} ms`, isSlower, 'down or already slow'),
       async heal() {
         await ledger.lift(condition);
         // A real node has a queue to work off, on a machine that may be busy.

@@ -140,7 +140,13 @@ describe('faults that others hide', () => {
       const begun = begin(createLedger(cluster), 'slow-node', 'one', 1, { nodes: ['n1'], busyMs: 25 });
       await cluster.time.sleep(500);
       if (calmsDown) await cluster.processors.slow('n1', 0);
-      assert.deepEqual(told(await (await begun).confirm()), expected);
+      const confirmation = await (await begun).confirm();
+      assert.deepEqual(told(confirmation), expected);
+      assert.equal(
+        confirmation.evidence.endsWith('1 down or already slow'),
+        !calmsDown,
+        confirmation.evidence,
+      );
     }
   });
 
