@@ -19,6 +19,8 @@ const limit = (count: number, unit: string, size = 1): Limit => ({
 
 export const LIMITS = {
   nodes: limit(250, 'nodes'),
+  guestNodes: limit(15, 'nodes in a guest'),
+  guestFiles: limit(100_000, 'files in an image'),
   clients: limit(10_000, 'clients'),
   rate: limit(10_000_000, 'operations per second'),
   /** In milliseconds. */

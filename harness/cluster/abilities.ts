@@ -15,6 +15,7 @@ export type Platform =
   | 'externalDocker'
   | 'externalProcess'
   | 'externalSim'
+  | 'vm'
   | 'maelstrom'
   | 'kubernetes'
   | 'running';
@@ -53,6 +54,8 @@ type Row = Ways & { readonly traits?: readonly Trait[] };
 const SIMULATED = native('the simulator itself');
 const IN_SIMULATOR: Ways = { sim: SIMULATED, externalSim: SIMULATED };
 const BY_PACKET_AGENT = emulated("a helper container disturbs the sender's IP packets");
+const WITH_UPGRADE = native("the node restarts with the target's `upgrade` settings");
+const BY_NETEM = native("netem disturbs the sender's IP packets at the receiver's port");
 const BY_PROXY_WITHOUT_NETEM = emulated(
   'a proxy next to the sender delays messages; a kernel with netem does this natively',
 );
@@ -60,7 +63,7 @@ const BY_PROXY_WITHOUT_NETEM = emulated(
 const inRealPrograms = (way: Way): Ways => ({ docker: way, process: way });
 const inRealSystems = (way: Way): Ways => ({ externalDocker: way, externalProcess: way });
 const inStartedSystems = (way: Way): Ways => ({ ...inRealSystems(way), externalSim: way });
-const inAllSystems = (way: Way): Ways => ({ ...inStartedSystems(way), kubernetes: way, running: way });
+const inAllSystems = (way: Way): Ways => ({ ...inStartedSystems(way), vm: way, kubernetes: way, running: way });
 
 const editFiles = (how: string): Row => ({
   traits: ['disk', 'files', 'damaging'],
@@ -85,6 +88,7 @@ const TABLE = {
     externalDocker: native('docker kill -s KILL, docker start'),
     externalProcess: native('SIGKILL to every process of the node'),
     maelstrom: native('SIGKILL; the restarted node gets the messages init and topology again'),
+    vm: native("SIGKILL to every process of the node's cgroup"),
     kubernetes: native('the pod is deleted, with a grace period of 1 s'),
     running: native("the target's faults.kill"),
     ...IN_SIMULATOR,
@@ -100,6 +104,7 @@ const TABLE = {
         'the data is stored on a loop device, and writes that have not reached the device are discarded',
       ),
     ),
+    vm: emulated("the node's disk holds back its writes and then fails them, and ext4 recovers"),
     ...IN_SIMULATOR,
   },
   /** Crashes at a named point in the program, or at a moment such as just after a response. */
@@ -123,8 +128,10 @@ const TABLE = {
     externalDocker: native("the container's stop signal"),
     externalProcess: native('SIGTERM to the first process of the node'),
     externalSim: SIMULATED,
+    vm: native('the stop signal to the first process of the node'),
   },
   pause: {
+    vm: native('the cgroup freezer'),
     docker: native('docker pause (the cgroup freezer)'),
     process: native('SIGSTOP and SIGCONT'),
     externalDocker: native('docker pause (the cgroup freezer)'),
@@ -138,6 +145,7 @@ const TABLE = {
     docker: native('iptables drops the packets in the containers at both ends of the link'),
     externalDocker: native("iptables drops the packets in the receiver's network namespace"),
     externalProcess: emulated('the proxies stop forwarding data on the link'),
+    vm: native("netem drops the sender's packets at the receiver's port"),
     maelstrom: emulated('the harness drops all messages of the link'),
     kubernetes: native('an ephemeral container adds iptables rules to the pod'),
     running: native("the target's faults.partition"),
@@ -163,6 +171,7 @@ const TABLE = {
     docker: BY_PROXY_WITHOUT_NETEM,
     externalDocker: BY_PACKET_AGENT,
     externalProcess: emulated('the proxies delay data'),
+    vm: BY_NETEM,
     maelstrom: emulated('the harness delays messages'),
   },
   rate: {
@@ -170,10 +179,12 @@ const TABLE = {
     docker: BY_PROXY_WITHOUT_NETEM,
     externalDocker: BY_PACKET_AGENT,
     externalProcess: emulated('the proxies limit bandwidth with a token bucket'),
+    vm: BY_NETEM,
   },
   loss: {
     ...byLinkProxy('drops messages'),
     externalDocker: BY_PACKET_AGENT,
+    vm: BY_NETEM,
     maelstrom: emulated('the harness drops some messages'),
   },
   duplicate: {
@@ -263,7 +274,8 @@ const TABLE = {
     docker: native('the container restarts with a different version of the node program'),
     process: native('the node restarts with a different version of the program'),
     sim: SIMULATED,
-    ...inStartedSystems(native("the node restarts with the target's `upgrade` settings")),
+    ...inStartedSystems(WITH_UPGRADE),
+    vm: WITH_UPGRADE,
   },
   maintenance: inAllSystems(native("splitbrain calls the target's `maintenance` functions")),
   /** Nodes that start later, and disks that can be wiped. */

@@ -459,12 +459,22 @@ export interface Runtime {
    * are part of the run.
    */
   readonly simulates?: boolean;
+  /**
+   * Whether the nodes of a simulation run on a machine of their own. The simulator then sees none of their events, so
+   * it cannot trace or debug them, and its settings do not apply.
+   */
+  readonly isOpaque?: boolean;
   /** For a simulated external system: the same system on real processes. Rejects if it cannot run there. */
   createReal?(): Promise<Runtime>;
   /** Checks the machine within a few seconds, without changing anything. */
   probe(): Promise<Availability>;
   /** Does the work that all clusters share, such as an application's migration. Await it before `create`. */
   prepare?(watch: Preparation): Promise<void>;
+  /**
+   * Present if runs repeat exactly only as long as the runtime's parts stay the same, such as an image. Returns the
+   * version of each part by its name, once the runtime is prepared.
+   */
+  describeParts?(): Readonly<Record<string, string>> | undefined;
   create(plan: ClusterPlan): Cluster;
   /** Removes what runs of dead harnesses left behind. Returns a line for each thing removed. */
   reap(): Promise<string[]>;

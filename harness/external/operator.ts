@@ -31,7 +31,7 @@ export function listMaintenance(system: System): string[] {
 
 /** Removes the abilities for which the target has no functions or settings. */
 export function withOperator(runtime: Runtime, system: System): Runtime {
-  const program = runtime.name === 'docker' ? 'image' : 'command';
+  const program = runtime.name === 'docker' || runtime.name === 'vm' ? 'image' : 'command';
   const upgrades = listSettings(system).flatMap(({ upgrade }) => upgrade ?? []);
   // An upgrade that names only an image would restart a process with its old program.
   const canUpgrade =

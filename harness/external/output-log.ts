@@ -6,6 +6,7 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
 import { stripVTControlCharacters } from 'node:util';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
@@ -132,15 +133,24 @@ export class OutputLog {
 
   /** Records a stream of the program's output until it ends. */
   follow(stream: Readable): void {
+    const reader = this.createReader();
+    stream.on('data', reader.write).once('close', reader.end);
+  }
+
+  /** Records the program's output, which arrives in pieces of any size. */
+  createReader(): { readonly write: (chunk: Buffer | string) => void; readonly end: () => void } {
+    const decoder = new StringDecoder();
     let rest = '';
-    stream.setEncoding('utf8').on('data', (chunk: string) => {
-      const text = rest + chunk;
-      const whole = text.lastIndexOf('\n') + 1;
-      const end = text.length - whole > LINE_LENGTH_MAX ? text.length : whole;
-      this.output(text.slice(0, end));
-      rest = text.slice(end);
-    });
-    stream.once('close', () => this.output(rest));
+    return {
+      write: (chunk) => {
+        const text = rest + decoder.write(chunk);
+        const whole = text.lastIndexOf('\n') + 1;
+        const end = text.length - whole > LINE_LENGTH_MAX ? text.length : whole;
+        this.output(text.slice(0, end));
+        rest = text.slice(end);
+      },
+      end: () => this.output(rest + decoder.end()),
+    };
   }
 
   /** The first and last lines of the output, and the error if they lack it. For a node that does not start. */

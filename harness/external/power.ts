@@ -20,7 +20,7 @@ import type { Site } from './deployment.ts';
 /** The image is sparse, so only the part in use takes space. */
 const DISK_MIB = 4096;
 /** Long enough for some writes to arrive, and too short for most systems to elect another leader. */
-const HOLD_MS = 250;
+export const HOLD_MS = 250;
 
 type Disks = DiskFaults & Pick<Parts['disks'], 'break'>;
 

@@ -8,7 +8,7 @@ import { type Machine, inspectMachine } from '../platform/docker/machine.ts';
 import { type TargetSource, findBase, loadsTarget, withInstancePrograms } from './app/instance-program.ts';
 import { type ServiceMaker, withMigration } from './app/migration.ts';
 import { withOperator } from './operator.ts';
-import { REPLACE_TESTCONTAINER, canRunAsProcesses, placeRoles } from './roles.ts';
+import { REPLACE_TESTCONTAINER, canRunAsProcesses, placeRoles, splitApplication } from './roles.ts';
 import { startsNode } from './simulated/command.ts';
 import type { Role, Roles, Service, System } from './system.ts';
 
@@ -17,6 +17,11 @@ type Maker = (target: TargetSource) => Promise<Runtime>;
 function seemsSimulable(role: Role): boolean {
   const { runs, findServer, command = '' } = role;
   return runs === 'once' || findServer !== undefined || loadsTarget(role) || startsNode(command);
+}
+
+function isServer(system: Service | Roles): boolean {
+  const roles = placeRoles(system);
+  return splitApplication(roles) === undefined && roles.every(({ spec }) => spec.locate === undefined);
 }
 
 /** @param asked the runtime that the user has named, if any */
@@ -61,9 +66,11 @@ function listServiceMakers(
   const simulated: Maker = (target) => withMigration(system, target, 'process', simulate, makeProcesses);
   // The simulator looks closer, and names the role that it cannot run.
   const sim = (asked === 'sim' || roles.every(seemsSimulable)) && { sim: simulated };
+  const inGuest: Maker = async (target) => (await import('./vm/runtime.ts')).createVmRuntime(system, target);
+  const vm = isServer(system) && { vm: inGuest };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.
   const prefersProcesses = roles.some(({ locate, start }) => (locate ?? start) !== undefined);
-  return prefersProcesses ? { ...process, ...docker, ...sim } : { ...docker, ...process, ...sim };
+  return prefersProcesses ? { ...process, ...docker, ...sim, ...vm } : { ...docker, ...process, ...sim, ...vm };
 }
 
 /** By name, the default first. Each is imported only when it is used. */
@@ -112,6 +119,11 @@ function asFallback(docker: Runtime, whyNoProcesses: string): Runtime {
 
 const NEEDS: Readonly<Partial<Record<string, string>>> = { docker: 'an `image`', process: 'a `command`' };
 
+const ONLY: Readonly<Partial<Record<string, string>>> = {
+  sim: 'only node programs (`nodeModule`) and an app(…) or service(…) that runs on Node can be simulated',
+  vm: 'only a server that is a service(…) runs in a guest, without an application or its databases',
+};
+
 /** The runtime of this name, or the system's default. Throws a UsageError if the system cannot run there. */
 export function runtimeOfSystem(
   system: System,
@@ -139,9 +151,6 @@ export function runtimeOfSystem(
   }
   const need = system.kind === 'service' || system.kind === 'roles' ? NEEDS[chosen] : undefined;
   const what = system.kind === 'roles' ? 'a role of this system' : `this ${system.kind}(…)`;
-  const why =
-    chosen === 'sim'
-      ? 'only node programs (`nodeModule`) and an app(…) or service(…) that runs on Node can be simulated'
-      : `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
+  const why = ONLY[chosen] ?? `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
   throw new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
 }

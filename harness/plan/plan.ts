@@ -9,7 +9,7 @@ import { readEnvironment } from '../base/environment.ts';
 import { didYouMean, UsageError } from '../base/errors.ts';
 import { type JsonObject, defined } from '../base/json.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import type { Testbed } from '../run/testbed.ts';
+import { type Testbed, withSimulator } from '../run/testbed.ts';
 import type { NodeId } from '../node/program.ts';
 import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
@@ -84,7 +84,7 @@ export async function loadSubject(
 ): Promise<Subject> {
   const testbed = await findTestbed(reference, options.param);
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, options, defaultRuntime);
-  return { reference, testbed, runtime };
+  return { reference, testbed: withSimulator(testbed, runtime, options.variant), runtime };
 }
 
 /**

@@ -23,7 +23,8 @@ export interface CommandResult {
 export interface CommandOptions {
   /** The program is ended after this time. */
   readonly timeoutMs: number;
-  readonly environment?: Readonly<Record<string, string>>;
+  /** Changes of this process's environment. Undefined removes a variable. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   /** The program is ended when this aborts. */
   readonly signal?: AbortSignal;
 }

@@ -21,6 +21,7 @@ import { assertCheckersExist } from './target/assert-names.ts';
 import { collectCheckers } from './checks/checkers.ts';
 import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
+import { SIM } from '../cluster/simulators.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -30,6 +31,8 @@ export interface TestbedModules {
   readonly faultsModule: string;
   /** The module that exports `standardCheckers`. */
   readonly standardModule: string;
+  /** The name of the runtime that `findSimRuntime` returns for an external system. Default: `sim`. */
+  readonly simulator?: string;
 }
 
 export interface Testbed {
@@ -56,6 +59,14 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
 /** The simulators of external systems, by testbed and variant name. The target itself has the empty name. */
 const simRuntimes = new WeakMap<Testbed, Map<string, Promise<Runtime>>>();
 
+/** Returns the testbed whose simulated runs use this runtime. It is the same testbed if the runtime is a real one. */
+export function withSimulator(testbed: Testbed, runtime: Runtime, variant = ''): Testbed {
+  if (runtime.simulates !== true || runtime.name === (testbed.modules.simulator ?? SIM)) return testbed;
+  const chosen = { ...testbed, modules: { ...testbed.modules, simulator: runtime.name } };
+  simRuntimes.set(chosen, new Map([[variant, Promise.resolve(runtime)]]));
+  return chosen;
+}
+
 /** Returns the simulator for the target. Rejects with a UsageError for an external system that cannot be simulated. */
 export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime> {
   const { target, modules } = testbed;
@@ -63,7 +74,7 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   if (system === undefined) return Promise.resolve(simRuntime);
   const byVariant = getOrInsert(simRuntimes, testbed, () => new Map<string, Promise<Runtime>>());
   return getOrInsert(byVariant, variant, async () =>
-    runtimeOfSystem(withBarrier(system, modules.targetModule), modules.targetModule, 'sim', variant),
+    runtimeOfSystem(withBarrier(system, modules.targetModule), modules.targetModule, modules.simulator ?? SIM, variant),
   );
 }
 

@@ -8,7 +8,6 @@
 import { join } from 'node:path';
 import { readEnvironment, withVariables } from '../base/environment.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
 import { type RunObserver, SILENT_OBSERVER } from './drive/request.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
@@ -26,6 +25,7 @@ import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../base/json.ts';
 import { version } from '../base/version.ts';
 import { prepareRun } from './setup.ts';
+import { isSimulator } from '../cluster/simulators.ts';
 
 export interface WriteRunOptions {
   /** The directory in which the run's own directory is created. */
@@ -115,7 +115,7 @@ function buildStoredPlan(
     invocation: command === undefined ? REPLAY_INVOCATION : invocation,
     versions: { splitbrain: version(), node: process.versions.node, engine: ENGINE },
   });
-  const simulatorSettings = runtimeName === simRuntime.name ? defined({ settings }) : {};
+  const simulatorSettings = isSimulator(runtimeName) ? defined({ settings }) : {};
   return {
     ...plan,
     ...simulatorSettings,

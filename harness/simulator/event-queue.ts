@@ -41,6 +41,11 @@ export class EventQueue {
     this.#rise(event, this.#heap.length);
   }
 
+  /** The time of the next event; Infinity when there is none. */
+  get nextTime(): number {
+    return this.#heap.length === 0 ? Infinity : this.#heap[0].time;
+  }
+
   /** Removes and returns the next event; undefined when there is none. */
   pop(): SimEvent | undefined {
     if (this.#heap.length === 0) return undefined;

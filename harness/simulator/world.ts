@@ -99,6 +99,12 @@ export interface SimFuture {
   calmDown(): void;
 }
 
+/** A machine with a clock of its own, whose time the world must not overtake (external/vm). */
+export interface SimPeer {
+  /** Runs towards this time, and schedules the events that it causes. Returns false if it is there already. */
+  runUntil(dueNs: number): boolean;
+}
+
 /** Ends a wait with a value or an error. Later calls are ignored. */
 export interface Settle<T> {
   readonly resolve: (value: T) => void;
@@ -139,6 +145,8 @@ export class World {
 
   /** Set to compare runs event by event. */
   journal: SimJournal | undefined;
+
+  peer: SimPeer | undefined;
 
   future: SimFuture | undefined;
   /** The future, once it has begun. */
@@ -363,7 +371,8 @@ export class World {
     const endMs = readRealMs() + CALLBACK_MS;
     for (let left = BATCH.events; left > 0 && this.#step(); left--) {
       drain?.();
-      if (this.#events % SAMPLE_EVENTS === 0 && readRealMs() > endMs) return;
+      const mayBeLate = this.#events % SAMPLE_EVENTS === 0 || this.peer !== undefined;
+      if (mayBeLate && readRealMs() > endMs) return;
     }
   }
 
@@ -388,6 +397,7 @@ export class World {
       return true;
     }
     if (this.future?.kept === this.#events) this.#fork(this.future);
+    if (!this.#isFrozen && this.peer?.runUntil(this.#queue.nextTime) === true) return true;
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
     if (event === undefined)

@@ -22,6 +22,7 @@ import { listFiles } from './list.ts';
 import type { RunRecord } from './reporter.ts';
 import type { TestPlan } from './results.ts';
 import { isDataWanted } from './stored-disks.ts';
+import { isSimulator } from '../cluster/simulators.ts';
 
 const CHUNK_BYTES = 2 ** 20;
 const ENTRIES_PER_WRITE = 10_000;
@@ -37,7 +38,7 @@ export class RunSecrets {
   /** Call before the first file is written. */
   constructor(directory: string, plan: TestPlan & { readonly operations?: readonly object[] | undefined }) {
     this.#directory = directory;
-    const isSimulated = (this.#isSimulated = plan.runtime === 'sim');
+    const isSimulated = (this.#isSimulated = isSimulator(plan.runtime));
     keepNamesVisible(plan);
     learnVariables(process.env);
     learnCommand(plan.command);

@@ -91,7 +91,7 @@ async function respond(request: WorkerRequest): Promise<WorkerResponse> {
     );
   // Counting must begin before the target's code is compiled.
   const counters = await coverageCounters;
-  const testbed = testbeds.getOrInsertComputed(modules.targetModule, () => loadTestbed(modules));
+  const testbed = testbeds.getOrInsertComputed(JSON.stringify(modules), () => loadTestbed(modules));
   if (request.kind === 'load') {
     // If loading fails, the first scenario awaits the same promise, and reports the error.
     await testbed.catch(() => undefined);

@@ -82,7 +82,7 @@ export async function simulate(
   const { observer, journal, future, timeUp } = options;
   const isExternalSystem = findKind(testbed.target).isSlowToSimulate === true;
   const runtime = await findSimRuntime(testbed, scenario.variant);
-  const plan = planInMemory(scenario, testbed);
+  const plan = planInMemory(scenario, testbed, runtime.name);
   const prepared = prepareRun(scenario, testbed, plan, runtime);
   const clusterPlan = { ...planCluster(prepared), directory: '', progress: () => undefined };
   await runtime.prepare?.(clusterPlan);
@@ -154,11 +154,11 @@ function recordCutStart(world: World, recorder: Recorder, time: Time): DriveOutc
 }
 
 /** A run in memory has no directory and no report, so the fields that only describe a stored run stay empty. */
-function planInMemory(scenario: Scenario, { target }: Testbed): TestPlan {
+function planInMemory(scenario: Scenario, { target }: Testbed, runtime: string): TestPlan {
   return toTestPlan(scenario, {
     runId: 'simulation',
     targetName: target.name,
-    runtime: 'sim',
+    runtime,
     started: '',
     command: '',
     versions: { splitbrain: '', node: process.versions.node, engine: ENGINE },

@@ -28,7 +28,7 @@ import type { PodImage } from './spec.ts';
 /** Debian Policy, 5.6.1. apt takes a minus at the end as an order to remove the package. */
 const PACKAGE_NAME = /^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/;
 const UNKNOWN_PACKAGE =
-  /^E: (?:Unable to locate package (\S+)|Package '(\S+)' has no installation candidate)/gm;
+  /\bE: (?:Unable to locate package (\S+)|Package '(\S+)' has no installation candidate)/g;
 const OUTPUT_LINES = 12;
 
 /** Installs the packages that are its arguments. */
@@ -94,14 +94,9 @@ async function fromPackages(
   names: readonly string[],
   watch: BuildWatch,
 ): Promise<string> {
-  const invalid = names.find((name) => !PACKAGE_NAME.test(name));
-  if (invalid !== undefined)
-    throw new UsageError(
-      `image.debian: ${JSON.stringify(invalid)} is not a valid package name, such as etcd-server`,
-    );
+  const packages = listPackages(names);
   const base = await ensureImage(engine, watch);
   if (names.length === 0) return base;
-  const packages = [...new Set(names)].sort();
   const dockerfile = `FROM ${base}\nRUN ${JSON.stringify(['sh', '-c', INSTALL, 'sh', ...packages])}\n`;
   const name = `splitbrain-debian:${hashOf([dockerfile])}`;
   const what = `the image with ${packages.join(' ')}`;
@@ -113,15 +108,27 @@ async function fromPackages(
     return name;
   } catch (error) {
     if (!(error instanceof BuildError)) throw error;
-    const unknown = [...error.output.matchAll(UNKNOWN_PACKAGE)].map((match) => match.at(1) ?? match[2]);
-    if (unknown.length === 0)
-      throw new HarnessError(
-        `Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`,
-      );
-    throw new UsageError(
-      `image.debian: Debian has no package ${unknown.join(' or ')}; look the name up with \`apt-cache search\``,
+    throw (
+      explainUnknownPackages(error.output) ??
+      new HarnessError(`Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`)
     );
   }
+}
+
+/** The names of `image.debian`, each once and in order. Throws a UsageError for an invalid name. */
+export function listPackages(names: readonly string[]): string[] {
+  const invalid = names.find((name) => !PACKAGE_NAME.test(name));
+  if (invalid === undefined) return [...new Set(names)].sort();
+  throw new UsageError(`image.debian: ${JSON.stringify(invalid)} is not a valid package name, such as etcd-server`);
+}
+
+/** Undefined if apt's output names no unknown package. */
+export function explainUnknownPackages(output: string): UsageError | undefined {
+  const unknown = [...output.matchAll(UNKNOWN_PACKAGE)].map((match) => match.at(1) ?? match[2]);
+  if (unknown.length === 0) return undefined;
+  return new UsageError(
+    `image.debian: Debian has no package ${unknown.join(' or ')}; look the name up with \`apt-cache search\``,
+  );
 }
 
 async function fromDockerfile(

@@ -21,7 +21,7 @@ import { addressesAt } from './holder.ts';
 import { podsRuntime } from './runtime.ts';
 import type { ContainerSpec, PodSpec } from './spec.ts';
 
-const DATA = '/data';
+export const DATA = '/data';
 export const CONFIG = '/splitbrain/config';
 /** Ports that have only a name get numbers from here on. */
 const FIRST_PORT = 7001;
@@ -73,13 +73,13 @@ export function podOf(service: Role, base: string, id: NodeId, roles: readonly P
   };
 }
 
-function locateImage(image: Image, base: string): Image {
+export function locateImage(image: Image, base: string): Image {
   return typeof image === 'object' && 'build' in image
     ? { ...image, build: resolve(base, image.build) }
     : image;
 }
 
-function portsOf(service: Service): PodSpec['ports'] {
+export function portsOf(service: Service): PodSpec['ports'] {
   const numbers = Object.values<string | number>(service.ports).filter((port) => typeof port === 'number');
   return new Map(portNames(service).map((name, index) => [name, numbers.at(index) ?? FIRST_PORT + index]));
 }

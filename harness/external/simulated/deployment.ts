@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, settleAll } from '../../base/settle.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
-import type { ClusterPlan, NodeState, Parts } from '../../cluster/cluster.ts';
+import type { NodeState, Parts } from '../../cluster/cluster.ts';
 import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
 import { type Remote, invoke } from '../../platform/agents/agent.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -33,13 +33,7 @@ import { type ProgramHooks, SimulatedNode } from './node.ts';
 import { createInstanceProgram, findDirectories } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
 import { SqliteUse } from './sqlite-use.ts';
-import type { TargetCopy } from './target-copy.ts';
-
-interface SimulatedOptions {
-  readonly simulation: Simulation;
-  readonly copy: TargetCopy;
-  readonly plan: ClusterPlan;
-}
+import type { SimulatedOptions } from './system.ts';
 
 export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Deployment {
   readonly runtime = 'sim';

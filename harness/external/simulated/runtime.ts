@@ -2,21 +2,19 @@
 import { UsageError } from '../../base/errors.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
 import { explainLack, getAbilities, listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
-import type { ClusterPlan, LostBytes, Runtime } from '../../cluster/cluster.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
-import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
-import { BAD_LOSS, type SimulatedCluster } from '../../simulator/cluster.ts';
+import { testSimulator } from '../../simulator/application/simulation.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
-import type { World } from '../../simulator/world.ts';
 import { type TargetSource, findBase, loadsTarget } from '../app/instance-program.ts';
 import { type LoadedTarget, forwardsOperations } from '../app/instance.ts';
-import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
-import { type PlacedRole, isBystander, listNodes, placeRoles, withRoles } from '../roles.ts';
+import { type PlacedRole, isBystander, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
 import { startsNode } from './command.ts';
 import { SimulatedDeployment } from './deployment.ts';
 import { findTurnsObstacle } from './servers/library.ts';
+import { SimulatedSystem } from './system.ts';
 import { type SimulatedRole, TargetCopy } from './target-copy.ts';
 
 /** These need strace. The faults of a node program's disk take their place. */
@@ -50,7 +48,8 @@ export async function simulateSystem(system: Service | Roles, target: TargetSour
     },
     create(plan) {
       const placed = placeRoles(system, plan.nodes).map((role, at) => ({ ...role, server: servers[at] }));
-      return new SimulatedSystem(plan, new TargetCopy(target, placed, hasClient));
+      const copy = new TargetCopy(target, placed, hasClient);
+      return new SimulatedSystem(plan, copy, (options, site) => new SimulatedDeployment(options, site));
     },
     reap: () => processRuntime.reap(),
   };
@@ -59,39 +58,6 @@ export async function simulateSystem(system: Service | Roles, target: TargetSour
     withoutAbilities(runtime, listAbilities('disk'), hasServers ? notSimulated : undefined),
     roles,
   );
-}
-
-class SimulatedSystem extends OutsideCluster implements SimulatedCluster {
-  readonly world: World;
-  readonly #simulation: Simulation;
-  readonly #copy: TargetCopy;
-
-  constructor(plan: ClusterPlan, copy: TargetCopy) {
-    const simulation = new Simulation({
-      ...plan,
-      nodes: [...plan.nodes, ...listNodes(copy.roles, isBystander)],
-    });
-    super(plan, copy, (site) => new SimulatedDeployment({ simulation, copy, plan }, site));
-    this.world = simulation.world;
-    this.#simulation = simulation;
-    this.#copy = copy;
-  }
-
-  takeLostBytes(): LostBytes[] {
-    return this.world.lostBytes.splice(0);
-  }
-
-  get target(): unknown {
-    return this.#copy.target;
-  }
-
-  get hasBadNetwork(): boolean {
-    return this.#simulation.settings.loss >= BAD_LOSS;
-  }
-
-  override get followsCallers(): boolean {
-    return super.followsCallers || this.#simulation.tcp.tap !== undefined;
-  }
 }
 
 /** Undefined for a Node program. Throws a UsageError if the role is neither that nor a database that takes turns. */

@@ -10,6 +10,7 @@ import { summarize } from './summary.ts';
 import { findKind } from '../kind.ts';
 import { judgeRun } from './verdicts.ts';
 import type { Evidence } from './recorded-run.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** The facts about a run that its results only pass on. */
 type RunDetails = Pick<RunResults, 'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>;
@@ -21,7 +22,7 @@ export function buildResults(run: Evidence & RunDetails): RunResults {
   const { valid, checks, claims, service, shown } = judgement;
   const { gaps = [], keyPrefix = '' } = run;
   const notes = [...new Set([...(run.notes ?? []), ...judgement.notes])];
-  const hasFailedOnRealNodes = valid === false && plan.runtime !== 'sim';
+  const hasFailedOnRealNodes = valid === false && !isSimulator(plan.runtime);
   // A node program's run on real nodes can be tried again in the simulator, which reports point out.
   const canSimulate = hasFailedOnRealNodes && findKind(target).prefersSimulator === true;
   const results = {

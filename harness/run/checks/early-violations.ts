@@ -18,6 +18,7 @@ import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import type { RecordedRun } from './recorded-run.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;
@@ -124,7 +125,7 @@ function listFaultStarts(plan: TestPlan, { history, faults = [] }: RecordedRun):
 /** Returns the history and the logs before `endNs`. Each log ends at its last entry that is certain to be earlier. */
 function cutRunBefore(endNs: number, run: RecordedRun, plan: TestPlan): RecordedRun {
   const { history, logs, startedMs } = run;
-  const lagMs = plan.runtime === 'sim' ? LOG_LAG_MS.simulated : LOG_LAG_MS.real;
+  const lagMs = isSimulator(plan.runtime) ? LOG_LAG_MS.simulated : LOG_LAG_MS.real;
   // Without `startedMs`, the logs cannot be aligned with the history, and no entry is certain to be earlier.
   const endMs = startedMs === undefined ? -Infinity : startedMs + endNs / NANOS_PER_MS - lagMs;
   // An entry's `time` is by the node's clock, which clock faults change. A failed assertion also has a `trueTime`.

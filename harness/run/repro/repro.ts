@@ -25,6 +25,7 @@ import { noteOperation } from '../../base/secrets/operations.ts';
 import { RUN_FILES, makeDirectory } from '../../store/directory.ts';
 import { writeMochaFile } from './mocha-file.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** Raise this when an older release could not read the file. */
 const FORMAT_VERSION = 1;
@@ -129,7 +130,7 @@ export function writeRepro(directory: string, draft: ReproDraft): string {
   const absoluteDirectory = resolve(directory);
   const repro = prepareRepro(absoluteDirectory, draft);
   writeRunFile(absoluteDirectory, RUN_FILES.repro, formatRepro(repro));
-  if ((repro.runtime ?? 'sim') === 'sim') writeMochaFile(absoluteDirectory, repro);
+  if (isSimulator(repro.runtime)) writeMochaFile(absoluteDirectory, repro);
   return join(absoluteDirectory, RUN_FILES.repro);
 }
 

@@ -21,6 +21,7 @@ import { familyInLabel } from '../../store/fault-record.ts';
 import { listAddedFaults } from './added-faults.ts';
 import { type Repro, readRepro, formatCommand, formatRepro } from './repro.ts';
 import { toScenario } from './stored-plan.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
 const HISTORY_ENTRIES_MAX = 10_000;
@@ -45,7 +46,7 @@ export function loadRunRepro(
     failure,
     versions: plan.versions,
     // Without its runtime, a simulated application would be repeated on real processes.
-    runtime: plan.runtime === 'sim' ? plan.runtime : undefined,
+    runtime: isSimulator(plan.runtime) ? plan.runtime : undefined,
   };
   const target = relativeTargetPath(plan.cwd ?? process.cwd(), plan.target);
   const text = formatRepro({ ...metadata, scenario: { ...scenario, target } });

@@ -8,6 +8,7 @@ import type { History } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
 import { toRealReplay } from './recorded-scenario.ts';
 import { type Scenario, isScenarioField, parseScenario } from './scenario.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** Converts a scenario to a test plan, which reports and runtimes read. `identity` has what a scenario lacks. */
 export function toTestPlan(
@@ -36,7 +37,7 @@ type StoredPlan = Omit<TestPlan, 'runId' | 'started' | 'command'> &
  * A real run does not, so its operations are taken from `history`, if that is given. Throws like `parseScenario`.
  */
 export function toScenario(plan: StoredPlan, file: string, history?: History): Scenario {
-  const isSimulated = plan.runtime === 'sim';
+  const isSimulated = isSimulator(plan.runtime);
   const { schedule, final = true, progressLimitMs = 0, operations } = plan;
   if (schedule === undefined)
     throw new UsageError(

@@ -18,11 +18,11 @@ import { readRepro, type Repro } from './repro.ts';
 import { readStoredRepro } from './run-repro.ts';
 import { toScenario } from './stored-plan.ts';
 import type { RequestedFaults } from './scenario.ts';
-import { simRuntime } from '../../simulator/runtime.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** What a repetition needs of an earlier run. Only a `repro.json` has `shrunk`, `fails`, `certain` and `kept`. */
 export interface StoredRun extends Omit<Repro, 'failure'> {
@@ -90,7 +90,7 @@ function fromRepro(repro: Repro, path: string, givenPath = path): StoredRun {
  */
 function requestFaultsOfRepro({ scenario, runtime }: Repro, path: string): RequestedFaults | undefined {
   const families = new Set(scenario.faults.map(({ plan }) => plan.family));
-  const wasSimulated = (runtime ?? simRuntime.name) === simRuntime.name;
+  const wasSimulated = isSimulator(runtime);
   if (families.size === 0 || wasSimulated) return undefined;
   // The schedule has the times of the faults, so the interval between them is not used.
   return { nemesis: [...families].join(','), intervalMs: 0, scheduleFile: path };
@@ -99,7 +99,7 @@ function requestFaultsOfRepro({ scenario, runtime }: Repro, path: string): Reque
 async function readRunDirectory(directory: string): Promise<StoredRun> {
   const { plan, history, results, complete, notes } = await loadRun(directory);
   const file = join(directory, RUN_FILES.plan);
-  const wasSimulated = plan.runtime === simRuntime.name;
+  const wasSimulated = isSimulator(plan.runtime);
   // A run of `splitbrain races` has no clients. Its `search` can list the races that the history shows.
   const { hasClients, search } = findRunTraits(plan);
   const hadRealClients = !wasSimulated && hasClients;

@@ -2,6 +2,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { type Link, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { Endpoint } from '../builtins/network/endpoint.ts';
 import type { SocketEnd } from '../builtins/network/stream-end.ts';
 import { Addresses, HARNESS, Ports } from './addresses.ts';
 import { Pieces } from './pieces.ts';
@@ -19,6 +20,8 @@ interface Listener {
 
 export class SimTcp {
   tap: Tap | undefined;
+  /** Present if the nodes are in the world's peer, and only the harness is here. */
+  dialPeer: ((remote: Endpoint) => SocketEnd) | undefined;
   /** It shares the addresses, the routes and the tap. */
   readonly udp: SimUdp;
   readonly #routes: Routes;
@@ -73,6 +76,7 @@ export class SimTcp {
     const remote = this.#ports.resolve(from, name, port);
     if (remote === undefined) return undefined;
     const to = remote.node;
+    if (this.dialPeer !== undefined && to !== HARNESS) return this.dialPeer(remote);
     const local = this.#ports.describeSender(from, this.#ports.pick(), remote);
     const near = new TcpEnd(this.#routes.world, this.#findDirection({ from, to }), local);
     Object.assign(near, { hasDialled: true, isOfProgram: from !== HARNESS });

@@ -15,6 +15,7 @@ import { parseName } from '../../history/findings/key.ts';
 import { formatCommand, writeReproAs } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** The JSON files in and below a directory, relative to it. Of a run's directory, only its repro counts. */
 export function findRegressions(directory: string, seen = new Set<string>()): string[] {
@@ -49,7 +50,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const testbed = await loadStoredTestbed(stored);
   const choice = { ...scenario, runtime: stored.runtime };
   const { name: runtime } = await runKind.resolveRuntime(testbed, choice, 'sim');
-  const isSimulated = runtime === 'sim';
+  const isSimulated = isSimulator(runtime);
   const path = relative('', file);
   // An exhaustive search needs one run and no requirements, because it says by itself what it could not try.
   const { isExhaustive, mark } = findRunTraits(scenario);

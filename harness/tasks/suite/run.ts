@@ -28,6 +28,7 @@ import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../repro/suite-entry.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 /** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
 const LEFT_RUNS_MAX = 500;
@@ -195,7 +196,7 @@ class ShardRun {
     const triage = this.#triages.get(place);
     const drawn = entry.createScenario?.(seed);
     const scenario = drawn && (triage?.avoidKnownTriggers(drawn) ?? drawn);
-    if (scenario === undefined || about.runtime !== 'sim') {
+    if (scenario === undefined || !isSimulator(about.runtime)) {
       const runKind = scenario && findRunKind(scenario);
       const listWords = (): string[] =>
         scenario !== undefined && about.kind === 'regression'

@@ -1,0 +1,10 @@
+/** Tells from the name of a runtime what `Runtime.simulates` tells, for stored runs, which have only the name. */
+
+/** The runtime of node programs in virtual time, and the default wherever a stored run names none. */
+export const SIM = 'sim';
+export const VM = 'vm';
+
+/** Whether the runtime has virtual time, so that a scenario repeats exactly. */
+export function isSimulator(runtime = SIM): boolean {
+  return runtime === SIM || runtime === VM;
+}

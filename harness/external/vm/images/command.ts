@@ -1,0 +1,155 @@
+/**
+ * The image of a `command` of this machine: the program, its libraries and its installation, and the files that its
+ * arguments name. A script brings its interpreter, and the other sources in its directory.
+ *
+ * The target's directory becomes /app, so a checkout in another place gives the same image.
+ */
+import { existsSync, readSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, extname, isAbsolute, join, relative, resolve } from 'node:path';
+import { attempt } from '../../../base/attempt.ts';
+import { UsageError } from '../../../base/errors.ts';
+import type { BuildWatch } from '../../../platform/image/build.ts';
+import { resolveCommand } from '../../../platform/process/command.ts';
+import { withFile } from '../../../platform/process/with-file.ts';
+import { type Entry, provide } from './cache.ts';
+import { addTree, listInstallation, listLibraries } from './host-files.ts';
+import { NO_DEFAULTS, PATH, type ProgramFacts } from './program.ts';
+import { type Members, fingerprint, squashMembers } from './squash.ts';
+
+const APP = '/app';
+const HEAD_BYTES = 256;
+/** The extensions of the files that a script can import. */
+const LANGUAGES = [['.py'], ['.js', '.mjs', '.cjs', '.ts', '.mts', '.cts'], ['.rb'], ['.pl', '.pm'], ['.sh']];
+const OF_THE_GUEST = /^\/(?:dev|proc|sys)\//;
+/** Where the dynamic linker looks by itself. */
+const USUAL_LIBRARIES = /^(?:\/usr)?\/lib/;
+const USER_ID = 1000;
+
+export interface HostProgram {
+  readonly command: string;
+  /** The directory of the target. */
+  readonly base: string;
+  /** The arguments, and the values of the variables. */
+  readonly words: readonly string[];
+  readonly user: string | undefined;
+  /** Names the role in messages. */
+  readonly field: string;
+}
+
+export function provideCommandImage(program: HostProgram, watch: BuildWatch): Promise<Entry<ProgramFacts>> {
+  const { members, defaults } = new CommandFiles(program);
+  const build = async (directory: string): Promise<ProgramFacts> => ({
+    ...(await squashMembers(members, directory, watch.signal)),
+    defaults,
+  });
+  const inputs = [defaults, fingerprint(members)];
+  return provide({ kind: 'command', inputs, doing: `building the image of ${program.command}`, build }, watch);
+}
+
+class CommandFiles {
+  readonly members: Members = new Map();
+  readonly defaults: ProgramFacts['defaults'];
+  readonly #program: HostProgram;
+  readonly #searchPath = new Set<string>();
+
+  constructor(program: HostProgram) {
+    const { command, base, words, user = '', field } = program;
+    this.#program = program;
+    const file = resolveCommand(command, base, `${field}.command`);
+    this.#addProgram(file);
+    for (const word of words) for (const part of new Set([word, ...word.split(/[=:,\s]/)])) this.#addNamed(part);
+    const libraryPath = this.#addLibraries(file);
+    const [name] = user.split(':');
+    const account = /^\d*$|^root$/.test(name) ? '' : `${name}:x:${USER_ID}:${USER_ID}::/:\n`;
+    this.members.set('/etc/passwd', { type: 'text', text: `root:x:0:0::/root:\n${account}` });
+    const env = {
+      PATH: [...this.#searchPath, PATH].join(':'),
+      LANG: 'C.UTF-8',
+      ...(libraryPath !== '' && { LD_LIBRARY_PATH: libraryPath }),
+    };
+    this.defaults = { ...NO_DEFAULTS, entrypoint: [this.#place(file)], env, workingDirectory: APP };
+  }
+
+  /** The path in the image of a path of this machine. */
+  #place(path: string): string {
+    return this.#isInBase(path) ? join(APP, relative(this.#program.base, path)) : path;
+  }
+
+  #isInBase(path: string): boolean {
+    return path.startsWith(`${this.#program.base}/`) || path === this.#program.base;
+  }
+
+  /** A link stays a link, because programs find their installation by the real path, and their role by their name. */
+  #addProgram(file: string): void {
+    const real = realpathSync(file);
+    addTree(this.members, real, this.#place(real));
+    if (real !== file) this.members.set(this.#place(file), { type: 'link', to: this.#place(real) });
+    for (const path of new Set([file, real].flatMap(listInstallation)))
+      addTree(this.members, path, this.#place(path), { keepsTimes: true });
+    const head = Buffer.alloc(HEAD_BYTES);
+    withFile(real, 'r', (descriptor) => readSync(descriptor, head));
+    const [interpreter, ...rest] = /^#!(.*)/.exec(head.toString())?.[1].trim().split(/\s+/) ?? [];
+    if (interpreter === undefined) return;
+    this.#addSources(real, this.#place(real));
+    this.#keepAbsolute(interpreter);
+    this.#addProgram(interpreter);
+    const named = basename(interpreter) === 'env' ? rest.find((word) => !word.startsWith('-')) : undefined;
+    if (named === undefined) return;
+    const found = resolveCommand(named, this.#program.base, `${this.#program.field}.command`);
+    this.#searchPath.add(dirname(this.#place(found)));
+    this.#addProgram(found);
+  }
+
+  /** Adds what a word names, if it is a file, or a directory below the target's. `lib/*` is Java's way to name jars. */
+  #addNamed(word: string): void {
+    const path = resolve(this.#program.base, word.replace(/\/\*$/, ''));
+    const found = OF_THE_GUEST.test(path) ? undefined : attempt(() => statSync(path));
+    const isBelowBase = this.#isInBase(path) && path !== this.#program.base;
+    if (found === undefined || !(found.isFile() || isBelowBase)) return;
+    const placed = isAbsolute(word) ? this.#place(path) : join(APP, relative(this.#program.base, path));
+    this.#keepAbsolute(word);
+    addTree(this.members, path, placed);
+    this.#addSources(path, placed);
+  }
+
+  /** Makes an absolute path into the target's directory work. The image then depends on the place of that directory. */
+  #keepAbsolute(path: string): void {
+    if (this.#isInBase(path) && this.#program.base !== APP) this.members.set(this.#program.base, { type: 'link', to: APP });
+  }
+
+  /** Other files are left out, because a new log or report beside the script must not change the image. */
+  #addSources(script: string, placed: string): void {
+    const extensions = LANGUAGES.find((language) => language.includes(extname(script)));
+    if (extensions === undefined) return;
+    const isForNode = extensions.includes('.js');
+    const isLeftOut = (path: string): boolean => {
+      const name = basename(path);
+      if (name.startsWith('.') || name === 'node_modules' || !existsSync(path)) return true;
+      if (statSync(path).isDirectory()) return false;
+      return !extensions.includes(extname(name)) && !(isForNode && name === 'package.json');
+    };
+    const sources: Members = new Map();
+    addTree(sources, dirname(script), dirname(placed), { isLeftOut });
+    for (const [path, member] of sources) if (member.type === 'file') this.members.set(path, member);
+    for (const directory of isForNode ? new Set([dirname(script), this.#program.base]) : []) {
+      const packages = join(directory, 'node_modules');
+      const isCache = (path: string): boolean => basename(path) === '.cache';
+      addTree(this.members, packages, this.#place(packages), { keepsLinks: true, isLeftOut: isCache });
+    }
+  }
+
+  /** Returns the value for LD_LIBRARY_PATH. It takes the place of this machine's list of libraries, which often changes. */
+  #addLibraries(program: string): string {
+    const { missing } = listLibraries([realpathSync(program)]);
+    if (missing.length > 0)
+      throw new UsageError(
+        `${this.#program.field}.command: ${program} needs ${missing.join(', ')}, which this machine lacks; install that`,
+      );
+    const sources = [...this.members.values()].flatMap((member) => (member.type === 'file' ? member.source : []));
+    const isLinked = (source: string): boolean => /\.(?:so[.\d]*|node)$|\/s?bin\/[^/]+$/.test(source);
+    const { found } = listLibraries([realpathSync(program), ...sources.filter(isLinked)]);
+    for (const path of found) if (!this.members.has(this.#place(path))) addTree(this.members, path, this.#place(path));
+    const directories = found.filter((path) => !USUAL_LIBRARIES.test(path)).map((path) => dirname(this.#place(path)));
+    return [...new Set(directories)].join(':');
+  }
+}

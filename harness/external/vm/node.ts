@@ -1,0 +1,193 @@
+/** A node in the guest. Its processes are those of its cgroup, so a fault meets all of them, as in a container. */
+import { posix } from 'node:path';
+import { HarnessError } from '../../base/errors.ts';
+import { oneAtATime } from '../../base/settle.ts';
+import { type ClusterTime, Bell } from '../../base/time.ts';
+import type { NodeState } from '../../cluster/cluster.ts';
+import type { GroupMember } from '../../cluster/node-group.ts';
+import { SDK_OUTPUT } from '../assertions/file.ts';
+import type { OutputLog } from '../output-log.ts';
+import { HOLD_MS } from '../power.ts';
+import { GuestDisk } from './disk.ts';
+import { EPOLL, SIGNALS, packInts } from './guest/linux.ts';
+import { ProgramOutput, SDK_FILE } from './output.ts';
+import { type Command, type Surroundings, startProcess } from './process.ts';
+import { NodeRoot, type RootPlan } from './root.ts';
+
+const POLL_MS = 1;
+/** A process dies or freezes when it leaves the kernel, which takes a moment. */
+const SETTLE_MS = 10_000;
+const NO_HANG = 1;
+
+/** What a node runs. An upgrade or a change of members replaces it. */
+export interface Installation extends Pick<RootPlan, 'image' | 'data'> {
+  readonly command: Command;
+  /** By absolute path. */
+  readonly files: Readonly<Record<string, string | Uint8Array>>;
+  readonly stopSignal: NodeJS.Signals;
+}
+
+export interface NodePlan extends Surroundings, Pick<RootPlan, 'mountWindow' | 'hosts'> {
+  readonly log: OutputLog;
+  readonly time: ClusterTime;
+}
+
+/** One start of the program. */
+interface Life {
+  readonly pid: number;
+  /** Rings when all processes are gone. */
+  readonly ended: Bell;
+  /** Whether the harness has asked for the end. */
+  isDoomed: boolean;
+}
+
+export class GuestNode implements GroupMember {
+  readonly disk: GuestDisk;
+  /** How the program last exited. */
+  ending = '';
+  /** Power cuts, and all else that needs the disk, go one after another. */
+  readonly inTurn = oneAtATime();
+  readonly #plan: NodePlan;
+  #installation: Installation;
+  #root: NodeRoot;
+  #installs = 0;
+  #life: Life | undefined;
+  #isPaused = false;
+
+  constructor(plan: NodePlan, installation: Installation) {
+    this.#plan = plan;
+    this.disk = new GuestDisk(plan.guest, plan.files, plan.slot);
+    this.#installation = installation;
+    this.#root = this.#createRoot();
+  }
+
+  /** The files that the target has put into the data directory, by the agent's paths. They may have secrets. */
+  get givenFiles(): string[] {
+    const { data, files } = this.#installation;
+    return Object.keys(files).map((path) => posix.join(this.disk.data, posix.relative(data, path)));
+  }
+
+  state(): NodeState {
+    if (this.#life === undefined) return 'down';
+    return this.#isPaused ? 'paused' : 'running';
+  }
+
+  /** The node must be down. Its data stays. */
+  reinstall(installation: Installation): void {
+    this.#root.detachDisk();
+    this.#installation = installation;
+    this.#root = this.#createRoot();
+  }
+
+  start(): void {
+    const { id, guest, files, log } = this.#plan;
+    if (this.#life !== undefined)
+      throw new HarnessError(`cannot restart ${id}: the node is ${this.state()}, and must be down`);
+    const { command } = this.#installation;
+    const env = { HOME: this.#root.account.home, HOSTNAME: id, ...command.env, [SDK_OUTPUT]: SDK_FILE };
+    log.started();
+    const output = new ProgramOutput(guest, files, this.#root, log);
+    const started = startProcess(this.#plan, this.#root, { ...command, env });
+    output.follow(started.output);
+    const life = { pid: started.pid, ended: new Bell(), isDoomed: false };
+    this.#life = life;
+    const exit = guest.watch(guest.call('pidfd_open', life.pid, 0), EPOLL.in, () => {
+      exit.close();
+      this.#bury(life, output).catch((error: unknown) => log.fail(error));
+    });
+  }
+
+  async kill(): Promise<void> {
+    const life = this.#life;
+    if (life === undefined) return;
+    life.isDoomed = true;
+    this.#writeControl('kill', 1);
+    await this.#plan.time.sleep(SETTLE_MS, life.ended);
+    if (!life.ended.aborted) throw this.#plan.guest.failure ?? new HarnessError(`${this.#plan.id} does not die`);
+  }
+
+  async terminate(graceMs: number): Promise<void> {
+    const life = this.#life;
+    if (life === undefined) return;
+    life.isDoomed = true;
+    this.resume();
+    this.#plan.guest.tryCall('kill', life.pid, SIGNALS[this.#installation.stopSignal]);
+    await this.#plan.time.sleep(graceMs, life.ended);
+    if (!life.ended.aborted) await this.kill();
+  }
+
+  async pause(): Promise<void> {
+    if (this.#life === undefined) throw new HarnessError(`${this.#plan.id} is down: it cannot be paused`);
+    this.#isPaused = true;
+    this.#writeControl('freeze', 1);
+    await this.#awaitCgroup(() => !this.#isPaused || this.#hasEvent('frozen'));
+  }
+
+  resume(): void {
+    if (this.#isPaused) this.#writeControl('freeze', 0);
+    this.#isPaused = false;
+  }
+
+  /** @param kill kills the node, and tells the cluster */
+  cutPower(kill: () => Promise<void>): Promise<void> {
+    return this.inTurn(async () => {
+      this.disk.holdWrites();
+      await this.#plan.time.sleep(HOLD_MS);
+      // A process that is being killed cannot act on the errors of its writes.
+      const dying = kill();
+      this.disk.dropWrites();
+      await dying;
+      this.#root.detachDisk();
+      this.disk.powerOn();
+      this.#root.attachDisk();
+    });
+  }
+
+  #createRoot(): NodeRoot {
+    const { guest, files, slot } = this.#plan;
+    const directory = `/run/roots/${slot.number}-${this.#installs++}`;
+    const root = new NodeRoot(guest, files, { ...this.#plan, ...this.#installation, directory, disk: this.disk });
+    root.writeFiles(this.#installation.files);
+    return root;
+  }
+
+  /** The first process has exited. As in a container, the others die with it. */
+  async #bury(life: Life, output: ProgramOutput): Promise<void> {
+    const { guest, log } = this.#plan;
+    const { isDoomed } = life;
+    const status = packInts(0);
+    guest.call('wait4', life.pid, status, NO_HANG);
+    this.#writeControl('kill', 1);
+    await this.#awaitCgroup(() => !this.#hasEvent('populated'));
+    // The agent is the first process of the guest, and so inherits the orphans.
+    while (guest.tryCall('wait4', -life.pid, 0, NO_HANG) > 0);
+    this.resume();
+    output.close();
+    this.ending = describeStatus(status.readInt32LE());
+    if (!isDoomed) log.ended('error', this.ending);
+    this.#life = undefined;
+    life.ended.ring();
+  }
+
+  #writeControl(name: 'kill' | 'freeze', value: number): void {
+    this.#plan.files.write(`${this.#plan.slot.cgroup}/cgroup.${name}`, String(value));
+  }
+
+  #hasEvent(name: 'frozen' | 'populated'): boolean {
+    return this.#plan.files.readText(`${this.#plan.slot.cgroup}/cgroup.events`).includes(`${name} 1`);
+  }
+
+  async #awaitCgroup(isDone: () => boolean): Promise<void> {
+    for (let waitedMs = 0; !isDone(); waitedMs += POLL_MS) {
+      if (waitedMs >= SETTLE_MS) throw new HarnessError(`a process of ${this.#plan.id} is stuck in the kernel`);
+      await this.#plan.time.sleep(POLL_MS);
+    }
+  }
+}
+
+/** @param status from `wait4` */
+function describeStatus(status: number): string {
+  const signal = status & 0x7f;
+  if (signal === 0) return `exit code ${status >> 8}`;
+  return Object.entries(SIGNALS).find(([, number]) => number === signal)?.[0] ?? `signal ${signal}`;
+}
