@@ -7,6 +7,7 @@ import { defined } from '../harness/base/json.ts';
 import { countOutcomes, isClient, type History, type Operation } from '../harness/history/operation.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
+import { SIM, isSimulator } from '../harness/cluster/simulators.ts';
 
 export interface ToldRun extends RunRecord {
   /** Present if this is a shrunk run: the run in which the failure was found. */
@@ -71,7 +72,8 @@ function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boo
 
 /** What the results alone know of a shrunk run, whose own files may be missing or damaged. */
 function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): RunRecord {
-  const { checker, problem, history, faults, startedMs, concurrency, nodes, runtime = 'sim' } = diagnosis;
+  const { checker, problem, history, faults, startedMs, concurrency, nodes } = diagnosis;
+  const runtime = diagnosis.runtime ?? (isSimulator(plan.runtime) ? plan.runtime : SIM);
   const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];
   const durationNs = Math.max(0, ...times, ...(problem.window ?? []));
   const summary = problem.explanation;

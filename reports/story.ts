@@ -25,6 +25,7 @@ import { explainRecipe } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
+import { isSimulator } from '../harness/cluster/simulators.ts';
 
 /** A node may log its times in whole milliseconds. */
 const LOG_RESOLUTION_NS = 1e6;
@@ -334,7 +335,7 @@ export function buildRepeatCommand(run: ToldRun): {
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(run.original !== undefined && !needsRepro ? ['It repeats the original run.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
-      ...(runtime === 'sim' || findRunTraits(plan).isExhaustive
+      ...(isSimulator(runtime) || findRunTraits(plan).isExhaustive
         ? []
         : ['Real nodes behave differently each time, so the result may differ.']),
     ],

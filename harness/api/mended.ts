@@ -15,6 +15,9 @@ import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { readStoredRun } from '../run/repro/stored-run.ts';
 import { formatCommand, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
+import { isSimulator } from '../cluster/simulators.ts';
+import { locateFailure } from '../tasks/failure/store.ts';
+import { findSimRuntime } from '../run/testbed.ts';
 
 /**
  * Asserts that a bug is fixed, by simulating its `repro.json` and several similar runs with different timing. If the
@@ -30,7 +33,7 @@ export async function assertMended(file: string | URL): Promise<void> {
   const path = file instanceof URL ? fileURLToPath(file) : file;
   const earlier = await readStoredRun(path);
   const testbed = await loadStoredTestbed(earlier);
-  if (earlier.runtime !== 'sim') assertNodeProgram(testbed.target, 'assertMended()');
+  if (!isSimulator(earlier.runtime ?? '')) assertNodeProgram(testbed.target, 'assertMended()');
   const notFixed = await guardExit(() => runRegression(earlier, createLocalEvaluator(testbed), testbed));
   if (notFixed === undefined) {
     const file = quoted(fromHere(path));
@@ -45,9 +48,9 @@ export async function assertMended(file: string | URL): Promise<void> {
       : writeRepro(mkdtempSync(join(tmpdir(), 'splitbrain-neighbour-')), {
           scenario,
           failure: outcome.failure,
-          runtime: 'sim',
+          ...(await locateFailure(await findSimRuntime(testbed, scenario.variant))),
         });
-  const command = formatCommand('replay', replayed, { scenario });
+  const command = formatCommand('replay', replayed, { scenario, runtime: testbed.modules.simulator });
   throw new AssertionError({
     message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\nTo replay the failure: ${command}`,
     stackStartFn: assertMended,

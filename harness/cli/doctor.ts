@@ -15,6 +15,8 @@ Examples:
                               and remove the containers that interrupted runs left behind
   splitbrain doctor --install install the databases that the targets in splitbrain.config.ts use, and the
                               C compiler that simulating them needs (Debian and Ubuntu, as root or with sudo)
+  splitbrain doctor --install --vm
+                              install QEMU and the guest's kernel for --runtime vm, without a suite
   splitbrain doctor --json    print the results as JSON
 
 Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 254 Node is too old.
@@ -40,20 +42,23 @@ interface DoctorOptions {
   readonly fix?: boolean;
   readonly install?: true | string;
   readonly docker?: boolean;
+  readonly vm?: boolean;
   readonly json?: boolean;
 }
 
 const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
 
-async function install({ install: config, docker = false }: DoctorOptions): Promise<Finding[]> {
+async function install({ install: config, docker = false, vm = false }: DoctorOptions): Promise<Finding[]> {
   // Loading the planner would slow down every other use of the command.
-  const { installForSuite } = await import('../tasks/install.ts');
+  const { installForSuite, installForVm } = await import('../tasks/install.ts');
+  if (vm) return [await installForVm(say)];
   return installForSuite({ config: config === true ? undefined : config, docker }, say);
 }
 
 async function runDoctor(options: DoctorOptions): Promise<void> {
   if (options.docker === true && options.install === undefined)
     throw new UsageError('--docker needs --install; to set up Docker whatever the suite uses, pass --fix');
+  if (options.vm === true && options.install === undefined) throw new UsageError('--vm needs --install');
   if (options.fix === true) for (const problem of await fix(say)) say(`could not fix: ${problem}`);
   const findings = await (options.install === undefined ? diagnose() : install(options));
   process.exitCode = chooseExitCode(findings);
@@ -71,6 +76,9 @@ export function doctorCommand(): Command {
       ).conflicts('fix'),
     )
     .option('--docker', 'with --install: also set up Docker as --fix does, if the suite uses containers')
+    .addOption(
+      new Option('--vm', 'with --install: install what --runtime vm needs, whatever the suite uses').conflicts('docker'),
+    )
     .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)
     .action(runDoctor);

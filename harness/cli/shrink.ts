@@ -40,7 +40,7 @@ export function shrinkCommand(): Command {
     )
     .option(
       '--runtime <name>',
-      'sim, docker or process (default: sim; an external system uses its original runtime)',
+      'sim, vm, docker or process (default: sim; an external system uses its original runtime)',
     )
     .option(
       '--jobs <number>',

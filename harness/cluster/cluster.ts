@@ -427,11 +427,14 @@ export type Availability =
   | { readonly available: true; readonly detail: string }
   | { readonly available: false; readonly detail: string; readonly remedy: string };
 
-/** A way to run clusters. */
+/** The version of each thing that a run depends on, by its name. With the same setup, a scenario repeats exactly. */
+export type Setup = Readonly<Record<string, string>>;
+
 export interface Preparation extends Pick<ClusterPlan, 'progress'> {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** A way to run clusters. */
 export interface Runtime {
   readonly name: string;
   /** One sentence for `splitbrain list`. */
@@ -471,10 +474,10 @@ export interface Runtime {
   /** Does the work that all clusters share, such as an application's migration. Await it before `create`. */
   prepare?(watch: Preparation): Promise<void>;
   /**
-   * Present if runs repeat exactly only as long as the runtime's parts stay the same, such as an image. Returns the
-   * version of each part by its name, once the runtime is prepared.
+   * Present if the runtime knows all that a run depends on besides its scenario, such as an image. It prepares the
+   * runtime first.
    */
-  describeParts?(): Readonly<Record<string, string>> | undefined;
+  identify?(watch?: Preparation): Promise<Setup>;
   create(plan: ClusterPlan): Cluster;
   /** Removes what runs of dead harnesses left behind. Returns a line for each thing removed. */
   reap(): Promise<string[]>;

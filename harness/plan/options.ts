@@ -56,11 +56,11 @@ export const RUN_OPTIONS = {
     type: types.text('<name>'),
     commands: ['test', 'explore', 'cap', 'races'],
     help:
-      'where the nodes run: docker, process or sim (default: process for an application if possible, ' +
+      'where the nodes run: docker, process, sim or vm (default: process for an application if possible, ' +
       'otherwise docker if the target supports it)',
     helpIn: {
       explore:
-        'where the nodes run: sim, docker or process (default: sim for a node program, otherwise as in test)',
+        'where the nodes run: sim, vm, docker or process (default: sim for a node program, otherwise as in test)',
       cap: 'where the nodes run: sim, process or docker. Only sim takes several targets (default: sim)',
       races: 'where the application runs: process or docker (default: process if possible)',
     },

@@ -84,7 +84,7 @@ export async function loadSubject(
 ): Promise<Subject> {
   const testbed = await findTestbed(reference, options.param);
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, options, defaultRuntime);
-  return { reference, testbed: withSimulator(testbed, runtime, options.variant), runtime };
+  return { reference, testbed: withSimulator(testbed, runtime.name), runtime };
 }
 
 /**
@@ -106,6 +106,7 @@ export function createPlan<In extends Mode>(
   const workloads = hasClients ? selectWorkloads(target, workload, mode) : [];
   for (const one of workloads) assertClientHasOperations(target, one, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
+  if (sim !== undefined) assertSeesNodes('--sim:', runtime);
   const kind = findKind(target, runtime);
   const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
   const ofDevices = planDeviceFaults(devices, runtime);
@@ -205,6 +206,12 @@ export function requireSimulator(option: string, { runtime, testbed }: Subject):
   if (runtime.simulates === true) return;
   const remedy = canSimulate(testbed.target) ? 'add --runtime sim' : 'this system cannot be simulated';
   throw new UsageError(`${option} works only in the simulator: ${remedy}`);
+}
+
+/** For the options that act on the inside of simulated nodes. */
+export function assertSeesNodes(option: string, { isOpaque, name }: Runtime): void {
+  if (isOpaque === true)
+    throw new UsageError(`${option} does not work with --runtime ${name}, whose nodes are not simulated; omit it`);
 }
 
 export function planNodes(count: number | undefined, target: Target, runtime: Runtime): readonly NodeId[] {

@@ -8,14 +8,12 @@
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt, tryReadFile } from '../base/attempt.ts';
-import { isSplitbrainFile } from '../base/loading/entry-points.ts';
-import { resolveSource } from '../base/loading/resolve.ts';
 import { pathOf } from '../base/stack.ts';
 import { DEFAULT_DATABASE } from '../project/kinds.ts';
 import { listSettings } from '../project/test-variables.ts';
 import type { Testbed } from '../run/testbed.ts';
+import { SOURCE, readModules } from '../base/loading/sources.ts';
 
-const IMPORT = /\b(?:from|import|require)\s*\(?\s*["']([^"'\n]+)["']/g;
 /** `const { BUG } = process.env`. */
 const DESTRUCTURED = String.raw`\{([^{}]*)\}\s*=\s*process\.env\b(?![.[?])`;
 /** `process.env.BUG` and `process.env['BUG']`. The last group is an assignment. */
@@ -26,7 +24,6 @@ const WHOLE = /\bprocess\.env\b|\benv\b[^;]*from ["'](?:node:)?process["']|\}\s*
 /** `os.getenv("BUG")`, `os.environ['BUG']`, `env::var("BUG")`, `ENV.fetch('BUG')` and the like. */
 const READ_IN_OTHER_LANGUAGES = /env(?:iron|ironmentVariable|::var|)(?:\.get|\.fetch)?[([]\s*["'](\w+)/gi;
 const READ_IN_SHELL = /\$\{?(\w+)/g;
-const SOURCE = /\.(?:[cm]?[jt]sx?|py|rb|go|rs|java|kt|cs|php|exs?|c|cc|cpp)$/;
 const SHELL_SOURCE = /(?:\.sh|^package\.json)$/;
 const NO_SOURCES = /^(?:\..*|node_modules|dist|build|target|vendor|venv|store|coverage)$/;
 const PROJECT_MAX = { entries: 20_000, fileBytes: 500_000 };
@@ -81,21 +78,6 @@ export function listInheritedVariables(
   return Object.keys(shell).filter(
     (name) => read.has(name) && !replaced.includes(name) && !OF_MACHINE.test(name),
   );
-}
-
-/** The texts of these modules and of all that they import, without packages. */
-function readModules(entries: readonly string[]): string[] {
-  const files = new Set(entries);
-  const texts: string[] = [];
-  // The loop also visits the files that it adds.
-  for (const file of files) {
-    if (!SOURCE.test(file) || (isSplitbrainFile(file) && file !== entries[0])) continue;
-    const text = tryReadFile(file);
-    texts.push(text);
-    for (const specifier of listMatches(text, IMPORT))
-      files.add(attempt(() => resolveSource(specifier, file)) ?? '');
-  }
-  return texts;
 }
 
 function findReads(text: string, shell: NodeJS.ProcessEnv): Reads {

@@ -21,7 +21,7 @@ import { assertCheckersExist } from './target/assert-names.ts';
 import { collectCheckers } from './checks/checkers.ts';
 import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
-import { SIM } from '../cluster/simulators.ts';
+import { SIM, isSimulator } from '../cluster/simulators.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -59,12 +59,10 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
 /** The simulators of external systems, by testbed and variant name. The target itself has the empty name. */
 const simRuntimes = new WeakMap<Testbed, Map<string, Promise<Runtime>>>();
 
-/** Returns the testbed whose simulated runs use this runtime. It is the same testbed if the runtime is a real one. */
-export function withSimulator(testbed: Testbed, runtime: Runtime, variant = ''): Testbed {
-  if (runtime.simulates !== true || runtime.name === (testbed.modules.simulator ?? SIM)) return testbed;
-  const chosen = { ...testbed, modules: { ...testbed.modules, simulator: runtime.name } };
-  simRuntimes.set(chosen, new Map([[variant, Promise.resolve(runtime)]]));
-  return chosen;
+/** Returns the testbed whose simulated runs use the runtime of this name. A real runtime leaves it as it is. */
+export function withSimulator(testbed: Testbed, runtime = SIM): Testbed {
+  if (!isSimulator(runtime) || runtime === (testbed.modules.simulator ?? SIM)) return testbed;
+  return { ...testbed, modules: { ...testbed.modules, simulator: runtime } };
 }
 
 /** Returns the simulator for the target. Rejects with a UsageError for an external system that cannot be simulated. */

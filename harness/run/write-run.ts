@@ -75,7 +75,8 @@ export async function writeRun(
   const run = options.run ?? createRun(options.store, testbed.target.name, scenario.seed);
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
-  const plan = buildStoredPlan(scenario, testbed, options, run, runtime.name);
+  const setup = await runtime.identify?.({ progress: (line) => observer.phase(line), signal });
+  const plan = { ...buildStoredPlan(scenario, testbed, options, run, runtime.name), ...defined({ setup }) };
   const prepared = prepareRun(scenario, testbed, plan, runtime);
   const { workload } = prepared;
   const record = await runTest({

@@ -9,7 +9,7 @@ import { moduleBeside } from '../base/module-url.ts';
 import { restoreSecrets } from '../base/secrets/operations.ts';
 import type { StoredRun } from '../run/repro/stored-run.ts';
 import { assertTargetMatches } from '../run/repro/replay.ts';
-import type { Testbed } from '../run/testbed.ts';
+import { type Testbed, withSimulator } from '../run/testbed.ts';
 import { loadTarget } from '../run/target/load-target.ts';
 import { assertCheckersExist } from '../run/target/assert-names.ts';
 import { resolveTargetModule } from '../run/target/reference.ts';
@@ -34,7 +34,7 @@ export async function findTestbed(reference: string, param?: string): Promise<Te
 }
 
 /** The testbed of an earlier run. Throws a UsageError that names the file when the target is gone or has changed. */
-export async function loadStoredTestbed(stored: StoredRun): Promise<Testbed> {
+export async function loadStoredTestbed(stored: StoredRun, runtime = stored.runtime): Promise<Testbed> {
   const testbed = await findTestbed(stored.scenario.target, stored.scenario.param).catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;
     throw new UsageError(`${stored.file}: target: ${error.message}`, { cause: error });
@@ -43,5 +43,6 @@ export async function loadStoredTestbed(stored: StoredRun): Promise<Testbed> {
   // The run restores them itself. But an error now starts no cluster, and leaves `store/latest` as it is.
   restoreSecrets(stored.scenario.operations, false);
   // Only now, because the target may have loaded a `.env` file.
-  return { ...testbed, changedVariables: findChangedVariables(stored.scenario.environment) };
+  const changedVariables = findChangedVariables(stored.scenario.environment);
+  return { ...withSimulator(testbed, runtime), changedVariables };
 }

@@ -4,7 +4,7 @@
  */
 import type { Environment } from '../base/environment.ts';
 import type { Way } from '../cluster/abilities.ts';
-import type { LostBytes } from '../cluster/cluster.ts';
+import type { LostBytes, Setup } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { RunKindSettings } from '../history/external/run-traits.ts';
 import type { SimEntry } from '../simulator/observer.ts';
@@ -151,6 +151,8 @@ export interface TestPlan extends RunFields {
   /** The directory in which the command ran. Absent for a run that was made in memory. */
   readonly cwd?: string;
   readonly versions: Versions;
+  /** Present if the runtime knows all that the run depends on, such as its image. */
+  readonly setup?: Setup;
   /** The commit of the project in which the command ran, and whether files differed from it. Absent without git. */
   readonly checkout?: { readonly commit: string; readonly dirty: boolean };
 }

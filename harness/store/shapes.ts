@@ -162,6 +162,8 @@ export const runFieldShapes = {
 
 export const versionsShape = z.object({ splitbrain: z.string(), node: z.string(), engine: z.int() });
 
+export const setupShape = z.record(z.string(), z.string());
+
 const planShape = z.object({
   runId: z.string(),
   ...runFieldShapes,
@@ -185,6 +187,7 @@ const planShape = z.object({
   cwd: z.string().optional(),
   checkout: z.object({ commit: z.string(), dirty: z.boolean() }).optional(),
   versions: versionsShape,
+  setup: setupShape.optional(),
 } satisfies FieldShapes<TestPlan>);
 
 const faultShape = z.object({

@@ -17,6 +17,7 @@ import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
 import { type Finding, groupByCause, isNamed, isSameFinding } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
+import { isSimulator } from '../cluster/simulators.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
@@ -282,7 +283,7 @@ function exampleOf(
   const command = commandFor(entry, seed);
   if (place === undefined) return { seed, command };
   const path = (name: string): string => fromHere(join(store, place, name));
-  const isSimulated = entry.runtime === 'sim';
+  const isSimulated = isSimulator(entry.runtime);
   const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
   const [name = ''] = run.failures ?? [];

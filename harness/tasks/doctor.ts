@@ -14,6 +14,7 @@ import { findEngine } from '../platform/docker/engine.ts';
 import { ensureImage, hasImage, imageName } from '../platform/image/image.ts';
 import { reapLeftovers } from '../platform/docker/reap.ts';
 import * as setup from '../programs/docker/setup.ts';
+import { probeMachine } from '../external/vm/requirements.ts';
 
 const DISK_MIN_GIB = 2;
 const MEMORY_MIN_GIB = 1;
@@ -40,6 +41,7 @@ export async function diagnose(): Promise<Finding[]> {
     barrier,
     simulator,
     diagnoseSimulatedServers(simulator),
+    await diagnoseVm(),
   ];
 }
 
@@ -79,6 +81,13 @@ export function diagnoseSimulatedServers(simulator?: Finding): Finding {
     works: 'PostgreSQL and Redis can be simulated',
     cost: 'applications with such a database cannot run with --runtime sim; other runs start a missing one in Docker',
   });
+}
+
+export async function diagnoseVm(): Promise<Finding> {
+  const found = await probeMachine();
+  if (found.available) return { name: 'VM', status: 'ok', detail: found.detail };
+  const { detail, remedy } = found;
+  return { name: 'VM', status: 'limited', detail, cost: 'no server can run with --runtime vm', remedy };
 }
 
 function diagnoseStrace(): Finding {

@@ -19,10 +19,13 @@ import { findSystem } from '../run/target/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { entriesOf } from '../suite/entries.ts';
 import { resolveTarget } from '../suite/plan-entry.ts';
-import { fix } from './doctor.ts';
+import { fix, diagnoseVm } from './doctor.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
 import { findRegressions } from './repro/suite-entry.ts';
 import { loadSource } from './suite/suite.ts';
+import { VM, isSimulator } from '../cluster/simulators.ts';
+import { findVmObstacle, listMissingPackages } from '../external/vm/requirements.ts';
+import { providePackages } from '../external/vm/images/system.ts';
 
 /** Something that a test needs on this machine. */
 interface Need {
@@ -80,11 +83,20 @@ export async function installForSuite(
     return { name, status: 'limited', detail: refusal?.reason ?? obstacle.message, ...defined({ remedy }) };
   });
   if (docker && (await usesContainers(uses))) findings.push(await provideContainers(progress));
+  if (uses.some(({ runtime }) => runtime === VM)) findings.push(await installForVm(progress));
   return removeDuplicates(findings);
 }
 
+/** Installs QEMU and the tools for images, and downloads the guest's kernel. Rejects if packages cannot be installed. */
+export async function installForVm(progress: (line: string) => void): Promise<Finding> {
+  if (findVmObstacle() === undefined) await installPackages(listMissingPackages(), progress);
+  const finding = await diagnoseVm();
+  if (finding.status === 'ok') await providePackages({ progress, signal: new AbortController().signal });
+  return finding;
+}
+
 async function usesContainers(uses: readonly Use[]): Promise<boolean> {
-  for (const use of uses.filter(({ runtime }) => runtime !== 'sim')) {
+  for (const use of uses.filter(({ runtime }) => !isSimulator(runtime ?? ''))) {
     // A database that could not be installed runs in a container, also for races inside tests.
     const lacksDatabase = (await listNeeds(use)).some((need) => need.findObstacle() !== undefined);
     if (use.runtime === 'docker' || lacksDatabase) return true;
@@ -121,7 +133,7 @@ function listUses(source: SuiteSource): Use[] {
 }
 
 async function listNeeds({ target, param, variant, runtime }: Use): Promise<Need[]> {
-  if (runtime === 'docker') return [];
+  if (runtime === 'docker' || runtime === VM) return [];
   let system;
   try {
     system = findSystem((await findTestbed(target, param)).target, variant);

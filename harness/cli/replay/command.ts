@@ -42,7 +42,7 @@ export function replayCommand(): Command {
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
     .option(
       '--runtime <name>',
-      'sim, docker or process (default: sim; an external system uses its original runtime)',
+      'sim, vm, docker or process (default: sim; an external system uses its original runtime)',
     )
     .option(
       '--runs <number>',

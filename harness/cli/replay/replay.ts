@@ -25,18 +25,15 @@ import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/repro/messages.ts';
-import { type SearchResult, describeSearch, searchOutdated } from '../../tasks/repro/outdated.ts';
-import {
-  type Replay,
-  type StoredVerdict,
-  replayOnClusters,
-  replaySimulated,
-} from '../../tasks/repro/replay.ts';
+import { type SearchResult, describeSearch, searchOutdated, describeInexact } from '../../tasks/repro/outdated.ts';
+import { type Replay, type StoredVerdict, replayOnClusters, replaySimulated, type SimulatedReplay } from '../../tasks/repro/replay.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
 import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
+import { listChanges, InexactReplay } from '../../run/repro/exactness.ts';
+import { assertSeesNodes } from '../../plan/plan.ts';
 
 export interface ReplayOptions extends DebugOptions, RunsOptions {
   readonly runtime?: string;
@@ -55,13 +52,15 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
   const given = parseRuns(options);
   const stored = pickFindings(await readStoredRun(path), options.finding);
-  const testbed = await loadStoredTestbed(stored);
+  const testbed = await loadStoredTestbed(stored, options.runtime);
   const runKind = findRunKind(stored.scenario);
   const flags = { ...options, simulatorFlag: findSimulatorFlag(options) };
   runKind.assertReplayable?.(testbed, stored.scenario, flags);
   const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
+  for (const name of ['trace', 'breakAt', 'debug'] as const)
+    if (options[name] !== undefined) assertSeesNodes(`${toFlag(name)}:`, runtime);
   // The simulator can do all that a node program has met on any runtime.
   if (!runtime.simulates || !findKind(testbed.target).prefersSimulator)
     assertRuntimeSupports(stored, testbed, runtime);
@@ -115,7 +114,11 @@ function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
   const { testbed, watch } = request;
-  const found = request.stored.isOutdated ? await searchOutdated(request.stored, request) : undefined;
+  const { isOutdated, setup, failure } = request.stored;
+  const changes = isOutdated ? undefined : await listChanges(setup, request.runtime);
+  const isInexact = changes !== undefined && changes.length > 0;
+  const needsSearch = isOutdated === true || (isInexact && failure !== undefined);
+  const found = needsSearch ? await searchOutdated(request.stored, request, changes) : undefined;
   const stored = found?.failing ?? request.stored;
   if (options.verifyDeterminism === true) {
     await verifyDeterminism(stored.scenario, testbed, watch);
@@ -127,20 +130,37 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
   );
   const { plan, results } = withoutSecrets(record);
   watch.observer.end();
+  const mustBeExact = changes?.length === 0 && testbed.changedVariables === undefined && !watch.signal.aborted;
+  const deviation = mustBeExact ? describeDeviation(stored, { verdicts, comparison, repeated }) : undefined;
+  // A violation is real, however it came about.
+  if (deviation !== undefined && !verdicts.includes(false)) throw new InexactReplay(deviation);
+  if (deviation !== undefined) printError(new InexactReplay(deviation));
   if (options.json) {
-    print({ directory, plan, results, replay: { comparison, repeated } });
+    print({ directory, plan, results, replay: { comparison, repeated, changes } });
   } else {
     print(terminalSummary(record, summaryOptions(directory, options.verbose)));
-    if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
+    if (isInexact) printLabelled('Replay', describeInexact(changes, found));
+    else if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
       printLabelled(
         'Failure',
         messages.formatFailure(stored.failure, findDecidingCheck(results, false, stored.failure.kind)),
       );
     if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
-    if (found) printLabelled('Repro', describeSearch(request.stored, found, directory));
+    if (found && !isInexact) printLabelled('Repro', describeSearch(request.stored, found, directory));
   }
-  return toExitCode(verdicts, results.harnessProblems.length > 0, watch.signal);
+  const ofSearch = found?.notFixed === undefined ? [] : (['unknown'] as const);
+  return toExitCode([...verdicts, ...ofSearch], results.harnessProblems.length > 0, watch.signal);
+}
+
+/** How the replays differ from the stored run or from each other. Undefined if they do not. */
+function describeDeviation(
+  { failure }: StoredRun,
+  { verdicts, comparison, repeated }: Pick<SimulatedReplay, 'verdicts' | 'comparison' | 'repeated'>,
+): string | undefined {
+  if (comparison?.same === false) return `its history differs from entry ${comparison.entry} on`;
+  if (repeated?.same === false) return 'its repetitions have different histories';
+  return failure !== undefined && verdicts.includes(true) ? 'it has passed' : undefined;
 }
 
 async function runOnClusters(request: Replay, options: ReplayOptions): Promise<number> {

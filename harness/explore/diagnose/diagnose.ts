@@ -41,6 +41,8 @@ const ignoreHarnessError = ignoreErrors(HarnessError);
 export interface DiagnoseOptions extends ShrinkOptions {
   /** If true, the budget limits only the shrinking, and the later stages take as long as they need. */
   readonly isThorough?: boolean;
+  /** If true, the nodes' events are hidden (`Runtime.isOpaque`), so there is no stage 3. */
+  readonly isOpaque?: boolean | undefined;
 }
 
 export interface Diagnosed extends Shrunk {
@@ -66,7 +68,7 @@ export async function diagnose(
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
   if (endsProcess || signal?.aborted === true) return shrunk;
   const isTimeOver = (): boolean => signal?.aborted === true || now() > deadlineMs;
-  const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver);
+  const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver, options.isOpaque);
   return { ...shrunk, ...(diagnosis && { diagnosis }) };
 }
 
@@ -103,6 +105,7 @@ async function explainShrunkRun(
   { scenario, outcome, isProved }: Shrunk,
   evaluator: Evaluator,
   isTimeOver: () => boolean,
+  isOpaque = false,
 ): Promise<Diagnosis | undefined> {
   const observed = await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError);
   // The checksums differ if the program is not deterministic, or if its `status()` throws or has side effects.
@@ -113,7 +116,7 @@ async function explainShrunkRun(
   const neededFaults = [...description.faults, ...neededSettings];
   // The database statements already explain a failed start, and reruns of it would take too long.
   const decidingEvent =
-    outcome.failure?.kind === STARTUP
+    outcome.failure?.kind === STARTUP || isOpaque
       ? undefined
       : await findDecidingEvent(scenario, description, evaluator, isTimeOver).catch(ignoreHarnessError);
   // The faults are called necessary only if shrinking has had time to try the run without each of them.

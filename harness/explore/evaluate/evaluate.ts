@@ -21,6 +21,7 @@ import type { MeasurementResult } from '../measurement.ts';
 import type { FuturePlan } from './future.ts';
 import type { SimulatedRun } from './simulate.ts';
 import type { Witnessed } from './witness.ts';
+import type { Setup } from '../../cluster/cluster.ts';
 
 export type { Failure };
 
@@ -146,6 +147,8 @@ export interface EvaluateOptions {
   readonly future?: FuturePlan;
   /** First runs the scenario twice, and rejects with a UsageError if the two runs differ. */
   readonly verifyDeterminism?: boolean;
+  /** Rejects with a HarnessError if the run with this seed does not fail, although the runtime has this setup. */
+  readonly mustFail?: { readonly seed: string; readonly setup: Setup };
   /** The time limit for each checker. Default: `CHECKER_LIMIT_MS`. */
   readonly checkMs?: number;
   /** The real time that the run and its checks may take. A run that takes longer is cut short, and cannot pass. */

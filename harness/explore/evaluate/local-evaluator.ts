@@ -23,6 +23,7 @@ import {
 } from './evaluate.ts';
 import { toOutcome } from './outcome.ts';
 import { type SimulateOptions, type SimulatedRun, judge, simulate } from './simulate.ts';
+import { listChanges, InexactReplay } from '../../run/repro/exactness.ts';
 
 /** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
 const CHECKER_LIMIT_MIN_MS = 2000;
@@ -58,6 +59,10 @@ export function createLocalEvaluator(
     const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
     const judgement = await judge(run, testbed, Math.min(checkMs, remainingMs));
     const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
+    if (outcome.valid === true && options.mustFail?.seed === scenario.seed) {
+      const changed = await listChanges(options.mustFail.setup, await findSimRuntime(testbed, scenario.variant));
+      if (changed?.length === 0) throw new InexactReplay('it has passed');
+    }
     const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
     const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
     const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : undefined;

@@ -55,7 +55,9 @@ export function startProcess(place: Surroundings, root: NodeRoot, command: Comma
   redirect(input);
   files.write(`${slot.cgroup}/cgroup.procs`, '0');
   try {
-    return { pid: network.enter(id, () => root.enter(() => spawn(guest, root, command))), output };
+    const pid = network.enter(id, () => root.enter(() => spawn(guest, root, command)));
+    files.write(`/proc/${pid}/timerslack_ns`, process.env['X_SLACK'] ?? '1000000');
+    return { pid, output };
   } finally {
     files.write(`${posix.dirname(slot.cgroup)}/cgroup.procs`, '0');
     redirect(nothing);

@@ -25,7 +25,7 @@ const FIRMWARE = ['bios-256k.bin', 'linuxboot_dma.bin', 'kvmvapic.bin'];
 const ASK_MS = 10_000;
 
 /** Why no package can help. */
-export function findPlatformObstacle(): string | undefined {
+export function findVmObstacle(): string | undefined {
   if (process.platform !== 'linux' || process.arch !== 'x64') return 'a guest needs Linux on x86-64';
   return isBuiltin('node:ffi') ? undefined : `this Node (${process.version}) lacks node:ffi; use the latest Node 26`;
 }
@@ -38,7 +38,7 @@ export function listMissingPackages(): Package[] {
 }
 
 export async function probeMachine(): Promise<Availability> {
-  const obstacle = findPlatformObstacle();
+  const obstacle = findVmObstacle();
   if (obstacle !== undefined) return { available: false, detail: obstacle, remedy: 'use another runtime' };
   const missing = listMissingPackages().map(({ name }) => name);
   if (missing.length === 0) return { available: true, detail: `QEMU ${await describeQemu()}` };

@@ -1,5 +1,7 @@
 /** The runtime `vm`: a server's nodes in one emulated guest, whose runs repeat exactly. README.md has the design. */
 import assert from 'node:assert';
+import { findPackageJSON } from 'node:module';
+import { dirname, join } from 'node:path';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { LIMITS, withinLimit } from '../../base/limits.ts';
 import { explainLack, getAbilities } from '../../cluster/abilities.ts';
@@ -14,7 +16,13 @@ import { GuestDeployment } from './deployment.ts';
 import { type Machine, provideMachine } from './images/machine.ts';
 import { probeMachine } from './requirements.ts';
 import { VM } from '../../cluster/simulators.ts';
+import { version } from '../../base/version.ts';
+import { tryReadFile } from '../../base/attempt.ts';
+import { readModules } from '../../base/loading/sources.ts';
+import { pathOf } from '../../base/stack.ts';
+import { hashOf } from '../../platform/image/build.ts';
 
+const LOCK_FILES = ['package-lock.json', 'pnpm-lock.yaml', 'yarn.lock'];
 const OTHER_RUNTIMES = 'use --runtime docker or process';
 
 /** Rejects with a UsageError if this Node cannot run the clients in virtual time. */
@@ -23,12 +31,15 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
   const obstacle = await testSimulator();
   if (obstacle !== undefined) throw new UsageError(`--runtime ${VM}: ${obstacle}; or ${OTHER_RUNTIMES}`);
   let machine: Machine | undefined;
-  const prepare = async ({ progress, signal = new AbortController().signal }: Preparation): Promise<void> => {
-    if (machine !== undefined) return;
+  let providing: Promise<Machine> | undefined;
+  const provide = async (watch?: Preparation): Promise<Machine> => {
     const found = await probeMachine();
     if (!found.available) throw new HarnessError(`the ${VM} runtime cannot be used: ${found.detail}; ${found.remedy}`);
-    machine = await provideMachine(roles, findBase(target), { progress, signal });
+    const { progress = () => undefined, signal = new AbortController().signal } = watch ?? {};
+    return (machine = await provideMachine(roles, findBase(target), { progress, signal }));
   };
+  const prepare = (watch?: Preparation): Promise<Machine> => (providing ??= provide(watch));
+  const ofHost = { target: hashTarget(target), splitbrain: version() };
   const ofOthers = (['externalDocker', 'externalSim'] as const).flatMap((other) => [...getAbilities(other).keys()]);
   const runtime: Runtime = {
     name: VM,
@@ -38,8 +49,8 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
     simulates: true,
     isOpaque: true,
     probe: probeMachine,
-    prepare,
-    describeParts: () => machine?.parts,
+    prepare: async (watch) => void (await prepare(watch)),
+    identify: async (watch) => ({ ...(await prepare(watch)).setup, ...ofHost }),
     create(plan) {
       withinLimit(LIMITS.guestNodes, `--runtime ${VM}`, plan.nodes.length);
       const prepared = machine;
@@ -52,4 +63,11 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
     reap: () => Promise.resolve([]),
   };
   return withRoles(runtime, roles);
+}
+
+/** The clients are part of a run: the target's own modules, and the packages of its project. */
+function hashTarget({ targetModule }: TargetSource): string {
+  const manifest = findPackageJSON(targetModule);
+  const locks = manifest === undefined ? [] : LOCK_FILES.map((name) => tryReadFile(join(dirname(manifest), name)));
+  return hashOf([readModules([pathOf(targetModule)]), locks]);
 }

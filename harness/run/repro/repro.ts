@@ -18,7 +18,7 @@ import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import { ENGINE, migrateRepro } from '../../store/migrations.ts';
 import type { Failure } from '../../store/results.ts';
-import { versionsShape } from '../../store/shapes.ts';
+import { versionsShape, setupShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { hideInJson } from '../../base/secrets/hide.ts';
 import { noteOperation } from '../../base/secrets/operations.ts';
@@ -37,7 +37,7 @@ export type MeasuredFailureRate = NonNullable<Repro['fails']>;
 export interface Repro
   extends
     Pick<RunRepro, 'shrunk'>,
-    Readonly<Pick<FileContent, 'runtime' | 'fails' | 'certain' | 'kept' | 'versions'>> {
+    Readonly<Pick<FileContent, 'runtime' | 'fails' | 'certain' | 'kept' | 'versions' | 'setup'>> {
   readonly scenario: Scenario;
   /** The check that the scenario fails. */
   readonly failure: Failure;
@@ -60,6 +60,8 @@ const fileShape = z.looseObject({
   failure: z.object({ checker: z.string(), summary: z.string() }),
   /** The versions under which the scenario has failed. */
   versions: versionsShape,
+  /** What else the failing run depended on, such as the image, the kernel and QEMU of a guest. */
+  setup: setupShape.readonly().optional(),
   shrunk: z
     .object({
       operations: z.int(),
@@ -175,7 +177,7 @@ function decodeFindings({ findings, details }: FileContent): KeptFinding[] | und
 export function readRepro(file: string): Repro {
   const data = readFileContent(file);
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
-  const { runtime, fails, certain, kept, shrunk, versions } = data;
+  const { runtime, fails, certain, kept, shrunk, versions, setup } = data;
   const findings = decodeFindings(data);
   // A regression is committed beside its target, so a file of the same name elsewhere must not take the target's place.
   const locateTargetFile = (): string =>
@@ -184,7 +186,7 @@ export function readRepro(file: string): Repro {
     scenario: { target: isPath(target) ? locateTargetFile() : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions,
-    ...defined({ runtime, fails, certain, findings, kept, shrunk }),
+    ...defined({ runtime, fails, certain, findings, kept, shrunk, setup }),
   };
 }
 
@@ -204,7 +206,7 @@ export function formatCommand(
  * @param path the file's name in the field `repeat`, which tells a person who opens the file how to run it
  */
 export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): string {
-  const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
+  const { scenario, failure, runtime, shrunk, fails, certain, kept, versions, setup } = repro;
   // Only a run knows whether its tokens are simulated. The repro of a real run may lack `runtime` too.
   for (const operation of scenario.operations ?? []) noteOperation(operation, { isListed: true });
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
@@ -213,7 +215,7 @@ export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): strin
   const findings = mapFindingsByName(({ requests }) => requests);
   const details = mapFindingsByName(({ tables, cause }) => ({ tables, cause: cause && formatName(cause) }));
   const repeat = formatCommand('replay', path, repro);
-  const metadata = defined({ repeat, runtime, shrunk, fails, certain, findings, details, kept, versions });
+  const metadata = defined({ repeat, runtime, shrunk, fails, certain, findings, details, kept, versions, setup });
   const lines = [
     '{',
     `  "splitbrainRepro": ${FORMAT_VERSION},`,

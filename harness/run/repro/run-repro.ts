@@ -45,6 +45,7 @@ export function loadRunRepro(
   const metadata = stored ?? {
     failure,
     versions: plan.versions,
+    setup: plan.setup,
     // Without its runtime, a simulated application would be repeated on real processes.
     runtime: isSimulator(plan.runtime) ? plan.runtime : undefined,
   };

@@ -113,6 +113,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     file,
     scenario: { ...toScenario(plan, file, history), target: locateTarget(plan, directory) },
     versions: plan.versions,
+    setup: plan.setup,
     runtime: plan.runtime,
     results,
     failure,

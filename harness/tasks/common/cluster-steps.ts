@@ -8,6 +8,7 @@ import { exitNow, exitRefused } from '../../base/threads/exit-guard.ts';
 import { formatDuration } from '../../base/time.ts';
 import { runtimes } from '../../stock/registry.ts';
 import { type TerminalObserver, terminalObserver } from './terminal.ts';
+import { findSimRuntime, type Testbed } from '../../run/testbed.ts';
 
 /** The progress display of a run, and the signal that ends it early. */
 export interface Watch {
@@ -31,6 +32,13 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
   }
   for (const line of await runtime.reap())
     observer.phase(`removed leftovers of an earlier run that was killed: ${line}`);
+}
+
+/** Returns the testbed's simulator. It is prepared here, because a pool's process shows no progress and has a deadline. */
+export async function prepareSimulator(testbed: Testbed, variant: string | undefined, watch: Watch): Promise<Runtime> {
+  const runtime = await findSimRuntime(testbed, variant);
+  await runtime.identify?.({ progress: (line) => watch.observer.phase(line), signal: watch.signal });
+  return runtime;
 }
 
 interface WatchOptions {

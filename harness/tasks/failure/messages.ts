@@ -21,6 +21,7 @@ import {
 import { describeFailureRate, describeRecipe, explainRecipe } from '../../../reports/recipe.ts';
 import { isLarge } from '../../../reports/shrunk-run.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
+import { SIM, isSimulator } from '../../cluster/simulators.ts';
 
 const STILL_LARGE =
   'Shrinking found nothing smaller. The failure may need this much, or a run with another seed may shrink further.';
@@ -50,12 +51,13 @@ export interface ShrinkDetails {
 
 export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string {
   const { failure, file, tookMs, unchanged, recipe } = details;
-  const runtime = details.runtime === 'sim' ? undefined : details.runtime;
+  const { runtime = SIM } = details;
+  const isExact = isSimulator(runtime);
   const size = recipe === undefined ? formatSize(shrunk) : `a recipe: ${printable(describeRecipe(recipe))}`;
   const subject = unchanged ? 'The run' : 'The shrunk run';
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
-  const tries = formatTries(shrunk, runtime === undefined ? 'scenario' : 'run');
+  const tries = formatTries(shrunk, isExact ? 'scenario' : 'run');
   const command = (name: 'replay' | 'shrink'): string =>
     printable(formatCommand(name, file, { scenario: shrunk.scenario, runtime }));
   return [
@@ -63,7 +65,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
       ? `Not shrunk: no smaller run failed in ${seconds} s. The repro has ${size}; ${tries}.`
       : `Shrunk in ${seconds} s to ${size}; ${tries}.`,
     ...(recipe === undefined ? [] : [explainRecipe(recipe)]),
-    ...(runtime === undefined ? [] : [`${subject} ${describeFailureRate(shrunk.fails)}.`]),
+    ...(isExact ? [] : [`${subject} ${describeFailureRate(shrunk.fails)}.`]),
     ...(shrunk.finished
       ? isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined
         ? [STILL_LARGE]
@@ -76,8 +78,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     PLANNED_TIMES,
     ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
     '',
-    ...(shrunk.diagnosis === undefined || runtime !== undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
-    ...(runtime === undefined
+    ...(shrunk.diagnosis === undefined || !isExact ? [] : formatDiagnosis(shrunk.diagnosis)),
+    ...(runtime === SIM
       ? [
           `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
           `To see more: ${command('replay')} --trace`,

@@ -25,7 +25,7 @@ import type { Recipe } from '../../store/reporter.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { formatShrinkProgress } from './messages.ts';
 import { storeRealShrunkRun, storeSimulatedShrunkRun } from './shrunk-run.ts';
-import type { FailureContext, FoundFailure } from './store.ts';
+import { type FailureContext, type FoundFailure, locateFailure } from './store.ts';
 
 /** The least runs on real clusters in which a failure may show again before shrinking gives up. */
 const RERUNS_MIN = 5;
@@ -71,7 +71,7 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   const repro = {
     ...buildShrunkRepro(shrunk, found.failure, defined({ recipe, unchanged, added })),
     ...locateCertainEvent(shrunk),
-    runtime: context.runtime.name,
+    ...(await locateFailure(context.runtime)),
   };
   return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
 }
@@ -85,10 +85,10 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
   const { stored, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = { ...shrinking, stored: shrinking.stored ?? stored, processes };
+  const options = { ...shrinking, isOpaque: shrinking.runtime.isOpaque, stored: shrinking.stored ?? stored, processes };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
-    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed).catch(
+    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking).catch(
       noteUnstored(shrinking),
     );
   return shrunk;

@@ -9,6 +9,7 @@ import { RUN_FILES, discardDisks, makeDirectory } from '../../store/directory.ts
 import { findHeadline } from '../../store/headline.ts';
 import { loadRun } from '../../store/load.ts';
 import type { Diagnosis } from '../../store/results.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 
 /** Pipelines upload every failure, so the messages of a run that is still large are left out. */
 const TRACED_MAX = { operations: 500, simulatedMs: 300_000, bytes: 10e6 };
@@ -30,12 +31,13 @@ export function copyShrunkRun(from: string, to: string): void {
 export async function storeSimulatedShrunkRun(
   home: string,
   { scenario, outcome }: Diagnosed,
-  testbed: Testbed,
+  { testbed, runtime }: { readonly testbed: Testbed; readonly runtime: Runtime },
 ): Promise<void> {
   const directory = clearPlace(home);
   makeDirectory(directory);
   const run = { directory, runId: `${testbed.target.name}-shrunk`, started: new Date().toISOString() };
-  const trace = outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
+  const isSmall = outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
+  const trace = isSmall && runtime.isOpaque !== true;
   await writeRun(scenario, testbed, { store: home, run, reporters: [], trace, wasChecked: true });
   discardDisks(directory, scenario.nodes);
   const file = join(directory, RUN_FILES.trace);

@@ -54,22 +54,27 @@ const POOL_CHECK_MS = 30_000;
 /** After an interruption, a run that ends within this time still gets its report. */
 const INTERRUPTED_MS = 3000;
 
+/** The fields of a repro that say where its scenario has just failed. */
+export async function locateFailure(runtime: Runtime): Promise<Pick<Repro, 'runtime' | 'setup'>> {
+  return { runtime: runtime.name, setup: await runtime.identify?.() };
+}
+
 /** A real run cannot be made again, so it must have its directory already. */
 export async function storeFailure(
   { scenario, failure, directory }: FoundFailure,
   destination: Destination,
   context: FailureContext,
 ): Promise<StoredFailure> {
-  const runtime = context.runtime.name;
+  const where = await locateFailure(context.runtime);
   if (directory !== undefined) {
     const record = await loadRun(directory);
-    const repro = { scenario: asListOrRecipe(scenario, record.history), failure, runtime };
+    const repro = { scenario: asListOrRecipe(scenario, record.history), failure, ...where };
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const killsProcess = isFatal(failure.kind);
   const wasChecked = !killsProcess && findKind(context.testbed.target).isSlowToSimulate === true;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
-  const file = keepRepro(written.directory, { scenario, failure, runtime });
+  const file = keepRepro(written.directory, { scenario, failure, ...where });
   return { scenario, failure, ...written, file, isRerun: true };
 }
 

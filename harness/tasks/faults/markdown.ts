@@ -66,6 +66,7 @@ const EXTERNAL: Readonly<Record<string, Platform>> = {
   docker: 'externalDocker',
   process: 'externalProcess',
   sim: 'externalSim',
+  vm: 'vm',
   Maelstrom: 'maelstrom',
   Kubernetes: 'kubernetes',
   running: 'running',

@@ -23,7 +23,7 @@ import {
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import type { Watch } from '../common/cluster-steps.ts';
+import { type Watch, prepareSimulator } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { searchOutdated } from './outdated.ts';
@@ -35,6 +35,7 @@ import { shrinkRepeated } from './shrink-stored.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { listRegressionRequirements } from './regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
 
 export interface KeepOptions {
   readonly name?: string;
@@ -113,6 +114,7 @@ async function renew(
   const testbed = await loadStoredTestbed(stored);
   const choice = { ...stored.scenario, runtime: stored.runtime };
   const runtime = await findRunKind(stored.scenario).resolveRuntime(testbed, choice, 'sim');
+  if (runtime.simulates) await prepareSimulator(testbed, stored.scenario.variant, watch);
   const context = { testbed, runtime, store: 'store', watch };
   const { runs, notFixed, failing, isOwn } = await searchOutdated(stored, context);
   const unchanged = withoutVersions(toRepro(stored));
@@ -199,7 +201,8 @@ async function shrinkIfSimulated(
   const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results tell what happened only in the run as it was before shrinking.
   const asRecorded = noteEvidence(given, { symptoms, shown: run.results?.shown });
-  if ((run.runtime ?? defaultReplayRuntime(run, testbed)) !== 'sim') return asRecorded;
+  if (!isSimulator(run.runtime ?? defaultReplayRuntime(run, testbed) ?? '')) return asRecorded;
+  await prepareSimulator(testbed, run.scenario.variant, watch);
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
     const outcome = await evaluator.evaluate(run.scenario);
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.

@@ -4,7 +4,7 @@
  * search among similar runs (regression.ts), and go on with the first that fails.
  */
 import { fromHere, quoted } from '../../base/shell.ts';
-import { plural, printable } from '../../base/words.ts';
+import { plural, printable, formatList } from '../../base/words.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
@@ -32,13 +32,19 @@ export interface SearchResult {
   readonly isOwn?: boolean;
 }
 
-export async function searchOutdated(stored: StoredRun, context: SearchContext): Promise<SearchResult> {
+/** @param changes what has changed of the run's setup (run/repro/exactness.ts), if that is why it is outdated */
+export async function searchOutdated(
+  stored: StoredRun,
+  context: SearchContext,
+  changes: readonly string[] = [],
+): Promise<SearchResult> {
   const { testbed, runtime, store, watch } = context;
   const isSimulated = runtime.simulates === true;
   const { smaller } = stored;
   // The neighbours of a shrunk run are cheaper than those of the whole run in its directory, and fail more often.
   const regression = smaller && (smaller.runtime ?? 'sim') === runtime.name ? smaller : stored;
-  const phase = 'the repro predates the engine, so trying similar runs';
+  const isOutdated = changes.length === 0;
+  const phase = `${isOutdated ? 'the repro predates the engine' : describeChanges(changes)}, so trying similar runs`;
   let runs = 0;
   const search = async (evaluator: Evaluator): Promise<NotFixed | undefined> => {
     const evaluate: Evaluator['evaluate'] = (scenario) => evaluator.evaluate(scenario).finally(() => runs++);
@@ -47,7 +53,7 @@ export async function searchOutdated(stored: StoredRun, context: SearchContext):
       if (isOwnFailure(stored, outcome)) return { why: '', run: { scenario: stored.scenario, outcome } };
     }
     const options = { isSimulated, target: testbed.target, isThorough: true, signal: watch.signal };
-    return runRegression({ ...regression, isOutdated: true }, { evaluate }, options);
+    return runRegression({ ...regression, isOutdated }, { evaluate }, options);
   };
   const evaluator = isSimulated
     ? poolEvaluator(testbed.modules, { jobs: 1 })
@@ -71,6 +77,21 @@ function toFailingRun(stored: StoredRun, scenario: Scenario): StoredRun {
   return scenario === stored.scenario
     ? { ...stored, versions, smaller: undefined, isOutdated: false }
     : { path, file, versions, notes, failure, runtime, scenario, complete: true };
+}
+
+function describeChanges(changes: readonly string[]): string {
+  return `the ${formatList(changes.map((name) => (name === 'qemu' ? 'QEMU' : name)))} ${changes.length === 1 ? 'has' : 'have'} changed`;
+}
+
+/** Says what the search has found after a change of the setup. */
+export function describeInexact(changes: readonly string[], found: SearchResult | undefined): string[] {
+  const cause = `no longer exact: ${describeChanges(changes)} since the run was stored.`;
+  if (found === undefined) return [cause];
+  const { runs, notFixed, failing, isOwn } = found;
+  const tried = `${plural(runs, 'run')} of its scenario, under different seeds`;
+  if (failing !== undefined)
+    return [cause, isOwn ? `Its failure came back in the last of ${tried}.` : `Another failure came in ${tried}.`];
+  return [cause, `None of ${tried}, has failed.`, ...(notFixed ? [printable(notFixed.why)] : [])];
 }
 
 /** Says what the search has found, and how to store that. `directory` has a run with the failure. */

@@ -24,11 +24,12 @@ import { countRepeats } from '../../run/repro/recipe.ts';
 import { REGRESSION_REMEDY, listRegressionPreconditions } from '../../run/repro/regression-rules.ts';
 import type { StoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
+import type { Evaluator, Outcome, EvaluateOptions } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
+import type { Testbed } from '../../run/testbed.ts';
 
-export type Regression = Pick<StoredRun, 'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated'>;
+export type Regression = Pick<StoredRun, 'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated' | 'setup'>;
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };
@@ -92,7 +93,7 @@ function listCheckRequirements(failure: Regression['failure']): Requirement[] {
   return cannotReportPass ? [] : [`check ${failure.kind}`];
 }
 
-interface RunOptions {
+interface RunOptions extends Pick<Testbed, 'changedVariables'> {
   /** Default: true. */
   readonly isSimulated?: boolean;
   readonly target?: Target;
@@ -128,6 +129,14 @@ export function planRegressionRuns(
   };
 }
 
+/** With the regression's own setup, its bug cannot be fixed. So its replay must fail, or splitbrain is at fault. */
+export function expectFailure(
+  { scenario: { seed }, setup, isOutdated }: Regression,
+  { changedVariables }: Pick<Testbed, 'changedVariables'>,
+): EvaluateOptions {
+  return setup === undefined || isOutdated || changedVariables ? {} : { mustFail: { seed, setup } };
+}
+
 /** Whether the run fails the check or the invariant that the regression has failed. */
 export function isOwnFailure({ failure: own }: Regression, { failure }: Outcome): boolean {
   if (failure === undefined || failure.kind !== own?.kind) return false;
@@ -158,7 +167,7 @@ export async function runRegression(
   for (let number = 0; number < runs; number++) {
     if (options.signal?.aborted) return otherFailure ?? { why: 'The search was interrupted.' };
     const scenario = createScenario(seedAt(number));
-    const outcome = await evaluator.evaluate(scenario);
+    const outcome = await evaluator.evaluate(scenario, expectFailure(regression, options));
     const { failure, harnessFailed = false, unknown = '' } = outcome;
     const run = { scenario, outcome };
     if (failure !== undefined) {

@@ -29,7 +29,7 @@ export interface Replay extends FailureContext {
   readonly store: string;
 }
 
-interface SimulatedReplay extends WrittenRun {
+export interface SimulatedReplay extends WrittenRun {
   /** Both are undefined after an interruption, because half a run cannot be compared. */
   readonly comparison: HistoryComparison | undefined;
   readonly repeated: Repeated | undefined;
@@ -43,8 +43,8 @@ export interface StoredVerdict extends RealRun {
 }
 
 export async function replaySimulated(replay: Replay, trace: boolean): Promise<SimulatedReplay> {
-  const { stored, testbed, times, watch } = replay;
-  const flag = defaultReplayRuntime(stored, testbed) === 'sim' ? '' : ' --runtime sim';
+  const { stored, testbed, runtime, times, watch } = replay;
+  const flag = defaultReplayRuntime(stored, testbed) === runtime.name ? '' : ` --runtime ${runtime.name}`;
   const { scenario } = stored;
   const command = formatCommand('replay', stored.path, { scenario }) + flag;
   const first = await replayOnce(scenario, replay, { trace, command, ...stored.madeBy });

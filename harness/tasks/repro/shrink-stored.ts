@@ -15,18 +15,19 @@ import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import { toScenario } from '../../run/repro/stored-plan.ts';
-import { simRuntime } from '../../simulator/runtime.ts';
-import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
+import { resolveRuntime, listRuntimeNames } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
-import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
+import { type Watch, prepareRuntime, prepareSimulator } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { searchOutdated } from './outdated.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from '../failure/messages.ts';
 import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from '../failure/shrink.ts';
 import { type FailureContext, type FoundFailure, updateReports } from '../failure/store.ts';
+import { isSimulator } from '../../cluster/simulators.ts';
+import { findSimRuntime } from '../../run/testbed.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
 
@@ -61,20 +62,21 @@ export async function shrinkStored(
   const stored = await readStoredRun(path);
   const { whyNotShrunk } = findRunKind(stored.scenario);
   if (whyNotShrunk !== undefined) throw new UsageError(whyNotShrunk);
-  const testbed = await loadStoredTestbed(stored);
+  const testbed = await loadStoredTestbed(stored, options.runtime);
   if (testbed.changedVariables) watch.observer.phase(explainOtherEnvironment(testbed.changedVariables));
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? home : prepareOutDirectory(options.out);
-  const isSimulated =
-    canSimulate(testbed.target) && (options.runtime ?? defaultReplayRuntime(stored, testbed)) === 'sim';
+  const runtime = options.runtime ?? defaultReplayRuntime(stored, testbed) ?? '';
+  const isSimulated = isSimulator(runtime) && listRuntimeNames(testbed.target).includes(runtime);
   if (!isSimulated && options.jobs !== undefined && jobs > 1)
     throw new UsageError(
       '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
     );
   const isInRun = isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file);
   const context = { testbed, watch, options, runDirectory: isInRun ? directory : undefined };
-  const search = { testbed, runtime: simRuntime, store: directory, watch };
-  const found = isSimulated && stored.isOutdated ? await searchOutdated(stored, search) : undefined;
+  const simulator = isSimulated ? await prepareSimulator(testbed, stored.scenario.variant, watch) : undefined;
+  const search = simulator && { testbed, runtime: simulator, store: directory, watch };
+  const found = search && stored.isOutdated ? await searchOutdated(stored, search) : undefined;
   const simulated = isSimulated ? await trySimulator(found?.failing ?? stored, jobs, context) : undefined;
   const result = simulated ?? (await tryClusters(stored, context));
   if ('message' in result)
@@ -92,12 +94,12 @@ function trySimulator(
   jobs: number,
   { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
-  const { scenario, runtime = 'sim', path, failure: recorded } = stored;
+  const { scenario, runtime, path, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
     const outcome = await evaluator.evaluate(scenario);
     const { failure, valid, unknown } = outcome;
-    const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;
+    const failedElsewhere = !isSimulator(runtime) && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)
       return { valid, unknown, message: formatNothingToShrink(outcome, scenario.seed, path) };
     if (watch.signal.aborted) return unknownBecause(formatInterrupted(path));
@@ -125,15 +127,16 @@ export async function shrinkRepeated(
 ): Promise<ShrunkFailure> {
   const { scenario, path, runtime, results, smaller } = stored;
   const { failure } = outcome;
+  const simulator = await findSimRuntime(context.testbed, scenario.variant);
   // If the run has failed in the same words, its record has the statements for the guesses.
-  const isSame = results !== undefined && runtime === 'sim' && isDeepStrictEqual(stored.failure, failure);
+  const isSame = results !== undefined && runtime === simulator.name && isDeepStrictEqual(stored.failure, failure);
   const record = isSame ? await loadRun(path) : undefined;
   // A run that `test` has shrunk a little goes on from there.
   const guesses = smaller && [{ scenario: { ...smaller.scenario, target: scenario.target }, rank: 0 }];
   const found = { ...stored, failure, directory: path, record };
   return shrinkFailure(found, {
     ...context,
-    runtime: simRuntime,
+    runtime: simulator,
     budgetMs: duration('--budget', budget ?? SHRINK_BUDGET.simulated),
     now: budget === undefined ? createLoadAdjustedClock(context.evaluator) : undefined,
     stored: guesses && { scenario, outcome, guesses },

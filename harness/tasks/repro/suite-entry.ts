@@ -5,7 +5,7 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { listRegressionRequirements, planRegressionRuns } from './regression.ts';
+import { listRegressionRequirements, planRegressionRuns, expectFailure } from './regression.ts';
 import { readStoredRun } from '../../run/repro/stored-run.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory } from '../../store/directory.ts';
@@ -73,6 +73,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
     ...(isExhaustive && { runs: 1 }),
     runMs: estimateRunMs(runtime, isExhaustive ? 0 : scenario.timeLimitMs) + 1,
     words: () => ['replay', path, ...(isSimulated ? [] : ['--runtime', runtime])],
+    extras: expectFailure(regression, testbed),
     failFast: true,
   };
 }

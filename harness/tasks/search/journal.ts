@@ -24,7 +24,7 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
     ...describeTarget(fixed.target, testbed, fixed.variant),
     name: command.replace(/^.*?npx splitbrain /s, ''),
     kind: 'test' as const,
-    runtime: 'sim',
+    runtime: prepared.runtime.name,
     requires: [...prepared.requirements],
     share: runs,
     command: `${command} --seeds`,

@@ -7,7 +7,7 @@ import { listRequiredAssertions } from '../../explore/coverage/required-assertio
 import { dropUnplannedAttack } from '../../explore/strategies/requirements.ts';
 import { withKeepGoing, withKnownFailures } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
-import { type Subject, loadSubject } from '../../plan/plan.ts';
+import { type Subject, loadSubject, assertSeesNodes } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { findKind } from '../../run/kind.ts';
@@ -67,6 +67,7 @@ export async function prepareExploration(
   const subject = await loadSubject(target, flags, 'sim');
   const isReal = subject.runtime.simulates !== true;
   if (isReal) refuseSimulatorFlags(subject, flags);
+  if (flags.coverage !== undefined) assertSeesNodes('--coverage:', subject.runtime);
   const shard = parseShard(flags.shard);
   const search = goPastFailures(planSearch(subject, flags), flags);
   const seeds = parseSeeds(flags.seeds, search.strategy.cycleLength);

@@ -39,6 +39,7 @@ import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../repro/suite-entry.ts';
+import { isSimulator, SIM } from '../../cluster/simulators.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
 const TRIED_MAX = { sim: 6, real: 2 };
@@ -76,7 +77,7 @@ export async function tryOnBase(
   const groups = groupFailures(header, runs, journal.lines).filter(
     ({ blocks, entry, failure, runs: [run] }) => {
       const { about } = entries[entry];
-      const mayFindOthers = about.runtime === 'sim' || findRunTraits(about).isExhaustive;
+      const mayFindOthers = isSimulator(about.runtime) || findRunTraits(about).isExhaustive;
       return (
         blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, readFinding(run, failure))))
       );
@@ -167,7 +168,7 @@ async function trySample(
       seeds.slice(at, at + width).map(async (seed) => {
         const scenario = entry.createScenario?.(seed);
         const words = scenario
-          ? writeBaseReplay(scenario, { ...entry.about, runtime: 'sim' }, request)
+          ? writeBaseReplay(scenario, inSimulator(entry.about), request)
           : entry.words(seed);
         const { results, failures } = await runOnBase(entry, words, request);
         // A run that ended its process has confirmed no fault.
@@ -280,10 +281,14 @@ function listRepeatCommands(
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
   const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [planned, ...shrunk];
-  return scenarios.map((scenario) => writeBaseReplay(scenario, { ...entry.about, runtime: 'sim' }, request));
+  return scenarios.map((scenario) => writeBaseReplay(scenario, inSimulator(entry.about), request));
 }
 
 /** Writes a repro whose target is the base's, and returns the command that replays it. */
+function inSimulator(entry: JournalEntry): JournalEntry {
+  return isSimulator(entry.runtime) ? entry : { ...entry, runtime: SIM };
+}
+
 function writeBaseReplay(
   scenario: Scenario,
   entry: JournalEntry,

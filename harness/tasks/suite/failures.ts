@@ -6,9 +6,8 @@ import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { FailureGroup } from '../../explore/exploration.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
-import type { Testbed } from '../../run/testbed.ts';
+import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/new-run.ts';
-import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { GateFinding } from '../../suite/gate.ts';
 import type { FindingLine, JournalWriter, KeptLine } from '../../suite/journal.ts';
@@ -57,7 +56,8 @@ export async function followUpFirstFailures(
     if (isShrunk) shrunk.add(bug);
     // The entry's command does not know the known failures, so its run would stop at one.
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
-    const context = { testbed, runtime: simRuntime, evaluator: getEvaluator(testbed), watch };
+    const runtime = await findSimRuntime(testbed, about.variant);
+    const context = { testbed, runtime, evaluator: getEvaluator(testbed), watch };
     watch.observer.phase(`analysing the failure of ${about.name}, seed ${scenario.seed}`);
     const destination = { store, run, command, invocation: entry.invocation };
     const stored = await storeFailure(first, destination, context).catch((error: unknown) => {
@@ -69,7 +69,7 @@ export async function followUpFirstFailures(
       watch.observer.phase(
         'the run did not fail when it was repeated; set verifyDeterminism to find out why',
       );
-    journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
+    journal.add(keptLine(place, summarizeFailure(failure, runtime), store));
   }
 }
 
@@ -77,7 +77,7 @@ export async function followUpFirstFailures(
 export async function journalFindings(
   findings: Triage['findings'],
   place: number,
-  { testbed, shrinkMs }: PlannedEntry,
+  { testbed, shrinkMs, about }: PlannedEntry,
   journal: JournalWriter,
   context: { readonly evaluator: Evaluator; readonly watch: Watch },
 ): Promise<void> {
@@ -86,7 +86,7 @@ export async function journalFindings(
   const listed = await followUpFindings(findings, {
     ...context,
     testbed,
-    runtime: simRuntime,
+    runtime: await findSimRuntime(testbed, about.variant),
     store,
     shrinking,
   });

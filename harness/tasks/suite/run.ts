@@ -5,7 +5,7 @@
  */
 import { join, resolve } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError, messageOf, ignoreErrors, HarnessError } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -18,7 +18,7 @@ import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.t
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { createSplitter } from '../../suite/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { Watch } from '../common/cluster-steps.ts';
+import { type Watch, prepareSimulator } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
@@ -112,6 +112,7 @@ class ShardRun {
         `running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`,
         'routine',
       );
+      await this.#prepareSimulators();
       await Promise.all(Array.from({ length: simulators.jobs }, () => this.#work()));
       watch.observer.end();
       // A triage has better examples, but sets known failures aside.
@@ -179,6 +180,13 @@ class ShardRun {
     }
   }
 
+  /** An entry whose simulator cannot be prepared gets the same error again in its runs, where the journal notes it. */
+  async #prepareSimulators(): Promise<void> {
+    for (const { about, share, testbed } of this.#plan.entries)
+      if (share.count > 0 && testbed.modules.simulator !== undefined)
+        await prepareSimulator(testbed, about.variant, this.#context.watch).catch(ignoreErrors(UsageError, HarnessError));
+  }
+
   /** Reruns the entry's new failures with fewer faults. One that cannot be rerun keeps the faults of its runs. */
   async #investigate(place: number): Promise<void> {
     const triage = this.#triages.get(place);
@@ -226,7 +234,7 @@ class ShardRun {
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
       const run = createRun(store, entry.about.targetName, seed);
-      keepRepro(run.directory, { scenario, failure, runtime: 'sim' });
+      keepRepro(run.directory, { scenario, failure, runtime: about.runtime });
       this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
       return { ...facts, directory: inStore(store, run.directory) };
     } catch (error) {

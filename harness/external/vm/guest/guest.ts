@@ -24,7 +24,7 @@ export type Argument = number | string | Uint8Array | readonly string[];
  * The guest runs at least this long, so that a burst of the harness's timers costs one turn. It also runs at most this
  * long, because the host's event loop is blocked meanwhile.
  */
-const SLICE_MS = { min: Number(process.env['X_SLICE'] ?? 0.5), max: 50 };
+const SLICE_MS = { min: Number(process.env['X_SLICE'] ?? 0.5), max: 100 };
 /** In real time. A slice of a busy guest takes about a second. */
 const HANG_MS = 20_000;
 const POLL_MS = 100;

@@ -34,13 +34,9 @@ export function locateCache(): string {
   return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'splitbrain', 'vm');
 }
 
-export function locateEntry({ kind, inputs }: Pick<Recipe<unknown>, 'kind' | 'inputs'>): string {
-  return join(locateCache(), `${kind}-${hashOf(inputs)}`);
-}
-
 /** Builds the entry if it is missing. Other processes wait meanwhile. */
 export async function provide<About>(recipe: Recipe<About>, watch: BuildWatch): Promise<Entry<About>> {
-  const directory = locateEntry(recipe);
+  const directory = join(locateCache(), `${recipe.kind}-${hashOf(recipe.inputs)}`);
   if (!existsSync(directory)) {
     createCache();
     const onWait = (owner: string): void => watch.progress(`waiting for process ${owner}, which is ${recipe.doing}`);

@@ -43,10 +43,7 @@ export interface Machine {
   readonly hardware: Hardware;
   /** The directory of the snapshot. */
   readonly snapshot: string;
-  /** With the same parts, a scenario gives the same run. */
-  readonly parts: { readonly image: string; readonly kernel: string; readonly qemu: string };
-  /** Says where the programs of each role come from. */
-  readonly notes: readonly string[];
+  readonly setup: { readonly image: string; readonly kernel: string; readonly qemu: string };
   findImage(role: string, stage: Stage): NodeImage;
 }
 
@@ -89,8 +86,7 @@ export async function provideMachine(
   return {
     hardware,
     snapshot: snapshot.directory,
-    parts: { image: hashOf([boot, [...entries.keys()], [...images]]), kernel, qemu },
-    notes: [],
+    setup: { image: hashOf([boot, [...entries.keys()], [...images]]), kernel, qemu },
     findImage: (role, { isUpgraded }) => (images.get(role) ?? [])[Number(isUpgraded)],
   };
 }

@@ -5,14 +5,14 @@
  * are from one release of Debian on every machine, and stay in the cache, so that an upgrade of this machine changes no
  * run.
  */
-import { copyFileSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { HarnessError, messageOf } from '../../../base/errors.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { bundleScript } from '../../../platform/bundle.ts';
 import type { BuildWatch } from '../../../platform/image/build.ts';
 import { INIT, MODULES, createSetup } from '../guest/layout.ts';
-import { type Entry, type Recipe, locateEntry, provide } from './cache.ts';
+import { type Entry, type Recipe, provide } from './cache.ts';
 import { addTree, listLibraries } from './host-files.ts';
 import { type ImageFacts, type Members, fingerprint, hashFile, runTool, squashMembers } from './squash.ts';
 
@@ -31,12 +31,6 @@ interface PackageFacts {
   readonly kernel: string;
 }
 
-const PACKAGE_RECIPE = { kind: 'packages', inputs: [SUITE, PACKAGES] };
-
-export function hasPackages(): boolean {
-  return existsSync(locateEntry(PACKAGE_RECIPE));
-}
-
 export function providePackages(watch: BuildWatch): Promise<Entry<PackageFacts>> {
   const build = async (directory: string): Promise<PackageFacts> => {
     const root = join(directory, 'root');
@@ -51,7 +45,7 @@ export function providePackages(watch: BuildWatch): Promise<Entry<PackageFacts>>
     for (const unused of ['boot', 'usr/share', 'var']) rmSync(join(root, unused), { recursive: true });
     return { kernel: `${basename(kernel).replace('vmlinuz-', '')} ${await hashFile(join(directory, KERNEL_FILE))}` };
   };
-  return provide({ ...PACKAGE_RECIPE, doing: "downloading the guest's kernel (once)", build }, watch);
+  return provide({ kind: 'packages', inputs: [SUITE, PACKAGES], doing: "downloading the guest's kernel (once)", build }, watch);
 }
 
 export async function provideSystem(packages: string, watch: BuildWatch): Promise<Entry<ImageFacts>> {

@@ -180,6 +180,8 @@ export class DatagramHandle implements DatagramSocket {
 
   #resolve(call: string, address: string, port: number): Endpoint[] {
     const host = this.#host;
+    if (host.tcp.dialPeer !== undefined)
+      refuse(host, `dgram.Socket.${call}()`, 'clients reach a guest only by TCP', this.#creator);
     const receivers = host.tcp.udp.resolve(host.id, address, port);
     return receivers ?? refuse(host, `dgram.Socket.${call}(${address}:${port})`, UNDECLARED, this.#creator);
   }

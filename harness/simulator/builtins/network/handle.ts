@@ -12,6 +12,7 @@ export interface NetworkHost extends Host {
   /** See application/tcp.ts. */
   readonly tcp: {
     readonly udp: DatagramNetwork;
+    readonly dialPeer?: unknown;
     boot(node: string): void;
     isHidden(from: string, name: string): boolean;
     lookUp(name: string): string | undefined;
