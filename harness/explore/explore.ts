@@ -24,6 +24,8 @@ export interface ExploreRequest extends FailurePolicy {
   readonly runs?: number;
   /** The budget in real time. Runs in progress get a few more seconds, and are not counted if they need longer. */
   readonly budgetMs?: number;
+  /** Whether a simulated run may take all of the budget. It then takes fewer steps, so that it ends in time. */
+  readonly hasSlowRuns?: boolean;
   /** Receives every run, to sort the failures into findings. In the simulator, it makes reruns between the runs. */
   readonly triage?: Triage | undefined;
   /** Tells whether the rest of the budget is enough for this run. Present exactly if the clusters are real. */
@@ -129,14 +131,14 @@ export class Explorer {
 
   /** Makes the run of the next seed, and returns whether it was counted. */
   async #makeRun(): Promise<boolean> {
-    const { draw, triage, ended } = this.#request;
+    const { draw, triage, ended, hasSlowRuns = false } = this.#request;
     const seed = this.#nextSeed;
     const isObserved = this.#startedRuns++ % OBSERVE_EVERY_RUNS === 0;
     const scenario = draw(String(seed));
     this.#inProgress.set(seed, scenario);
     const startedAtMs = performance.now();
     const { shareMs, untilEndMs } = this.#findLimits();
-    const outcome = await this.#evaluate(scenario, isObserved);
+    const outcome = await this.#evaluate(scenario, { features: isObserved, mayEndEarly: hasSlowRuns });
 
     // A run that the end of the budget has cut short before it failed says nothing about the system. If no other run
     // has ended, it is counted anyway, because it tells the user where the time went.
@@ -156,21 +158,21 @@ export class Explorer {
 
   /** The two limits of a simulated run that begins now. Both are infinite without a budget. */
   #findLimits(): { shareMs: number; untilEndMs: number } {
-    const { budgetMs = Infinity } = this.#request;
+    const { budgetMs = Infinity, hasSlowRuns = false } = this.#request;
     return {
-      shareMs: Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs),
+      shareMs: hasSlowRuns ? Infinity : Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs),
       untilEndMs: Math.max(this.#remainingMs + GRACE_MS, this.#tally.totals.runs > 0 ? 0 : FIRST_RUN_MS_MIN),
     };
   }
 
-  #evaluate(scenario: Scenario, features = false): Promise<Outcome> {
+  #evaluate(scenario: Scenario, options: EvaluateOptions = {}): Promise<Outcome> {
     const { evaluator, signal, counted, budgetMs } = this.#request;
     const { shareMs, untilEndMs } = this.#findLimits();
     // On real clusters, the evaluator limits the runs (strategies/real-budget.ts).
     const isLimited = budgetMs !== undefined && this.#isSimulated;
     const realLimitMs = isLimited ? Math.ceil(Math.min(shareMs, untilEndMs)) : undefined;
     return unknownIfHarnessFails(
-      evaluator.evaluate(scenario, defined({ features, counted, realLimitMs })),
+      evaluator.evaluate(scenario, { ...options, ...defined({ counted, realLimitMs }) }),
       signal,
     );
   }

@@ -160,6 +160,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     allowsPatience: kind.search?.allowsLongerClientTimeouts === true && hasUsualTimeout,
     allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
     isExternal: target.system !== undefined,
+    isOpaque: plan.runtime.isOpaque,
     hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,

@@ -25,6 +25,8 @@ export const stepSettingsShape = z.strictObject({
   bulkShare: share,
   /** On real nodes: the number of steps that are taken even after the time limit. */
   stepsMin: z.int().min(0).exactOptional(),
+  /** The number of steps after which the run has ended early, because a search had no real time for more. */
+  stepsMax: z.int().min(0).exactOptional(),
   /** On real nodes: the `start` of the step whose victim stays away until it needs a snapshot. */
   longStep: z.number().min(0).exactOptional(),
 });

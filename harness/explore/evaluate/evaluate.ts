@@ -153,6 +153,8 @@ export interface EvaluateOptions {
   readonly checkMs?: number;
   /** The real time that the run and its checks may take. A run that takes longer is cut short, and cannot pass. */
   readonly realLimitMs?: number;
+  /** Whether a run in steps may take fewer of them, in order to end within `realLimitMs`. */
+  readonly mayEndEarly?: boolean;
   /** Only for a pool: the modules of this scenario's target, if the pool was started for another target. */
   readonly modules?: TestbedModules;
   /** Only for a pool with `coverage`: asks for `covered`, for this program. */

@@ -53,6 +53,7 @@ export function createLocalEvaluator(
       future,
       onStart,
       timeUp,
+      endMs: options.mayEndEarly === true ? deadlineMs : undefined,
     });
 
     onChecking?.();
@@ -65,7 +66,9 @@ export function createLocalEvaluator(
     }
     const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
     const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
-    const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : undefined;
+    const hasEndedEarly = run.scenario.steps?.stepsMax !== scenario.steps?.stepsMax;
+    const shortened = hasEndedEarly ? run.scenario : undefined;
+    const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : shortened;
     const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
     const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
     const evidence = wantsEvidence ? await collectEvidence(run, failedCheck, testbed) : undefined;

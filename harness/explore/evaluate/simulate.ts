@@ -36,9 +36,10 @@ import type { SimFuture, SimJournal, World } from '../../simulator/world.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { planCluster, prepareRun, startFollower } from '../../run/setup.ts';
+import { StepBudget } from './step-budget.ts';
 
 export interface SimulatedRun extends DriveOutcome {
-  /** The scenario that repeats the run. If the run was cut short, its `eventLimit` stops at the same event. */
+  /** The scenario that repeats the run. If the run has ended early, its `eventLimit` or `stepsMax` ends it there too. */
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
@@ -59,7 +60,7 @@ export interface SimulatedRun extends DriveOutcome {
   readonly facts: readonly RunFacts[];
 }
 
-/** Only `future`, `signal` and `timeUp` can change the run. The other options just watch it. */
+/** Only `future`, `signal`, `timeUp` and `endMs` can change the run. The other options just watch it. */
 export interface SimulateOptions {
   /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: SimFuture | undefined;
@@ -69,6 +70,8 @@ export interface SimulateOptions {
   readonly signal?: AbortSignal | undefined;
   /** Aborts when the real time for the run is over. The history then ends with an entry that marks the cut. */
   readonly timeUp?: AbortSignal | undefined;
+  /** The real time, by `performance.now()`, by which a run in steps tries to have closed. It takes fewer steps for that. */
+  readonly endMs?: number | undefined;
   /** Is called with the run's virtual clock, before the cluster starts. */
   readonly onStart?: ((time: Time) => void) | undefined;
 }
@@ -95,6 +98,7 @@ export async function simulate(
   const eventCounts: number[] = [];
   const facts: RunFacts[] = [];
   const countsEvents = timeUp !== undefined && isExternalSystem;
+  const stepBudget = new StepBudget(options.endMs);
   const request: DriveRequest = {
     ...prepared,
     workload: findWorkload(testbed.target, scenario.workload),
@@ -103,6 +107,7 @@ export async function simulate(
     follower: await startFollower(prepared, recorder),
     signal: options.signal ?? new AbortController().signal,
     timeUp,
+    hasTimeForStep: (taken) => stepBudget.allowsStep(taken),
     onEntryRecorded: countsEvents ? () => void eventCounts.push(cluster.world.events) : undefined,
     observer: SILENT_OBSERVER,
   };
@@ -134,7 +139,7 @@ export async function simulate(
   const nodes = [...plan.nodes, ...(plan.spares ?? [])];
   return {
     ...outcome,
-    scenario: { ...scenario, ...defined({ eventLimit: findCut(recorder.operations)?.events }) },
+    scenario: { ...stepBudget.limit(scenario), ...defined({ eventLimit: findCut(recorder.operations)?.events }) },
     eventCounts,
     plan,
     history: recorder.operations,

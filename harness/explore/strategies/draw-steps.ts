@@ -25,20 +25,16 @@ import type { StepSettings } from '../../store/step-settings.ts';
 import { countLargestMinority } from './covering.ts';
 import { type Card, DECKS, DECK_DEFAULTS, type DeckName } from './decks.ts';
 import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
-import {
-  CARDS,
-  EXTRA_FAULTS,
-  type ExtraFault,
-  MAIN_FAULTS,
-  REAL_FAULT_MS,
-  type Step,
-  type StepFault,
-} from './step-faults.ts';
+import { CARDS, EXTRA_FAULTS, type ExtraFault, MAIN_FAULTS, REAL_FAULT_MS, type Step, type StepFault, type MainFault } from './step-faults.ts';
 import type { SearchSpace } from './strategy.ts';
 import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** The seed for the choices of the loop that takes the steps is below this bound. */
 const LOOP_SEED_BOUND = 2 ** 30;
+
+function findStepWeights({ isOpaque }: SearchSpace): typeof WEIGHTS.steps | typeof WEIGHTS.emulated.steps {
+  return isOpaque === true ? WEIGHTS.emulated.steps : WEIGHTS.steps;
+}
 
 /** Fills the search's time limit. Undefined if the search allows none of the main faults. */
 export function drawSimulatedSteps(
@@ -46,11 +42,11 @@ export function drawSimulatedSteps(
   nodes: readonly NodeId[],
   random: Random,
 ): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
-  const { mainFaults, extraChances, servingNodeChance, stepMs } = WEIGHTS.steps;
+  const { mainFaults, extraChances, servingNodeChance, stepMs } = findStepWeights(space);
   const aimAt = createAimer(space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
   const allowedLists = mainFaults
-    .map((names) => names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0))
+    .map((names: readonly MainFault[]) => names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0))
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
   const mainNames = random.pick(allowedLists);
@@ -148,17 +144,17 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
 }
 
 /** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
-function drawStepSettings({ rate }: SearchSpace, random: Random): StepSettings {
-  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = WEIGHTS.steps.settings;
+function drawStepSettings(space: SearchSpace, random: Random): StepSettings {
+  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = findStepWeights(space).settings;
   return {
     seed: random.int(LOOP_SEED_BOUND),
     // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
-    isSteady: rate !== undefined,
-    dwell: random.pick(dwell),
-    earlyShare: random.pick(earlyShare),
-    overlapShare: random.pick(overlapShare),
-    newKeyShare: random.pick(newKeyShare),
-    burstShare: random.pick(burstShare),
-    bulkShare: random.pick(bulkShare),
+    isSteady: space.rate !== undefined,
+    dwell: random.pick<number>(dwell),
+    earlyShare: random.pick<number>(earlyShare),
+    overlapShare: random.pick<number>(overlapShare),
+    newKeyShare: random.pick<number>(newKeyShare),
+    burstShare: random.pick<number>(burstShare),
+    bulkShare: random.pick<number>(bulkShare),
   };
 }

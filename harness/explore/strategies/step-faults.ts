@@ -14,7 +14,7 @@ import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { mergeParameters } from '../../run/script/schedule.ts';
 import { WEIGHTS } from './weights.ts';
 
-type MainFault = (typeof WEIGHTS.steps.mainFaults)[number][number];
+export type MainFault = (typeof WEIGHTS.steps.mainFaults)[number][number];
 export type ExtraFault = keyof typeof WEIGHTS.steps.extraChances;
 
 /** A cut of a single link lasts for `least` steps, and up to `extra` more. */

@@ -38,6 +38,8 @@ export interface SearchSpace {
   readonly rates?: Readonly<Record<string, number | undefined>>;
   /** True for a server or an application, and false for a node program. */
   readonly isExternal?: boolean;
+  /** See `Runtime.isOpaque`. Such nodes are emulated, so each operation and each idle second costs real time. */
+  readonly isOpaque?: boolean | undefined;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether a run in steps on a real cluster may be longer than the time limit. */

@@ -51,8 +51,14 @@ export function drawScenario(
     ...(failovers ?? drawScheduledRun(space, nodes, focus?.parts, random)),
   };
   if (!space.isExternal) return buildScenario(space, run, random);
+  if (space.isOpaque) return buildScenario(space, { ...run, ...planForEmulation(run), failFast: true }, random);
   const settings = { ...run.settings, ...drawTcpSegments(random, WEIGHTS.simulator.segments.serverChance) };
   return buildScenario(space, { ...run, settings, failFast: true }, random);
+}
+
+/** The simulator's settings do not reach emulated nodes, and their clients must be slow. */
+function planForEmulation({ clients }: DrawnRun): Pick<DrawnRun, 'settings' | 'clients'> {
+  return { settings: {}, clients: { ...clients, rate: WEIGHTS.emulated.rate } };
 }
 
 function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], random: Random): number {
@@ -92,7 +98,7 @@ function drawScheduledRun(
   const { fixed, isExternal } = searchSpace;
   const { shortServerRun, faultlessServerChance } = WEIGHTS.faults;
   // A server's run costs seconds. Many short runs try more combinations of faults than a few long runs.
-  const isShort = isExternal && random.chance(shortServerRun.chance);
+  const isShort = isExternal && (random.chance(shortServerRun.chance) || searchSpace.isOpaque === true);
   const timeLimitMs = Math.min(fixed.timeLimitMs, isShort ? shortServerRun.timeLimitMs : Infinity);
   const space = { ...searchSpace, fixed: { ...fixed, timeLimitMs } };
   // Nothing else disturbs a solo fault, not even a bad network.

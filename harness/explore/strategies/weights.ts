@@ -136,6 +136,39 @@ const STEPS = {
   },
 } as const;
 
+/** What differs for emulated nodes, where an operation costs about 20 ms of CPU time, and an idle second 200 ms. */
+const EMULATED = {
+  /** The operations per second of all clients together, in the runs that do not go in steps. */
+  rate: { low: 8, high: 30 },
+  steps: {
+    ...STEPS,
+    // A step that leaves no majority, or spares the leader, costs as much as one with a failover. So those are rarer.
+    mainFaults: [
+      ['isolate'],
+      ['isolate', 'pause'],
+      ['isolate', 'pause', 'kill', 'power'],
+      ['isolate', 'mute', 'pause', 'power'],
+      ['mute', 'pause'],
+      ['lag', 'mute', 'pause', 'isolate'],
+      ['isolate', 'mute', 'deafen', 'pause', 'kill'],
+    ],
+    servingNodeChance: 0.95,
+    extraChances: {
+      ...STEPS.extraChances,
+      lateLink: [0, 0, 0, 0.1],
+      freeze: [0, 0, 0.15],
+      restart: [0, 0.05, 0.15],
+    },
+    settings: {
+      ...STEPS.settings,
+      dwell: [0.02, 0.02, 0.02, 0.1],
+      overlapShare: [0, 0, 0.2],
+      // Nothing tells the harness about the files of these nodes, so a series of writes could not end at a snapshot.
+      bulkShare: [0],
+    },
+  },
+} as const;
+
 /** The simulated network and disks (draw-settings.ts). simulator/options.ts explains the settings. */
 const SIMULATOR = {
   /** The chance that a run replaces a default, separately for latency, loss, duplicates and syncs. */
@@ -224,6 +257,7 @@ export const WEIGHTS = {
   families: FAMILIES,
   faults: FAULTS,
   steps: STEPS,
+  emulated: EMULATED,
   /** Stalls extend a run only beyond this share of its time limit, because a new run is worth more than a long run. */
   toleratedStallShare: 0.5,
   simulator: SIMULATOR,

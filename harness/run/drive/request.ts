@@ -54,6 +54,8 @@ export interface RunSetup {
   readonly signal: AbortSignal;
   /** Aborts when the run's real time is up. The run is then cut short, and its history so far is checked (cut.ts). */
   readonly timeUp?: AbortSignal | undefined;
+  /** Is asked before each step. If it returns false, the steps end, and the run closes as usual. */
+  readonly hasTimeForStep?: ((stepsTaken: number) => boolean) | undefined;
   /**
    * Aborts when the main phase must end, in which the clients work under faults. A search on real nodes sets it, so
    * that the healing and the final operations still fit into the search's budget.
@@ -65,7 +67,7 @@ export interface RunSetup {
 export interface DriveRequest extends RunSetup {
   /** Whether the workload's final operations and the audit run. Default: true. */
   readonly final?: boolean;
-  readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'services'>;
+  readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'isOpaque' | 'services'>;
   /** Runs checkers on the growing history. The clients stop when the follower finds a violation. */
   readonly follower?: Follower | undefined;
   /** Stores what the clients of an external system send and receive. */

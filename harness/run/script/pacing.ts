@@ -1,6 +1,6 @@
 /**
  * The numbers in which runs differ between runtimes. In the simulator, waiting is free and each operation costs CPU
- * time. On real nodes, each second counts and operations are cheap.
+ * time. On real nodes, each second counts and operations are cheap. Emulated nodes take CPU time for both.
  */
 import type { LogRange } from '../../base/random.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -26,6 +26,8 @@ export interface Pacing {
   readonly limitFailovers: LogRange;
   /** The time between two polls of the nodes, for their roles or their fail points. */
   readonly pollMs: number;
+  /** How often sparse clients poll in the time of one failover. More polls notice a new leader sooner, but cost more. */
+  readonly pollsPerFailover: number;
   /** The number of entries of the history between two routine surveys of the nodes' roles. */
   readonly entriesPerSurvey: number;
   /** How long the audit may take to count the keys that are stuck. */
@@ -43,8 +45,16 @@ const SIMULATED: Pacing = {
   learnedLimit: { quantile: 0.8, margin: 1.5, minMs: 0 },
   limitFailovers: { low: 2, high: 4 },
   pollMs: 20,
+  pollsPerFailover: 2.5,
   entriesPerSurvey: 100,
   countingMs: 600_000,
+};
+
+const EMULATED: Pacing = {
+  ...SIMULATED,
+  missesMax: 2,
+  limitFailovers: { low: 1.5, high: 2.5 },
+  pollsPerFailover: 10,
 };
 
 const REAL: Pacing = {
@@ -58,9 +68,10 @@ const REAL: Pacing = {
   learnedLimit: { quantile: 1, margin: 2, minMs: 4000 },
   limitFailovers: { low: 2, high: 2 },
   pollMs: 30,
+  pollsPerFailover: 2.5,
   entriesPerSurvey: 1,
   countingMs: 10_000,
 };
 
-export const findPacing = ({ simulates }: Pick<Runtime, 'simulates'>): Pacing =>
-  simulates ? SIMULATED : REAL;
+export const findPacing = ({ simulates, isOpaque }: Pick<Runtime, 'simulates' | 'isOpaque'>): Pacing =>
+  simulates ? (isOpaque ? EMULATED : SIMULATED) : REAL;

@@ -132,6 +132,7 @@ async function search(
     evaluator,
     firstSeed,
     ...defined({ runs, budgetMs, harnessFailuresMax: realRuns && REAL_HARNESS_FAILURES_MAX }),
+    hasSlowRuns: context.runtime.isOpaque === true,
     keepGoing: context.flags.keepGoing === true,
     fitsBudget: realRuns && ((scenario) => realRuns.budget?.fits(scenario) !== false),
     caughtBy: awaitedChecker(context),

@@ -19,10 +19,8 @@ import type { Key } from './key.ts';
 import type { Keys } from './keys.ts';
 import type { ServiceWait } from './load.ts';
 
-/** The number of polls in the time of one failover. More polls notice a new leader sooner, but cost CPU time. */
-const POLLS_PER_FAILOVER = 2.5;
-/** After this many polls in one wait, the gaps between polls grow, so that a long outage costs few operations. */
-const QUICK_POLLS = 6;
+/** After the polls of this many failovers, the gaps between polls grow, so that a long outage costs few operations. */
+const QUICK_FAILOVERS = 2.4;
 /** Each gap between two polls is multiplied by a random factor in this range. */
 const POLL_JITTER = { low: 0.5, high: 1.5 };
 /**
@@ -105,9 +103,10 @@ export class ServicePoller {
   /** Polls one candidate after another until the wait ends. It does not wait for their responses. */
   async #pollInTurn(wait: ServiceWait, candidates: readonly Candidate[]): Promise<void> {
     const { random, ended, failoverMs } = wait;
+    const { pollsPerFailover } = this.#run.pacing;
     for (let polls = 0; !ended.aborted && candidates.length > 0; polls++) {
       this.#run.spawn(this.#poll(candidates[polls % candidates.length], wait));
-      const gapMs = (failoverMs / POLLS_PER_FAILOVER) * Math.max(1, polls / QUICK_POLLS);
+      const gapMs = (failoverMs / pollsPerFailover) * Math.max(1, polls / (QUICK_FAILOVERS * pollsPerFailover));
       await this.#run.time.sleep(random.between(POLL_JITTER.low, POLL_JITTER.high) * gapMs, ended);
     }
   }

@@ -53,6 +53,7 @@ export class Steps {
   /** A node that is in the middle of some work, and so is the best victim. */
   #busyNode: NodeId | undefined;
   #firstAsked: NodeId | undefined;
+  #stepsTaken = 0;
   #missesInARow = 0;
   #servedNs = 0;
   #wereNodesReady = true;
@@ -87,6 +88,7 @@ export class Steps {
   async #beginStep({ seed, isRequired, needsAllNodes, updateLeadMs }: Turn): Promise<void> {
     if (!this.#mayBeginStep(isRequired)) this.#clock.ended.ring();
     if (this.#clock.ended.aborted) return;
+    this.#stepsTaken++;
     if (this.#away.length > 0 && (needsAllNodes || this.#mustRejoinFirst)) {
       await this.#restoreCluster();
       await this.#work({ for: 'work', ms: REJOIN_WORK_MS, failovers: 0 });
@@ -101,6 +103,8 @@ export class Steps {
   /** The steps go on past the time limit until the required ones are taken, and a failover has been tested. */
   #mayBeginStep(isRequired: boolean): boolean {
     const { time, request, pacing, nemesis, cluster } = this.#run;
+    const taken = this.#stepsTaken;
+    if (taken === request.plan.steps?.stepsMax || request.hasTimeForStep?.(taken) === false) return false;
     if (time.now() <= (request.plan.timeLimitMs + pacing.extraMs) * NANOS_PER_MS) return true;
     // If the nodes did not become ready in time, each further step would wait just as long.
     if (isRequired && this.#wereNodesReady) return true;
