@@ -14,7 +14,7 @@ export const GROUPS = {
     jobs: 3,
     spec: [
       'test/{unit,corpus,e2e/!(alone)}/**/*.test.ts',
-      'test/integration/{explore,history,sim}/**/*.test.ts',
+      'test/integration/{explore,history,sim,vm}/**/*.test.ts',
     ],
   },
   // Real clusters miss their deadlines beside tests that keep the CPU busy.
@@ -80,7 +80,7 @@ export const TIERS = {
         'e2e/alone/races/record-files',
         'integration/process/application/barrier',
         // Runtimes.
-        'e2e/commands/running',
+        'e2e/commands/{running,vm}',
         'integration/docker/{pods/{compose,pods},start-engine}',
         'integration/explore/{determinism,shrink}',
         'integration/process/{cluster,maelstrom,service}',

@@ -22,6 +22,9 @@ export class HarnessError extends Error {
   override readonly name = 'HarnessError';
 }
 
+/** The machine that runs the nodes has failed. Their silence is no fault of theirs, so the run must not be judged. */
+export class MachineFailure extends HarnessError {}
+
 /** For `catch`: turns an error of these classes into undefined, and rethrows any other. */
 export function ignoreErrors(...classes: readonly (new () => Error)[]): (error: unknown) => undefined {
   return (error) => {

@@ -16,7 +16,8 @@ Examples:
   splitbrain doctor --install install the databases that the targets in splitbrain.config.ts use, and the
                               C compiler that simulating them needs (Debian and Ubuntu, as root or with sudo)
   splitbrain doctor --install --vm
-                              install QEMU and the guest's kernel for --runtime vm, without a suite
+                              install QEMU and the guest's kernel for --runtime vm. --install alone does
+                              so too if the suite uses that runtime, or if there is no configuration
   splitbrain doctor --json    print the results as JSON
 
 Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 254 Node is too old.
@@ -51,7 +52,8 @@ const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
 async function install({ install: config, docker = false, vm = false }: DoctorOptions): Promise<Finding[]> {
   // Loading the planner would slow down every other use of the command.
   const { installForSuite, installForVm } = await import('../tasks/install.ts');
-  if (vm) return [await installForVm(say)];
+  const { hasConfig } = await import('../suite/config-shape.ts');
+  if (vm || (config === true && !docker && !hasConfig())) return [await installForVm(say)];
   return installForSuite({ config: config === true ? undefined : config, docker }, say);
 }
 
@@ -72,12 +74,15 @@ export function doctorCommand(): Command {
     .addOption(
       new Option(
         '--install [config]',
-        "install the databases that a suite's targets use (default: splitbrain.config.ts)",
+        "install the databases and the VM that a suite's targets use (default: splitbrain.config.ts)",
       ).conflicts('fix'),
     )
     .option('--docker', 'with --install: also set up Docker as --fix does, if the suite uses containers')
     .addOption(
-      new Option('--vm', 'with --install: install what --runtime vm needs, whatever the suite uses').conflicts('docker'),
+      new Option(
+        '--vm',
+        'with --install: install what --runtime vm needs, whatever the suite uses',
+      ).conflicts('docker'),
     )
     .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)

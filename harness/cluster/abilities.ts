@@ -63,7 +63,12 @@ const BY_PROXY_WITHOUT_NETEM = emulated(
 const inRealPrograms = (way: Way): Ways => ({ docker: way, process: way });
 const inRealSystems = (way: Way): Ways => ({ externalDocker: way, externalProcess: way });
 const inStartedSystems = (way: Way): Ways => ({ ...inRealSystems(way), externalSim: way });
-const inAllSystems = (way: Way): Ways => ({ ...inStartedSystems(way), vm: way, kubernetes: way, running: way });
+const inAllSystems = (way: Way): Ways => ({
+  ...inStartedSystems(way),
+  vm: way,
+  kubernetes: way,
+  running: way,
+});
 
 const editFiles = (how: string): Row => ({
   traits: ['disk', 'files', 'damaging'],

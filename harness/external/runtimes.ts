@@ -70,7 +70,9 @@ function listServiceMakers(
   const vm = isServer(system) && { vm: inGuest };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.
   const prefersProcesses = roles.some(({ locate, start }) => (locate ?? start) !== undefined);
-  return prefersProcesses ? { ...process, ...docker, ...sim, ...vm } : { ...docker, ...process, ...sim, ...vm };
+  return prefersProcesses
+    ? { ...process, ...docker, ...sim, ...vm }
+    : { ...docker, ...process, ...sim, ...vm };
 }
 
 /** By name, the default first. Each is imported only when it is used. */
@@ -151,6 +153,7 @@ export function runtimeOfSystem(
   }
   const need = system.kind === 'service' || system.kind === 'roles' ? NEEDS[chosen] : undefined;
   const what = system.kind === 'roles' ? 'a role of this system' : `this ${system.kind}(…)`;
-  const why = ONLY[chosen] ?? `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
+  const why =
+    ONLY[chosen] ?? `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
   throw new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
 }

@@ -211,7 +211,9 @@ export function requireSimulator(option: string, { runtime, testbed }: Subject):
 /** For the options that act on the inside of simulated nodes. */
 export function assertSeesNodes(option: string, { isOpaque, name }: Runtime): void {
   if (isOpaque === true)
-    throw new UsageError(`${option} does not work with --runtime ${name}, whose nodes are not simulated; omit it`);
+    throw new UsageError(
+      `${option} does not work with --runtime ${name}, whose nodes are not simulated; omit it`,
+    );
 }
 
 export function planNodes(count: number | undefined, target: Target, runtime: Runtime): readonly NodeId[] {

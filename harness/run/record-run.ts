@@ -112,7 +112,7 @@ async function driveCluster(
     log.hasLostLogs = !(await log.attempt('Logs could not be collected', collect));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());
-    log.rethrowUsageError();
+    log.rethrowFatalError();
   };
   try {
     log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');

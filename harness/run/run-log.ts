@@ -7,7 +7,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UsageError, messageOf } from '../base/errors.ts';
+import { UsageError, messageOf, MachineFailure } from '../base/errors.ts';
 import { printableLines } from '../base/words.ts';
 import { hideText } from '../base/secrets/hide.ts';
 import type { Problem } from '../history/checker.ts';
@@ -34,7 +34,7 @@ export class RunLog implements RunObserver {
   readonly knownFacts: KnownFacts = { faults: [] };
   readonly #directory: string;
   readonly #observer: RunObserver;
-  #firstUsageError: UsageError | undefined;
+  #firstFatalError: Error | undefined;
 
   constructor(directory: string, observer: RunObserver) {
     this.#directory = directory;
@@ -70,7 +70,7 @@ export class RunLog implements RunObserver {
   }
 
   /**
-   * Runs the action, and returns whether it succeeded. Never rejects: a UsageError is kept for `rethrowUsageError`, and
+   * Runs the action, and returns whether it succeeded. Never rejects: an error that voids the run is kept for `rethrowFatalError`, and
    * any other error becomes a problem with the title `failureTitle`.
    */
   async attempt(failureTitle: string, action: () => Promise<void> | void): Promise<boolean> {
@@ -78,8 +78,8 @@ export class RunLog implements RunObserver {
       await action();
       return true;
     } catch (error) {
-      if (error instanceof UsageError) {
-        this.#firstUsageError ??= error;
+      if (error instanceof UsageError || error instanceof MachineFailure) {
+        this.#firstFatalError ??= error;
         return false;
       }
       this.problems.push({ title: failureTitle, explanation: messageOf(error) });
@@ -89,10 +89,10 @@ export class RunLog implements RunObserver {
   }
 
   /**
-   * Throws the first UsageError that `attempt` has caught, if any. Such an error means that the target is wrong, which
+   * Throws the first such error that `attempt` has caught, if any. The target is wrong, or the machine has failed, which
    * matters more to the user than the failures that follow from it.
    */
-  rethrowUsageError(): void {
-    if (this.#firstUsageError !== undefined) throw this.#firstUsageError;
+  rethrowFatalError(): void {
+    if (this.#firstFatalError !== undefined) throw this.#firstFatalError;
   }
 }

@@ -161,7 +161,8 @@ async function explainNeverStarting(error: NotStarted, request: StartRequest): P
 async function canStartAgain({ trouble }: NotStarted, request: StartRequest): Promise<boolean> {
   const { alone, isLate: hasTimedOut } = trouble;
   const { runtime, plan } = request;
-  const isReal = runtime.simulates !== true;
+  // A start in a guest costs no less than a real one.
+  const isReal = runtime.simulates !== true || runtime.isOpaque === true;
   const realAttemptsMax = hasTimedOut ? ATTEMPTS_MAX.realAfterTimeout : ATTEMPTS_MAX.real;
   const attemptsMax = isReal ? realAttemptsMax : ATTEMPTS_MAX.simulated;
   if (isReal && hasTimedOut)

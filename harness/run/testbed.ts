@@ -72,7 +72,12 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   if (system === undefined) return Promise.resolve(simRuntime);
   const byVariant = getOrInsert(simRuntimes, testbed, () => new Map<string, Promise<Runtime>>());
   return getOrInsert(byVariant, variant, async () =>
-    runtimeOfSystem(withBarrier(system, modules.targetModule), modules.targetModule, modules.simulator ?? SIM, variant),
+    runtimeOfSystem(
+      withBarrier(system, modules.targetModule),
+      modules.targetModule,
+      modules.simulator ?? SIM,
+      variant,
+    ),
   );
 }
 

@@ -7,6 +7,7 @@ import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
 import { withBarrier } from '../project/barrier/target.ts';
 import { type Target, findSystem } from '../run/target/target.ts';
+import { VM } from '../cluster/simulators.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from './reports.ts';
@@ -20,6 +21,8 @@ export function findRuntime(name: string): Runtime {
   const found = runtimes.find((runtime) => runtime.name === name);
   if (found !== undefined) return found;
   const names = runtimes.map((runtime) => runtime.name);
+  if (name === VM)
+    throw new UsageError(`--runtime ${VM}: only a server runs in a guest; a node program has --runtime sim`);
   throw new UsageError(
     `--runtime: there is no runtime "${name}"${didYouMean(name, names)}; there are ${names.join(', ')}`,
   );

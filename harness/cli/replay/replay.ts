@@ -25,8 +25,19 @@ import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/repro/messages.ts';
-import { type SearchResult, describeSearch, searchOutdated, describeInexact } from '../../tasks/repro/outdated.ts';
-import { type Replay, type StoredVerdict, replayOnClusters, replaySimulated, type SimulatedReplay } from '../../tasks/repro/replay.ts';
+import {
+  type SearchResult,
+  describeSearch,
+  searchOutdated,
+  describeInexact,
+} from '../../tasks/repro/outdated.ts';
+import {
+  type Replay,
+  type StoredVerdict,
+  replayOnClusters,
+  replaySimulated,
+  type SimulatedReplay,
+} from '../../tasks/repro/replay.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
@@ -130,7 +141,8 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
   );
   const { plan, results } = withoutSecrets(record);
   watch.observer.end();
-  const mustBeExact = changes?.length === 0 && testbed.changedVariables === undefined && !watch.signal.aborted;
+  const mustBeExact =
+    changes?.length === 0 && testbed.changedVariables === undefined && !watch.signal.aborted;
   const deviation = mustBeExact ? describeDeviation(stored, { verdicts, comparison, repeated }) : undefined;
   // A violation is real, however it came about.
   if (deviation !== undefined && !verdicts.includes(false)) throw new InexactReplay(deviation);

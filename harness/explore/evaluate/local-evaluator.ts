@@ -61,7 +61,10 @@ export function createLocalEvaluator(
     const judgement = await judge(run, testbed, Math.min(checkMs, remainingMs));
     const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
     if (outcome.valid === true && options.mustFail?.seed === scenario.seed) {
-      const changed = await listChanges(options.mustFail.setup, await findSimRuntime(testbed, scenario.variant));
+      const changed = await listChanges(
+        options.mustFail.setup,
+        await findSimRuntime(testbed, scenario.variant),
+      );
       if (changed?.length === 0) throw new InexactReplay('it has passed');
     }
     const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;

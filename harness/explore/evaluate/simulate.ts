@@ -139,7 +139,10 @@ export async function simulate(
   const nodes = [...plan.nodes, ...(plan.spares ?? [])];
   return {
     ...outcome,
-    scenario: { ...stepBudget.limit(scenario), ...defined({ eventLimit: findCut(recorder.operations)?.events }) },
+    scenario: {
+      ...stepBudget.limit(scenario),
+      ...defined({ eventLimit: findCut(recorder.operations)?.events }),
+    },
     eventCounts,
     plan,
     history: recorder.operations,

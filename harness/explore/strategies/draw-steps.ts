@@ -25,7 +25,16 @@ import type { StepSettings } from '../../store/step-settings.ts';
 import { countLargestMinority } from './covering.ts';
 import { type Card, DECKS, DECK_DEFAULTS, type DeckName } from './decks.ts';
 import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
-import { CARDS, EXTRA_FAULTS, type ExtraFault, MAIN_FAULTS, REAL_FAULT_MS, type Step, type StepFault, type MainFault } from './step-faults.ts';
+import {
+  CARDS,
+  EXTRA_FAULTS,
+  type ExtraFault,
+  MAIN_FAULTS,
+  REAL_FAULT_MS,
+  type Step,
+  type StepFault,
+  type MainFault,
+} from './step-faults.ts';
 import type { SearchSpace } from './strategy.ts';
 import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
@@ -46,7 +55,9 @@ export function drawSimulatedSteps(
   const aimAt = createAimer(space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
   const allowedLists = mainFaults
-    .map((names: readonly MainFault[]) => names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0))
+    .map((names: readonly MainFault[]) =>
+      names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0),
+    )
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
   const mainNames = random.pick(allowedLists);
@@ -145,7 +156,8 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
 
 /** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
 function drawStepSettings(space: SearchSpace, random: Random): StepSettings {
-  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = findStepWeights(space).settings;
+  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } =
+    findStepWeights(space).settings;
   return {
     seed: random.int(LOOP_SEED_BOUND),
     // A user who names a rate wants the workload's own operations, and not those that the steps would choose.

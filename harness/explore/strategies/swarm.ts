@@ -51,7 +51,8 @@ export function drawScenario(
     ...(failovers ?? drawScheduledRun(space, nodes, focus?.parts, random)),
   };
   if (!space.isExternal) return buildScenario(space, run, random);
-  if (space.isOpaque) return buildScenario(space, { ...run, ...planForEmulation(run), failFast: true }, random);
+  if (space.isOpaque)
+    return buildScenario(space, { ...run, ...planForEmulation(run), failFast: true }, random);
   const settings = { ...run.settings, ...drawTcpSegments(random, WEIGHTS.simulator.segments.serverChance) };
   return buildScenario(space, { ...run, settings, failFast: true }, random);
 }

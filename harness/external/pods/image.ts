@@ -110,7 +110,9 @@ async function fromPackages(
     if (!(error instanceof BuildError)) throw error;
     throw (
       explainUnknownPackages(error.output) ??
-      new HarnessError(`Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`)
+      new HarnessError(
+        `Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`,
+      )
     );
   }
 }
@@ -119,7 +121,9 @@ async function fromPackages(
 export function listPackages(names: readonly string[]): string[] {
   const invalid = names.find((name) => !PACKAGE_NAME.test(name));
   if (invalid === undefined) return [...new Set(names)].sort();
-  throw new UsageError(`image.debian: ${JSON.stringify(invalid)} is not a valid package name, such as etcd-server`);
+  throw new UsageError(
+    `image.debian: ${JSON.stringify(invalid)} is not a valid package name, such as etcd-server`,
+  );
 }
 
 /** Undefined if apt's output names no unknown package. */

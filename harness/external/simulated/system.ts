@@ -19,7 +19,11 @@ export class SimulatedSystem extends OutsideCluster implements SimulatedCluster 
   readonly #simulation: Simulation;
   readonly #copy: TargetCopy;
 
-  constructor(plan: ClusterPlan, copy: TargetCopy, deploy: (options: SimulatedOptions, site: Site) => Deployment) {
+  constructor(
+    plan: ClusterPlan,
+    copy: TargetCopy,
+    deploy: (options: SimulatedOptions, site: Site) => Deployment,
+  ) {
     const simulation = new Simulation({
       ...plan,
       nodes: [...plan.nodes, ...listNodes(copy.roles, isBystander)],

@@ -28,7 +28,10 @@ import { GuestNetwork } from './network.ts';
 import { GuestNode, type Installation } from './node.ts';
 import { GuestSocket } from './sockets.ts';
 import { VM } from '../../cluster/simulators.ts';
+import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
+import { runOnHost } from '../../simulator/guard/host.ts';
 
+const PROGRESS_MS = 5000;
 const RESEED_RANDOM = 0x5207;
 const READ_ONLY = 1;
 const CLOCK_REALTIME = 0;
@@ -66,6 +69,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   readonly #site: Site;
   readonly #windows = new Map<number, string>();
   #started: Running | undefined;
+  #hideProgress = (): void => undefined;
 
   constructor(options: GuestOptions, site: Site) {
     super();
@@ -74,7 +78,12 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     this.#site = site;
     // The simulator's record knows nothing of the guest, so probes confirm all faults.
     const { time } = simulation;
-    this.simulation = { time, record: undefined, enter: (work) => simulation.enter(work), end: () => simulation.end() };
+    this.simulation = {
+      time,
+      record: undefined,
+      enter: (work) => simulation.enter(work),
+      end: () => simulation.end(),
+    };
     this.entries = listClientNodes(copy.roles);
     this.transport = createSimulatedTransport(simulation);
   }
@@ -86,6 +95,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
 
   async start(): Promise<void> {
     const { simulation, copy } = this.#options;
+    this.#showProgress();
     await copy.load(simulation.harness);
     const running = await this.#startGuest();
     const slots = this.#options.plan.nodes.map((id) => ({ id, slot: findSlot(copy.roles, id) }));
@@ -108,6 +118,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
 
   /** A real machine would have written the files of its installation long before the test. */
   settle(): Promise<void> {
+    this.#hideProgress();
     return asPromise(() => this.members.forEach(({ disk }) => disk.flush()));
   }
 
@@ -162,24 +173,38 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   collect({ disks }: { readonly disks: boolean }): Promise<void> {
     return asPromise(() => {
       if (!disks || this.#started?.guest.failure !== undefined) return;
-      for (const [id, { disk, givenFiles }] of this.members)
-        disk.copyOut(join(this.#options.plan.directory, 'nodes', id, 'data'), givenFiles);
+      for (const [id, node] of this.members)
+        node.copyData(join(this.#options.plan.directory, 'nodes', id, 'data'));
     });
   }
 
   async stop(): Promise<void> {
     const { world, harness } = this.#options.simulation;
     const failure = this.#findFailure();
+    this.#hideProgress();
     world.peer = undefined;
     await harness.awaitReal(async () => this.#started?.guest.close());
     if (failure !== undefined) throw failure;
+  }
+
+  /** A few seconds of the guest's time can take a minute, as when three JVMs start. */
+  #showProgress(): void {
+    const { simulation, plan } = this.#options;
+    const show = (): void =>
+      plan.progress(
+        `the nodes are starting: ${formatDuration(simulation.world.now / NANOS_PER_MS)} of guest time`,
+      );
+    const timer = runOnHost(undefined, () => setInterval(show, PROGRESS_MS));
+    this.#hideProgress = () => runOnHost(undefined, () => clearInterval(timer));
   }
 
   async #startGuest(): Promise<Running> {
     const { simulation, machine, plan } = this.#options;
     const { world, harness } = simulation;
     const random = world.random('guest');
-    const qemu = await harness.awaitReal(() => restoreSnapshot(machine.hardware, machine.snapshot, random.int(2 ** 31)));
+    const qemu = await harness.awaitReal(() =>
+      restoreSnapshot(machine.hardware, machine.snapshot, random.int(2 ** 31)),
+    );
     const guest = new Guest(qemu, world, harness);
     const files = new GuestFiles(guest);
     try {
@@ -225,6 +250,12 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const { args, env, files = {}, data, stopSignal } = planLaunch(copy.roles, node, stage);
     const words = [...image.entrypoint, ...(args ?? image.args)];
     const command = { words, env: { PATH, ...image.env, ...env }, workingDirectory: image.workingDirectory };
-    return { image, data, files, command, stopSignal: (stopSignal ?? image.stopSignal ?? 'SIGTERM') as NodeJS.Signals };
+    return {
+      image,
+      data,
+      files,
+      command,
+      stopSignal: (stopSignal ?? image.stopSignal ?? 'SIGTERM') as NodeJS.Signals,
+    };
   }
 }

@@ -95,9 +95,14 @@ export class GuestDisk {
     const { headerBytes, version, nameOffset } = MAPPER;
     const bytes = headerBytes + target.length;
     const targets = Number(target.length > 0);
-    const header = Buffer.concat([packInts(version, 0, 0, bytes, headerBytes, targets, 0, flags)], headerBytes);
+    const header = Buffer.concat(
+      [packInts(version, 0, 0, bytes, headerBytes, targets, 0, flags)],
+      headerBytes,
+    );
     header.write(this.#disk.name, nameOffset);
     const structure = Buffer.concat([header, target]);
-    this.#files.withFile('/dev/mapper/control', OPEN.read, (file) => this.#guest.call('ioctl', file, request, structure));
+    this.#files.withFile('/dev/mapper/control', OPEN.read, (file) =>
+      this.#guest.call('ioctl', file, request, structure),
+    );
   }
 }

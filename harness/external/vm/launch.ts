@@ -27,7 +27,11 @@ export function findAddresses(roles: Roles, node: NodeId): Addresses {
   return addressesAt(findSlot(roles, node).address, portsOf(requireRole(roles, node).spec));
 }
 
-export function planLaunch(roles: Roles, node: NodeId, stage: Stage): ContainerSpec & { readonly data: string } {
+export function planLaunch(
+  roles: Roles,
+  node: NodeId,
+  stage: Stage,
+): ContainerSpec & { readonly data: string } {
   const spec = atStage(requireRole(roles, node).spec, stage);
   const data = posix.resolve('/', spec.data ?? DATA);
   const peers = listPeers(roles, node, (peer) => findAddresses(roles, peer));

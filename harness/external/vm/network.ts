@@ -69,7 +69,7 @@ export class GuestNetwork {
     const address = packAddress(slot.address, PING_PORT);
     guest.call('bind', pings, address, address.length);
     guest.watch(pings, EPOLL.in, () => {
-      for (let ping; typeof (ping = guest.read(pings)) !== 'number'; ) {
+      for (let ping; typeof (ping = guest.read(pings)) !== 'number';) {
         const [from, nonce] = JSON.parse(ping.toString()) as [NodeId, string];
         this.#heard.remember(nonce, from);
       }
@@ -134,20 +134,33 @@ export class GuestNetwork {
     const { portIndex } = requireNode(this.#interfaces, link.to).slot;
     // struct tcmsg: the family, the interface, the handle of the qdisc, its parent, and nothing.
     const place = packInts(0, portIndex, band << 16, ROOT_QDISC + band, 0);
-    const body = Buffer.concat([place, packAttribute(ATTRIBUTE.kind, Buffer.from('netem\0')), packNetem(shape)]);
-    const header = packInts(NETLINK.headerBytes + body.length, NETLINK.newQdisc | (NETLINK.flags << 16), 0, 0);
+    const body = Buffer.concat([
+      place,
+      packAttribute(ATTRIBUTE.kind, Buffer.from('netem\0')),
+      packNetem(shape),
+    ]);
+    const header = packInts(
+      NETLINK.headerBytes + body.length,
+      NETLINK.newQdisc | (NETLINK.flags << 16),
+      0,
+      0,
+    );
     const request = Buffer.concat([header, body]);
     this.#guest.call('write', this.#netlink, request, request.length);
     const response = this.#guest.read(this.#netlink);
     const error = typeof response === 'number' ? response : response.readInt32LE(NETLINK.headerBytes);
     if (error !== 0)
-      throw new HarnessError(`cannot change the link ${linkName(link)} in the guest: ${getSystemErrorName(error)}`);
+      throw new HarnessError(
+        `cannot change the link ${linkName(link)} in the guest: ${getSystemErrorName(error)}`,
+      );
   }
 }
 
 function packNetem({ delayMs = 0, jitterMs = 0, loss = 0, rate = 0 }: LinkShape): Buffer {
   // The jitter of netem goes both ways.
-  const [latencyNs, jitterNs] = [delayMs + jitterMs / 2, jitterMs / 2].map((ms) => Math.round(ms * NANOS_PER_MS));
+  const [latencyNs, jitterNs] = [delayMs + jitterMs / 2, jitterMs / 2].map((ms) =>
+    Math.round(ms * NANOS_PER_MS),
+  );
   const options = Buffer.concat([
     // struct tc_netem_qopt: the latency, the limit, the loss, the gap, the duplicates and the jitter.
     packInts(0, QUEUED_PACKETS_MAX, Math.round(loss * ALWAYS), 0, 0, 0),

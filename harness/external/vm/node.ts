@@ -61,12 +61,6 @@ export class GuestNode implements GroupMember {
     this.#root = this.#createRoot();
   }
 
-  /** The files that the target has put into the data directory, by the agent's paths. They may have secrets. */
-  get givenFiles(): string[] {
-    const { data, files } = this.#installation;
-    return Object.keys(files).map((path) => posix.join(this.disk.data, posix.relative(data, path)));
-  }
-
   state(): NodeState {
     if (this.#life === undefined) return 'down';
     return this.#isPaused ? 'paused' : 'running';
@@ -103,7 +97,8 @@ export class GuestNode implements GroupMember {
     life.isDoomed = true;
     this.#writeControl('kill', 1);
     await this.#plan.time.sleep(SETTLE_MS, life.ended);
-    if (!life.ended.aborted) throw this.#plan.guest.failure ?? new HarnessError(`${this.#plan.id} does not die`);
+    if (!life.ended.aborted)
+      throw this.#plan.guest.failure ?? new HarnessError(`${this.#plan.id} does not die`);
   }
 
   async terminate(graceMs: number): Promise<void> {
@@ -128,6 +123,15 @@ export class GuestNode implements GroupMember {
     this.#isPaused = false;
   }
 
+  /** Call at the end of a run. The node stays paused, or it could remove a file in the middle of the copy. */
+  copyData(to: string): void {
+    const { data, files } = this.#installation;
+    // What the target has put there may have secrets.
+    const given = Object.keys(files).map((path) => posix.join(this.disk.data, posix.relative(data, path)));
+    this.#writeControl('freeze', 1);
+    this.disk.copyOut(to, given);
+  }
+
   /** @param kill kills the node, and tells the cluster */
   cutPower(kill: () => Promise<void>): Promise<void> {
     return this.inTurn(async () => {
@@ -146,7 +150,12 @@ export class GuestNode implements GroupMember {
   #createRoot(): NodeRoot {
     const { guest, files, slot } = this.#plan;
     const directory = `/run/roots/${slot.number}-${this.#installs++}`;
-    const root = new NodeRoot(guest, files, { ...this.#plan, ...this.#installation, directory, disk: this.disk });
+    const root = new NodeRoot(guest, files, {
+      ...this.#plan,
+      ...this.#installation,
+      directory,
+      disk: this.disk,
+    });
     root.writeFiles(this.#installation.files);
     return root;
   }
@@ -179,7 +188,8 @@ export class GuestNode implements GroupMember {
 
   async #awaitCgroup(isDone: () => boolean): Promise<void> {
     for (let waitedMs = 0; !isDone(); waitedMs += POLL_MS) {
-      if (waitedMs >= SETTLE_MS) throw new HarnessError(`a process of ${this.#plan.id} is stuck in the kernel`);
+      if (waitedMs >= SETTLE_MS)
+        throw new HarnessError(`a process of ${this.#plan.id} is stuck in the kernel`);
       await this.#plan.time.sleep(POLL_MS);
     }
   }

@@ -14,6 +14,11 @@ import type { GuestNetwork } from './network.ts';
 import type { NodeRoot } from './root.ts';
 
 const NEW_UTS_NAMESPACE = 0x0400_0000;
+/**
+ * How late a program's timers may fire, so that several share one interrupt. Linux's default is 50 µs. Each wake-up is
+ * expensive for QEMU, and this saves a third of the time of an idle cluster in Go.
+ */
+const TIMER_SLACK_NS = 1_000_000;
 const SET_FILE_FLAGS = 4;
 /** `posix_spawnattr_t`, with the flags for a new session, and for the default handling of all signals. */
 const ATTRIBUTES = Buffer.concat([packInts(0x8c, 0), Buffer.alloc(128, 0xff)], 336);
@@ -51,12 +56,13 @@ export function startProcess(place: Surroundings, root: NodeRoot, command: Comma
   guest.call('unshare', NEW_UTS_NAMESPACE);
   guest.call('sethostname', id, id.length);
   const nothing = files.open('/dev/null');
-  const redirect = (to: number): void => [nothing, to, to].forEach((file, at) => guest.tryCall('dup2', file, at));
+  const redirect = (to: number): void =>
+    [nothing, to, to].forEach((file, at) => guest.tryCall('dup2', file, at));
   redirect(input);
   files.write(`${slot.cgroup}/cgroup.procs`, '0');
   try {
     const pid = network.enter(id, () => root.enter(() => spawn(guest, root, command)));
-    files.write(`/proc/${pid}/timerslack_ns`, process.env['X_SLACK'] ?? '1000000');
+    files.write(`/proc/${pid}/timerslack_ns`, String(TIMER_SLACK_NS));
     return { pid, output };
   } finally {
     files.write(`${posix.dirname(slot.cgroup)}/cgroup.procs`, '0');
@@ -68,7 +74,9 @@ export function startProcess(place: Surroundings, root: NodeRoot, command: Comma
 function spawn(guest: Guest, { account }: NodeRoot, { words, env, workingDirectory }: Command): number {
   const { uid, gid, groups } = account;
   const [name] = words;
-  const paths = name.includes('/') ? [name] : env['PATH'].split(':').map((directory) => posix.join(directory, name));
+  const paths = name.includes('/')
+    ? [name]
+    : env['PATH'].split(':').map((directory) => posix.join(directory, name));
   const variables = Object.entries(env).map((variable) => variable.join('='));
   const pid = packInts(0);
   guest.call('chdir', workingDirectory);
@@ -77,7 +85,8 @@ function spawn(guest: Guest, { account }: NodeRoot, { words, env, workingDirecto
   guest.call('setresgid', gid, gid, 0);
   guest.call('setresuid', uid, uid, 0);
   const path = paths.find((candidate) => guest.tryCall('access', candidate, 0) === 0);
-  const result = path === undefined ? undefined : guest.tryCall('posix_spawn', pid, path, 0, ATTRIBUTES, words, variables);
+  const result =
+    path === undefined ? undefined : guest.tryCall('posix_spawn', pid, path, 0, ATTRIBUTES, words, variables);
   guest.call('setresuid', 0, 0, 0);
   guest.call('setresgid', 0, 0, 0);
   if (result === 0) return pid.readInt32LE();

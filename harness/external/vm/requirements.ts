@@ -27,7 +27,9 @@ const ASK_MS = 10_000;
 /** Why no package can help. */
 export function findVmObstacle(): string | undefined {
   if (process.platform !== 'linux' || process.arch !== 'x64') return 'a guest needs Linux on x86-64';
-  return isBuiltin('node:ffi') ? undefined : `this Node (${process.version}) lacks node:ffi; use the latest Node 26`;
+  return isBuiltin('node:ffi')
+    ? undefined
+    : `this Node (${process.version}) lacks node:ffi; use the latest Node 26`;
 }
 
 export function listMissingPackages(): Package[] {
@@ -52,8 +54,12 @@ let described: Promise<string> | undefined;
 export function describeQemu(): Promise<string> {
   const ask = async (...flags: string[]): Promise<string[]> =>
     (await runCommand(QEMU, flags, { timeoutMs: ASK_MS })).output.split('\n');
-  return (described ??= Promise.all([ask('--version'), ask('-L', 'help')]).then(async ([[version], directories]) => {
-    const files = FIRMWARE.flatMap((name) => directories.map((path) => join(path, name)).find(existsSync) ?? []);
-    return `${version.replace(/^.*?version /, '')} ${hashOf(await Promise.all(files.map(hashFile)))}`;
-  }));
+  return (described ??= Promise.all([ask('--version'), ask('-L', 'help')]).then(
+    async ([[version], directories]) => {
+      const files = FIRMWARE.flatMap(
+        (name) => directories.map((path) => join(path, name)).find(existsSync) ?? [],
+      );
+      return `${version.replace(/^.*?version /, '')} ${hashOf(await Promise.all(files.map(hashFile)))}`;
+    },
+  ));
 }

@@ -79,7 +79,10 @@ export class NodeRoot {
   attachDisk(): void {
     const { disk, data, image, mountWindow } = this.#plan;
     this.#files.makeDirectory(disk.data, this.account);
-    const volumes = image.volumes.map((volume) => ({ ...volume, source: mountWindow(volume.window) + volume.source }));
+    const volumes = image.volumes.map((volume) => ({
+      ...volume,
+      source: mountWindow(volume.window) + volume.source,
+    }));
     this.enter(() => {
       this.#files.makeDirectory(data);
       this.#bind(disk.data, data);
@@ -119,7 +122,12 @@ export class NodeRoot {
     const { user: given } = this.#plan.image;
     if (given === '') return { uid: 0, gid: 0, groups: [], home: '/root' };
     const readRows = (path: string): string[][] =>
-      this.#files.exists(path) ? this.#files.readText(path).split('\n').map((line) => line.split(':')) : [];
+      this.#files.exists(path)
+        ? this.#files
+            .readText(path)
+            .split('\n')
+            .map((line) => line.split(':'))
+        : [];
     const find = (rows: string[][], key: string): string[] | undefined =>
       rows.find(([name, , number]) => name === key || number === key);
     const [user, group = ''] = given.split(':');
@@ -127,8 +135,12 @@ export class NodeRoot {
     const [name = '', , uid = user, ownGid = '0', , home = '/'] = find(readRows('/etc/passwd'), user) ?? [];
     const gid = group === '' ? ownGid : (find(groupRows, group)?.[2] ?? group);
     if (!/^\d+:\d+$/.test(`${uid}:${gid}`))
-      throw new UsageError(`system.user: the image has no user or group ${JSON.stringify(given)}; give numbers instead`);
-    const memberships = groupRows.filter(([, , , members = '']) => name !== '' && members.split(',').includes(name));
+      throw new UsageError(
+        `system.user: the image has no user or group ${JSON.stringify(given)}; give numbers instead`,
+      );
+    const memberships = groupRows.filter(
+      ([, , , members = '']) => name !== '' && members.split(',').includes(name),
+    );
     return { uid: Number(uid), gid: Number(gid), groups: memberships.map(([, , id]) => Number(id)), home };
   }
 }

@@ -34,13 +34,16 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
   let providing: Promise<Machine> | undefined;
   const provide = async (watch?: Preparation): Promise<Machine> => {
     const found = await probeMachine();
-    if (!found.available) throw new HarnessError(`the ${VM} runtime cannot be used: ${found.detail}; ${found.remedy}`);
+    if (!found.available)
+      throw new HarnessError(`the ${VM} runtime cannot be used: ${found.detail}; ${found.remedy}`);
     const { progress = () => undefined, signal = new AbortController().signal } = watch ?? {};
     return (machine = await provideMachine(roles, findBase(target), { progress, signal }));
   };
   const prepare = (watch?: Preparation): Promise<Machine> => (providing ??= provide(watch));
   const ofHost = { target: hashTarget(target), splitbrain: version() };
-  const ofOthers = (['externalDocker', 'externalSim'] as const).flatMap((other) => [...getAbilities(other).keys()]);
+  const ofOthers = (['externalDocker', 'externalSim'] as const).flatMap((other) => [
+    ...getAbilities(other).keys(),
+  ]);
   const runtime: Runtime = {
     name: VM,
     summary: 'all nodes in one guest of QEMU, in virtual time; runs repeat exactly, and need no root',
@@ -57,7 +60,11 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
       assert(prepared !== undefined, 'the runtime was prepared');
       const placed = placeRoles(system, plan.nodes).map((role) => ({ ...role, server: undefined }));
       const copy = new TargetCopy(target, placed, true);
-      return new SimulatedSystem(plan, copy, (options, site) => new GuestDeployment({ ...options, machine: prepared }, site));
+      return new SimulatedSystem(
+        plan,
+        copy,
+        (options, site) => new GuestDeployment({ ...options, machine: prepared }, site),
+      );
     },
     // Linux ends QEMU with the process that has started it.
     reap: () => Promise.resolve([]),
@@ -68,6 +75,7 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
 /** The clients are part of a run: the target's own modules, and the packages of its project. */
 function hashTarget({ targetModule }: TargetSource): string {
   const manifest = findPackageJSON(targetModule);
-  const locks = manifest === undefined ? [] : LOCK_FILES.map((name) => tryReadFile(join(dirname(manifest), name)));
+  const locks =
+    manifest === undefined ? [] : LOCK_FILES.map((name) => tryReadFile(join(dirname(manifest), name)));
   return hashOf([readModules([pathOf(targetModule)]), locks]);
 }

@@ -6,7 +6,10 @@ import { HarnessError } from '../../base/errors.ts';
 import type { Runtime, Setup } from '../../cluster/cluster.ts';
 
 /** The names of what has changed. Undefined if the stored run or the runtime has no setup. */
-export async function listChanges(stored: Setup | undefined, runtime: Runtime): Promise<string[] | undefined> {
+export async function listChanges(
+  stored: Setup | undefined,
+  runtime: Runtime,
+): Promise<string[] | undefined> {
   const now = stored && (await runtime.identify?.());
   return now && Object.keys({ ...stored, ...now }).filter((name) => stored[name] !== now[name]);
 }

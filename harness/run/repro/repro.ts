@@ -215,7 +215,18 @@ export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): strin
   const findings = mapFindingsByName(({ requests }) => requests);
   const details = mapFindingsByName(({ tables, cause }) => ({ tables, cause: cause && formatName(cause) }));
   const repeat = formatCommand('replay', path, repro);
-  const metadata = defined({ repeat, runtime, shrunk, fails, certain, findings, details, kept, versions, setup });
+  const metadata = defined({
+    repeat,
+    runtime,
+    shrunk,
+    fails,
+    certain,
+    findings,
+    details,
+    kept,
+    versions,
+    setup,
+  });
   const lines = [
     '{',
     `  "splitbrainRepro": ${FORMAT_VERSION},`,

@@ -35,7 +35,11 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
 }
 
 /** Returns the testbed's simulator. It is prepared here, because a pool's process shows no progress and has a deadline. */
-export async function prepareSimulator(testbed: Testbed, variant: string | undefined, watch: Watch): Promise<Runtime> {
+export async function prepareSimulator(
+  testbed: Testbed,
+  variant: string | undefined,
+  watch: Watch,
+): Promise<Runtime> {
   const runtime = await findSimRuntime(testbed, variant);
   await runtime.identify?.({ progress: (line) => watch.observer.phase(line), signal: watch.signal });
   return runtime;

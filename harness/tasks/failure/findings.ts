@@ -20,7 +20,14 @@ import { loadRun } from '../../store/load.ts';
 import { findDecidingCheck, namedFailures, symptomsOf } from '../../store/results.ts';
 import { followUp } from './follow-up.ts';
 import type { ShrunkFailure } from './shrink.ts';
-import { type FailureContext, type StoredFailure, keepRepro, storeFailure, updateReports, locateFailure } from './store.ts';
+import {
+  type FailureContext,
+  type StoredFailure,
+  keepRepro,
+  storeFailure,
+  updateReports,
+  locateFailure,
+} from './store.ts';
 import { summarizeFailure } from './summary.ts';
 
 /** Limits for shrinking, in real time: for each failure, and for all together. */
@@ -123,7 +130,8 @@ async function storeFinding(
   const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
   const own = stored.record && findDecidingCheck(stored.record.results, false);
   if (decides || own === undefined) return stored;
-  if (real === undefined) keepRepro(stored.directory, { scenario, failure: own, ...(await locateFailure(context.runtime)) });
+  if (real === undefined)
+    keepRepro(stored.directory, { scenario, failure: own, ...(await locateFailure(context.runtime)) });
   return { ...stored, failure: own };
 }
 

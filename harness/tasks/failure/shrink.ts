@@ -85,12 +85,15 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
   const { stored, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = { ...shrinking, isOpaque: shrinking.runtime.isOpaque, stored: shrinking.stored ?? stored, processes };
+  const options = {
+    ...shrinking,
+    isOpaque: shrinking.runtime.isOpaque,
+    stored: shrinking.stored ?? stored,
+    processes,
+  };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
-    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking).catch(
-      noteUnstored(shrinking),
-    );
+    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking).catch(noteUnstored(shrinking));
   return shrunk;
 }
 

@@ -36,7 +36,8 @@ export async function storeSimulatedShrunkRun(
   const directory = clearPlace(home);
   makeDirectory(directory);
   const run = { directory, runId: `${testbed.target.name}-shrunk`, started: new Date().toISOString() };
-  const isSmall = outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
+  const isSmall =
+    outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
   const trace = isSmall && runtime.isOpaque !== true;
   await writeRun(scenario, testbed, { store: home, run, reporters: [], trace, wasChecked: true });
   discardDisks(directory, scenario.nodes);

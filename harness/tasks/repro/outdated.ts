@@ -90,7 +90,10 @@ export function describeInexact(changes: readonly string[], found: SearchResult 
   const { runs, notFixed, failing, isOwn } = found;
   const tried = `${plural(runs, 'run')} of its scenario, under different seeds`;
   if (failing !== undefined)
-    return [cause, isOwn ? `Its failure came back in the last of ${tried}.` : `Another failure came in ${tried}.`];
+    return [
+      cause,
+      isOwn ? `Its failure came back in the last of ${tried}.` : `Another failure came in ${tried}.`,
+    ];
   return [cause, `None of ${tried}, has failed.`, ...(notFixed ? [printable(notFixed.why)] : [])];
 }
 

@@ -29,7 +29,10 @@ import { isFatal } from '../../explore/evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 import type { Testbed } from '../../run/testbed.ts';
 
-export type Regression = Pick<StoredRun, 'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated' | 'setup'>;
+export type Regression = Pick<
+  StoredRun,
+  'scenario' | 'shrunk' | 'kept' | 'fails' | 'failure' | 'isOutdated' | 'setup'
+>;
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };

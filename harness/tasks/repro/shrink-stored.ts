@@ -129,7 +129,8 @@ export async function shrinkRepeated(
   const { failure } = outcome;
   const simulator = await findSimRuntime(context.testbed, scenario.variant);
   // If the run has failed in the same words, its record has the statements for the guesses.
-  const isSame = results !== undefined && runtime === simulator.name && isDeepStrictEqual(stored.failure, failure);
+  const isSame =
+    results !== undefined && runtime === simulator.name && isDeepStrictEqual(stored.failure, failure);
   const record = isSame ? await loadRun(path) : undefined;
   // A run that `test` has shrunk a little goes on from there.
   const guesses = smaller && [{ scenario: { ...smaller.scenario, target: scenario.target }, rank: 0 }];

@@ -184,7 +184,9 @@ class ShardRun {
   async #prepareSimulators(): Promise<void> {
     for (const { about, share, testbed } of this.#plan.entries)
       if (share.count > 0 && testbed.modules.simulator !== undefined)
-        await prepareSimulator(testbed, about.variant, this.#context.watch).catch(ignoreErrors(UsageError, HarnessError));
+        await prepareSimulator(testbed, about.variant, this.#context.watch).catch(
+          ignoreErrors(UsageError, HarnessError),
+        );
   }
 
   /** Reruns the entry's new failures with fewer faults. One that cannot be rerun keeps the faults of its runs. */

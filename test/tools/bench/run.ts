@@ -21,6 +21,7 @@ import { steps } from './search/steps.ts';
 import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
+import { guest } from './vm/guest.ts';
 
 const benchmarks = [
   files,
@@ -33,6 +34,7 @@ const benchmarks = [
   idleCluster,
   shrinking,
   ...steps,
+  ...guest,
   ...races,
   racesInTests,
   faults,

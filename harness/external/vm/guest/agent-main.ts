@@ -42,7 +42,9 @@ function map(address: number, bytes: number, protection: bigint, flags: bigint, 
 }
 
 const mailboxFile = openSync(process.argv[2], 'r+');
-const words = new BigInt64Array(map(MAILBOX.address, MAILBOX.bytes, PROTECTION.data, FIXED.shared, mailboxFile));
+const words = new BigInt64Array(
+  map(MAILBOX.address, MAILBOX.bytes, PROTECTION.data, FIXED.shared, mailboxFile),
+);
 const code = new Uint8Array(map(GATE_CODE.address, PAGE_BYTES, PROTECTION.code, FIXED.anonymous, -1));
 const passGate = libc.toFunction(BigInt(GATE_CODE.address), { arguments: ['int32'], return: 'void' });
 const clockAddress = BigInt(MAILBOX.address + WORD.seconds * words.BYTES_PER_ELEMENT);
@@ -58,7 +60,15 @@ function takeTurn(port: number): void {
 function callKernel(): void {
   const at = WORD.arguments;
   const call = words[WORD.call];
-  const result = syscall(call, words[at], words[at + 1], words[at + 2], words[at + 3], words[at + 4], words[at + 5]);
+  const result = syscall(
+    call,
+    words[at],
+    words[at + 1],
+    words[at + 2],
+    words[at + 3],
+    words[at + 4],
+    words[at + 5],
+  );
   words[WORD.result] = result === -1n ? BigInt(-errno[0]) : result;
 }
 

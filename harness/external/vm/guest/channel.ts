@@ -14,7 +14,14 @@ import { MAILBOX } from './mailbox.ts';
 
 const PIPE_BYTES = 4096;
 const FILLING = Buffer.alloc(PIPE_BYTES);
-const LINUX = { cloexec: 0o2000000, memfdCloexec: 1, setFlags: 4, setPipeSize: 1031, readWrite: 3, shared: 1 };
+const LINUX = {
+  cloexec: 0o2000000,
+  memfdCloexec: 1,
+  setFlags: 4,
+  setPipeSize: 1031,
+  readWrite: 3,
+  shared: 1,
+};
 const POLLIN = 1;
 
 type Pipe = readonly [read: number, write: number];

@@ -48,7 +48,7 @@ export class GuestFiles {
   /** All bytes from this offset to the end of the file. */
   readFrom(file: number, offset: number): Buffer {
     const chunks: Buffer[] = [];
-    for (let at = offset; ; ) {
+    for (let at = offset; ;) {
       const chunk = this.#guest.read(file, at);
       if (typeof chunk === 'number' || chunk.length === 0) return Buffer.concat(chunks);
       chunks.push(chunk);
@@ -68,7 +68,7 @@ export class GuestFiles {
   write(path: string, content: string | Uint8Array, flags = OPEN.create): void {
     const bytes = Buffer.from(content);
     this.withFile(path, flags, (file) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const chunk = bytes.subarray(at, at + CHUNK_BYTES);
         at += this.#guest.call('write', file, chunk, chunk.length);
       }
@@ -91,7 +91,7 @@ export class GuestFiles {
     const entries: DirectoryEntry[] = [];
     const buffer = Buffer.alloc(CHUNK_BYTES);
     this.withFile(directory, OPEN.read, (file) => {
-      for (let end; (end = this.#guest.call('getdents', file, buffer, buffer.length)) > 0; )
+      for (let end; (end = this.#guest.call('getdents', file, buffer, buffer.length)) > 0;)
         for (let at = 0; at < end; at += buffer.readUInt16LE(at + DIRENT.length)) {
           const name = buffer.toString('utf8', at + DIRENT.name, buffer.indexOf(0, at + DIRENT.name));
           const type = buffer[at + DIRENT.type];
@@ -125,13 +125,15 @@ export class GuestFiles {
       const path = `${directory}/${name}`;
       if (isDirectory) this.copyOut(path, join(to, name), except);
       else if (isFile && !except.includes(path))
-        this.withFile(path, OPEN.read, (file) => withFile(join(to, name), 'w', (copy) => this.#copyFile(file, copy)));
+        this.withFile(path, OPEN.read, (file) =>
+          withFile(join(to, name), 'w', (copy) => this.#copyFile(file, copy)),
+        );
     }
   }
 
   #copyFile(file: number, copy: number): void {
     ftruncateSync(copy, this.readSize(file));
-    for (let at = 0; (at = this.#guest.tryCall('lseek', file, at, SEEK.data)) >= 0; ) {
+    for (let at = 0; (at = this.#guest.tryCall('lseek', file, at, SEEK.data)) >= 0;) {
       const chunk = this.#guest.read(file, at);
       if (typeof chunk === 'number' || chunk.length === 0) return;
       at += writeSync(copy, chunk, 0, chunk.length, at);

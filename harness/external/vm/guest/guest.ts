@@ -6,7 +6,7 @@
  * the host's load changes nothing.
  */
 import { getSystemErrorName } from 'node:util';
-import { HarnessError } from '../../../base/errors.ts';
+import { HarnessError, MachineFailure } from '../../../base/errors.ts';
 import { NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
 import { processorMsOf } from '../../../platform/process-table.ts';
 import type { SimHost } from '../../../simulator/application/host.ts';
@@ -24,9 +24,9 @@ export type Argument = number | string | Uint8Array | readonly string[];
  * The guest runs at least this long, so that a burst of the harness's timers costs one turn. It also runs at most this
  * long, because the host's event loop is blocked meanwhile.
  */
-const SLICE_MS = { min: Number(process.env['X_SLICE'] ?? 0.5), max: 100 };
-/** In real time. A slice of a busy guest takes about a second. */
-const HANG_MS = 20_000;
+const SLICE_MS = { min: 0.5, max: 100 };
+/** In real time. A slice of a busy guest takes a few seconds. */
+const HANG_MS = 30_000;
 const POLL_MS = 100;
 const EVENTS_MAX = 64;
 /** `struct epoll_event` */
@@ -47,7 +47,7 @@ export interface Watch {
 
 export class Guest implements SimPeer {
   /** Set once the guest has panicked or hung. Each call then fails with EIO, so that the run can end in order. */
-  failure: HarnessError | undefined;
+  failure: MachineFailure | undefined;
   readonly #qemu: Qemu;
   readonly #world: World;
   readonly #harness: SimHost;
@@ -99,12 +99,20 @@ export class Guest implements SimPeer {
     const result = this.tryCall(call, ...args);
     if (result >= 0) return result;
     const texts = args.filter((argument) => typeof argument === 'string').join(', ');
-    throw this.failure ?? new HarnessError(`${call}(${texts}) failed in the guest: ${getSystemErrorName(result)}`);
+    throw (
+      this.failure ?? new HarnessError(`${call}(${texts}) failed in the guest: ${getSystemErrorName(result)}`)
+    );
   }
 
   /** Returns the next bytes, which are empty at the end of the file, or a negative error number. */
   read(file: number, offset?: number): Buffer | number {
-    const length = this.tryCall(offset === undefined ? 'read' : 'pread', file, this.#readBuffer, READ_BYTES, offset ?? 0);
+    const length = this.tryCall(
+      offset === undefined ? 'read' : 'pread',
+      file,
+      this.#readBuffer,
+      READ_BYTES,
+      offset ?? 0,
+    );
     return length < 0 ? length : Buffer.from(this.#readBuffer.subarray(0, length));
   }
 
@@ -134,8 +142,9 @@ export class Guest implements SimPeer {
     return true;
   }
 
+  /** Later calls fail. */
   close(): Promise<void> {
-    this.failure ??= new HarnessError('the guest was stopped');
+    this.failure ??= new MachineFailure('the guest was stopped');
     return this.#qemu.close();
   }
 
@@ -167,23 +176,24 @@ export class Guest implements SimPeer {
   }
 
   #awaitGate(): boolean {
-    if (!this.#qemu.channel.awaitGate(POLL_MS)) this.failure = runOnHost(undefined, () => this.#awaitLateGate());
+    if (!this.#qemu.channel.awaitGate(POLL_MS))
+      this.failure = runOnHost(undefined, () => this.#awaitLateGate());
     this.#nowNs = this.#readWord(WORD.seconds) * 1e9 + this.#readWord(WORD.nanoseconds);
     return this.failure === undefined;
   }
 
   /** On a busy machine, QEMU gets only a part of a core. So while it computes, only its CPU time counts. */
-  #awaitLateGate(): HarnessError | undefined {
+  #awaitLateGate(): MachineFailure | undefined {
     const qemu = this.#qemu;
     let cpuMs = processorMsOf(qemu.pid);
-    for (let spentMs = 0; spentMs < HANG_MS; ) {
+    for (let spentMs = 0; spentMs < HANG_MS;) {
       if (qemu.channel.awaitGate(POLL_MS)) return undefined;
       if (qemu.hasExited) return qemu.explainExit();
       const previousCpuMs = cpuMs;
       cpuMs = processorMsOf(qemu.pid);
       spentMs += cpuMs - previousCpuMs || POLL_MS;
     }
-    return new HarnessError(
+    return new MachineFailure(
       `the guest hangs: it has not responded for ${formatDuration(HANG_MS)}. A program with real-time priority ` +
         'that never waits can cause that; use --runtime docker or process for it',
     );

@@ -28,7 +28,12 @@ export interface Slot {
   /** The class of the node's packets at the ports of other nodes. */
   readonly band: number;
   readonly cgroup: string;
-  readonly disk: { readonly name: string; readonly device: string; readonly ram: string; readonly path: string };
+  readonly disk: {
+    readonly name: string;
+    readonly device: string;
+    readonly ram: string;
+    readonly path: string;
+  };
 }
 
 export function locateSlot(number: number): Slot {

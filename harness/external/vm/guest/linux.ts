@@ -15,7 +15,14 @@ export const CALLS = {
 /** Only Linux runs guests, so these are the guest's numbers too. */
 export const { errno: ERRNO, signals: SIGNALS } = constants;
 
-export const OPEN = { read: 0, write: 1, create: 0o1102, noFollow: 0o400000, nonblock: 0o4000, cloexec: 0o2000000 };
+export const OPEN = {
+  read: 0,
+  write: 1,
+  create: 0o1102,
+  noFollow: 0o400000,
+  nonblock: 0o4000,
+  cloexec: 0o2000000,
+};
 export const EPOLL = { in: 1, priority: 2, out: 4, error: 8, hangUp: 16, add: 1, remove: 2, change: 3 };
 export const SOCKET = { inet: 2, netlink: 16, stream: 1, datagram: 2, noSignal: 0x4000 };
 

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
-import { HarnessError } from '../../../base/errors.ts';
+import { MachineFailure } from '../../../base/errors.ts';
 import { lastLines } from '../../../cluster/not-started.ts';
 import { isExiting } from '../../../platform/process-table.ts';
 import { Channel } from './channel.ts';
@@ -48,8 +48,11 @@ const KERNEL_FLAGS = [
   'nokaslr norandmaps',
   // Nothing in the guest needs protection, and each check is emulated.
   'mitigations=off init_on_alloc=0 hardened_usercopy=off randomize_kstack_offset=off audit=0 lsm=capability',
-  'cryptomgr.notests psi=0 transparent_hugepage=madvise thash_entries=1024 uhash_entries=256 ipv6.disable_ipv6=1',
-  process.env['X_KERNEL'] ?? '',
+  'cryptomgr.notests psi=0 transparent_hugepage=madvise',
+  // Each look at the ports in /proc walks these tables.
+  'thash_entries=1024 uhash_entries=256',
+  // The nodes' addresses are IPv4, and IPv6 would only send packets of its own.
+  'ipv6.disable_ipv6=1',
 ].join(' ');
 const CONSOLE_LINES = 6;
 const MIB = 2 ** 20;
@@ -67,7 +70,7 @@ export function listFixedFlags({ memoryMiB, windows }: Hardware): string[] {
   ];
   return [
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-no-reboot', '-S'],
-    ...['-accel', 'tcg,thread=single,tb-size=1024', '-cpu', process.env['X_CPU'] ?? PROCESSOR],
+    ...['-accel', 'tcg,thread=single,tb-size=1024', '-cpu', PROCESSOR],
     ...['-machine', 'pc,hpet=off,smm=off,vmport=off,nvdimm=on,memory-backend=memory'],
     ...['-m', `${memoryMiB}M,slots=${windows.length},maxmem=${allBytes / MIB}M`],
     // Recording is on only for its mutex. Without it, QEMU's main thread can skip idle time from a stale count.
@@ -103,7 +106,7 @@ function listFlags(hardware: Hardware, { memoryFile, savesMemory, seed, flags }:
 export class Qemu {
   readonly channel = new Channel();
   readonly pid: number;
-  /** Rejects with a HarnessError when QEMU has exited. */
+  /** Rejects with a MachineFailure when QEMU has exited. */
   readonly failure: Promise<never>;
   readonly #child: ChildProcess;
   readonly #memoryMiB: number;
@@ -137,21 +140,21 @@ export class Qemu {
     return this.#child.stdio.at(fd) as Duplex;
   }
 
-  explainExit(): HarnessError {
+  explainExit(): MachineFailure {
     const printed = this.#isOpen ? readFileSync(`/proc/self/fd/${this.channel.files.console}`, 'utf8') : '';
     const panic = /Kernel panic - not syncing: (.*)/.exec(printed);
     if (panic === null) {
-      const why = this.#errors.trim() || this.#child.signalCode;
-      const remedy = 'If it was killed, this machine may be out of memory: lower --jobs';
-      return new HarnessError(`QEMU has exited${why ? `: ${lastLines(why, CONSOLE_LINES)}` : ''}. ${remedy}`);
+      const why = lastLines(this.#errors.trim(), CONSOLE_LINES);
+      if (why !== '') return new MachineFailure(`QEMU has exited: ${why}`);
+      return new MachineFailure('QEMU has exited. If this machine has run out of memory, lower --jobs');
     }
     if (/memory/i.test(panic[1]))
-      return new HarnessError(
+      return new MachineFailure(
         `the guest has run out of its ${this.#memoryMiB} MiB of memory, which also holds the nodes' disks; ` +
           'set system.memoryMiB to what one node needs',
       );
     const before = lastLines(printed.slice(0, printed.lastIndexOf('\n', panic.index) + 1), CONSOLE_LINES);
-    return new HarnessError(`the guest's kernel has panicked: ${panic[1].trim()}\n${before}`.trim());
+    return new MachineFailure(`the guest's kernel has panicked: ${panic[1].trim()}\n${before}`.trim());
   }
 
   async close(): Promise<void> {

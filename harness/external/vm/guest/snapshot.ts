@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { HarnessError } from '../../../base/errors.ts';
+import { HarnessError, messageOf } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { GATE_CODE } from './mailbox.ts';
 import { FD, type Hardware, Qemu } from './qemu.ts';
@@ -54,7 +54,8 @@ class Monitor {
     for (;;) {
       const { value } = await this.#lines.next().catch(() => this.#qemu.failure);
       const message = JSON.parse(value ?? (await this.#qemu.failure)) as MonitorMessage;
-      if (message.error !== undefined) throw new HarnessError(`QEMU cannot use a snapshot: ${message.error.desc}`);
+      if (message.error !== undefined)
+        throw new HarnessError(`QEMU cannot use a snapshot: ${message.error.desc}`);
       if (isWanted(message)) return;
     }
   }
@@ -63,11 +64,18 @@ class Monitor {
 /** Sends a packet of GDB's remote protocol. */
 function sendToDebugger(qemu: Qemu, packet: string): void {
   const checksum = Buffer.from(packet).reduce((sum, byte) => (sum + byte) & 0xff, 0);
-  qemu.connect(FD.debugger).resume().write(`+$${packet}#${checksum.toString(16).padStart(2, '0')}`);
+  qemu
+    .connect(FD.debugger)
+    .resume()
+    .write(`+$${packet}#${checksum.toString(16).padStart(2, '0')}`);
 }
 
 /** Boots the guest, and saves it in the directory. The guest sees its first window, and zeros in all others. */
-export async function takeSnapshot(hardware: Hardware, directory: string, signal: AbortSignal): Promise<void> {
+export async function takeSnapshot(
+  hardware: Hardware,
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
   const windows = hardware.windows.map((window, at) => {
     if (at === 0) return window;
     const file = join(directory, `window${at}`);
@@ -101,7 +109,9 @@ export async function restoreSnapshot(hardware: Hardware, directory: string, see
   try {
     const monitor = new Monitor(qemu);
     await monitor.execute('qmp_capabilities');
-    await monitor.execute('migrate-set-capabilities', { capabilities: [{ capability: 'events', state: true }] });
+    await monitor.execute('migrate-set-capabilities', {
+      capabilities: [{ capability: 'events', state: true }],
+    });
     monitor.send('migrate-incoming', { uri: `exec:cat ${quoted(join(directory, FILES.devices))}` });
     await monitor.await(({ data }) => data?.status === 'completed');
     // QEMU does not respond while the guest stands at a gate.
@@ -109,6 +119,8 @@ export async function restoreSnapshot(hardware: Hardware, directory: string, see
     return qemu;
   } catch (error) {
     await qemu.close();
-    throw error;
+    throw new HarnessError(
+      `cannot start a guest: ${messageOf(error)}\nIf its snapshot is damaged, remove ${directory}`,
+    );
   }
 }

@@ -39,10 +39,15 @@ export async function provide<About>(recipe: Recipe<About>, watch: BuildWatch): 
   const directory = join(locateCache(), `${recipe.kind}-${hashOf(recipe.inputs)}`);
   if (!existsSync(directory)) {
     createCache();
-    const onWait = (owner: string): void => watch.progress(`waiting for process ${owner}, which is ${recipe.doing}`);
-    await withLock(`${directory}.lock`, { timeoutMs: LOCK_TIMEOUT_MS, onWait, signal: watch.signal }, async () => {
-      if (!existsSync(directory)) await build(recipe, directory, watch);
-    });
+    const onWait = (owner: string): void =>
+      watch.progress(`waiting for process ${owner}, which is ${recipe.doing}`);
+    await withLock(
+      `${directory}.lock`,
+      { timeoutMs: LOCK_TIMEOUT_MS, onWait, signal: watch.signal },
+      async () => {
+        if (!existsSync(directory)) await build(recipe, directory, watch);
+      },
+    );
   }
   try {
     const about = JSON.parse(readFileSync(join(directory, ABOUT), 'utf8')) as About;

@@ -43,7 +43,10 @@ export function provideCommandImage(program: HostProgram, watch: BuildWatch): Pr
     defaults,
   });
   const inputs = [defaults, fingerprint(members)];
-  return provide({ kind: 'command', inputs, doing: `building the image of ${program.command}`, build }, watch);
+  return provide(
+    { kind: 'command', inputs, doing: `building the image of ${program.command}`, build },
+    watch,
+  );
 }
 
 class CommandFiles {
@@ -57,7 +60,8 @@ class CommandFiles {
     this.#program = program;
     const file = resolveCommand(command, base, `${field}.command`);
     this.#addProgram(file);
-    for (const word of words) for (const part of new Set([word, ...word.split(/[=:,\s]/)])) this.#addNamed(part);
+    for (const word of words)
+      for (const part of new Set([word, ...word.split(/[=:,\s]/)])) this.#addNamed(part);
     const libraryPath = this.#addLibraries(file);
     const [name] = user.split(':');
     const account = /^\d*$|^root$/.test(name) ? '' : `${name}:x:${USER_ID}:${USER_ID}::/:\n`;
@@ -114,7 +118,8 @@ class CommandFiles {
 
   /** Makes an absolute path into the target's directory work. The image then depends on the place of that directory. */
   #keepAbsolute(path: string): void {
-    if (this.#isInBase(path) && this.#program.base !== APP) this.members.set(this.#program.base, { type: 'link', to: APP });
+    if (this.#isInBase(path) && this.#program.base !== APP)
+      this.members.set(this.#program.base, { type: 'link', to: APP });
   }
 
   /** Other files are left out, because a new log or report beside the script must not change the image. */
@@ -145,11 +150,16 @@ class CommandFiles {
       throw new UsageError(
         `${this.#program.field}.command: ${program} needs ${missing.join(', ')}, which this machine lacks; install that`,
       );
-    const sources = [...this.members.values()].flatMap((member) => (member.type === 'file' ? member.source : []));
+    const sources = [...this.members.values()].flatMap((member) =>
+      member.type === 'file' ? member.source : [],
+    );
     const isLinked = (source: string): boolean => /\.(?:so[.\d]*|node)$|\/s?bin\/[^/]+$/.test(source);
     const { found } = listLibraries([realpathSync(program), ...sources.filter(isLinked)]);
-    for (const path of found) if (!this.members.has(this.#place(path))) addTree(this.members, path, this.#place(path));
-    const directories = found.filter((path) => !USUAL_LIBRARIES.test(path)).map((path) => dirname(this.#place(path)));
+    for (const path of found)
+      if (!this.members.has(this.#place(path))) addTree(this.members, path, this.#place(path));
+    const directories = found
+      .filter((path) => !USUAL_LIBRARIES.test(path))
+      .map((path) => dirname(this.#place(path)));
     return [...new Set(directories)].join(':');
   }
 }

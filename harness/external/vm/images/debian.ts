@@ -12,7 +12,13 @@ import { runTool, squashArchive } from './squash.ts';
 import { SUITE } from './system.ts';
 
 /** They differ from one build to the next, or come from this machine. */
-const UNREPEATABLE = ['etc/hostname', 'etc/resolv.conf', 'etc/ssl/certs/java/cacerts', 'tmp/*', 'var/log/*.log'];
+const UNREPEATABLE = [
+  'etc/hostname',
+  'etc/resolv.conf',
+  'etc/ssl/certs/java/cacerts',
+  'tmp/*',
+  'var/log/*.log',
+];
 const FLAGS = [
   '--variant=minbase',
   '--aptopt=APT::Cmd::Pattern-Only "true"',
@@ -20,22 +26,36 @@ const FLAGS = [
   `--customize-hook=cd "$1" && rm -rf ${UNREPEATABLE.join(' ')}`,
 ];
 
-export function provideDebianImage(names: readonly string[], watch: BuildWatch): Promise<Entry<ProgramFacts>> {
+export function provideDebianImage(
+  names: readonly string[],
+  watch: BuildWatch,
+): Promise<Entry<ProgramFacts>> {
   const packages = listPackages(names);
   // The same release as in containers.
   const suite = (osRelease('ID') === 'debian' ? osRelease('VERSION_CODENAME') : undefined) ?? SUITE;
-  const doing = `building the image with ${packages.join(' ') || 'Debian'} (once, about a minute)`;
+  const doing = `building the image with ${packages.join(' ') || 'Debian'} (once, a minute or more)`;
   const build = async (directory: string): Promise<ProgramFacts> => {
     const isRoot = process.getuid?.() === 0;
     if (!isRoot && findOnPath('newuidmap') === undefined)
-      throw new HarnessError('image.debian: without root, that needs newuidmap; run `splitbrain doctor --install`');
+      throw new HarnessError(
+        'image.debian: without root, that needs newuidmap; run `splitbrain doctor --install --vm`',
+      );
     const archive = join(directory, 'image.tar');
-    const flags = [...FLAGS, `--mode=${isRoot ? 'root' : 'unshare'}`, ...packages.map((name) => `--include=${name}`)];
+    const flags = [
+      ...FLAGS,
+      `--mode=${isRoot ? 'root' : 'unshare'}`,
+      ...packages.map((name) => `--include=${name}`),
+    ];
     const environment = { SOURCE_DATE_EPOCH: String(EPOCH_MS / 1000) };
-    await runTool(['mmdebstrap', ...flags, suite, archive], { ...watch, environment }).catch((error: unknown) => {
-      const message = messageOf(error);
-      throw explainUnknownPackages(message) ?? new HarnessError(`image.debian: cannot build the image: ${message}`);
-    });
+    await runTool(['mmdebstrap', ...flags, suite, archive], { ...watch, environment }).catch(
+      (error: unknown) => {
+        const message = messageOf(error);
+        throw (
+          explainUnknownPackages(message) ??
+          new HarnessError(`image.debian: cannot build the image: ${message}`)
+        );
+      },
+    );
     return { ...(await squashArchive(archive, directory, watch.signal)), defaults: NO_DEFAULTS };
   };
   return provide({ kind: 'debian', inputs: [suite, packages, FLAGS], doing, build }, watch);

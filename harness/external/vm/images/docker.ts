@@ -38,18 +38,27 @@ export async function provideDockerImage(image: Image, watch: BuildWatch): Promi
     const options = { Image: Id, Cmd: ['unused'], Labels: labelsFor('image') };
     const container = await Container.make(engine, `a container of ${name}`, options);
     try {
-      await container.askPatiently('export', async (made) => pipeline(await made.export(), createWriteStream(archive)));
+      await container.askPatiently('export', async (made) =>
+        pipeline(await made.export(), createWriteStream(archive)),
+      );
     } finally {
       await container.remove();
     }
     return { ...(await squashArchive(archive, directory, watch.signal)), defaults: readDefaults(Config) };
   };
-  return provide({ kind: 'docker', inputs: [Id], doing: `converting the image ${name} for the guest`, build }, watch);
+  return provide(
+    { kind: 'docker', inputs: [Id], doing: `converting the image ${name} for the guest`, build },
+    watch,
+  );
 }
 
 function readDefaults({ Entrypoint, Cmd, Env, WorkingDir, User = '', StopSignal }: ImageConfig): Defaults {
-  const variables = (Env ?? []).map((line) => [line.split('=')[0], line.slice(line.indexOf('=') + 1)] as const);
-  const signal = Object.entries(SIGNALS).find(([name, number]) => [name, name.slice(3), `${number}`].includes(StopSignal ?? ''));
+  const variables = (Env ?? []).map(
+    (line) => [line.split('=')[0], line.slice(line.indexOf('=') + 1)] as const,
+  );
+  const signal = Object.entries(SIGNALS).find(([name, number]) =>
+    [name, name.slice(3), `${number}`].includes(StopSignal ?? ''),
+  );
   return {
     entrypoint: [Entrypoint ?? []].flat(),
     args: Cmd ?? [],

@@ -16,19 +16,27 @@ export interface TreeOptions {
 /** Adds a file, or a directory with all that it has. Sockets, devices and broken links are left out. */
 export function addTree(members: Members, source: string, path: string, options: TreeOptions = {}): void {
   const add = (from: string, to: string, above: readonly string[]): void => {
-    if (above.length > 0 && options.isLeftOut?.(from) === true) return;
+    if (above.length > 0 && (changesByItself(from) || options.isLeftOut?.(from) === true)) return;
     withinLimit(LIMITS.guestFiles, `--runtime vm: ${source}`, members.size, 'more');
     const isLink = above.length > 0 && options.keepsLinks === true && lstatSync(from).isSymbolicLink();
     if (isLink) return void members.set(to, { type: 'link', to: readlinkSync(from) });
     const real = existsSync(from) ? realpathSync(from) : undefined;
     if (real === undefined || above.includes(real)) return;
     const found = statSync(real);
-    if (found.isFile()) members.set(to, { type: 'file', source: real, keepsTime: options.keepsTimes === true });
+    if (found.isFile())
+      members.set(to, { type: 'file', source: real, keepsTime: options.keepsTimes === true });
     if (!found.isDirectory()) return;
     members.set(to, { type: 'directory' });
-    for (const name of readdirSync(real).sort()) add(join(from, name), posix.join(to, name), [...above, real]);
+    for (const name of readdirSync(real).sort())
+      add(join(from, name), posix.join(to, name), [...above, real]);
   };
   add(source, path, []);
+}
+
+/** A repository and a store of runs change although the program stays the same. Only its owner may read a store. */
+function changesByItself(path: string): boolean {
+  const isNewStore = basename(path) === 'store' && (lstatSync(path).mode & 0o777) === 0o700;
+  return basename(path) === '.git' || isNewStore || existsSync(join(path, 'latest', 'test.json'));
 }
 
 /** The shared libraries of these programs and libraries, with the dynamic linker. A static program has none. */
@@ -36,8 +44,11 @@ export function listLibraries(files: readonly string[]): { found: string[]; miss
   if (files.length === 0) return { found: [], missing: [] };
   const env = { PATH: process.env['PATH'], LC_ALL: 'C' };
   const { stdout, error } = spawnSync('ldd', files, { encoding: 'utf8', env, maxBuffer: Infinity });
-  if (error !== undefined) throw new UsageError(`--runtime vm: cannot run ldd: ${error.message}; install libc-bin`);
-  const list = (pattern: RegExp): string[] => [...new Set([...stdout.matchAll(pattern)].map(([, name]) => name))];
+  if (error !== undefined)
+    throw new UsageError(`--runtime vm: cannot run ldd: ${error.message}; install libc-bin`);
+  const list = (pattern: RegExp): string[] => [
+    ...new Set([...stdout.matchAll(pattern)].map(([, name]) => name)),
+  ];
   return {
     found: list(/^\t(?:\S+ => )?(\/.+) \(0x/gm).map((path) => posix.normalize(path)),
     missing: list(/^\t(\S+) => not found/gm),
@@ -55,10 +66,16 @@ export function listInstallation(program: string): string[] {
   const prefix = dirname(dirname(program));
   if (basename(dirname(program)) !== 'bin') return [];
   if (!SHARED_PREFIXES.includes(prefix))
-    return existsSync(join(prefix, 'lib')) ? ['lib', 'conf', 'pyvenv.cfg'].map((name) => join(prefix, name)) : [];
+    return existsSync(join(prefix, 'lib'))
+      ? ['lib', 'conf', 'pyvenv.cfg'].map((name) => join(prefix, name))
+      : [];
   const [stem] = basename(program).split(/[\d.]/);
   const isOwn = (name: string): boolean => name.split(/[\d.]/)[0] === stem;
   return ['/usr/lib', '/usr/lib/x86_64-linux-gnu', '/usr/local/lib', '/usr/share']
     .filter((directory) => existsSync(directory))
-    .flatMap((directory) => readdirSync(directory).filter(isOwn).map((name) => join(directory, name)));
+    .flatMap((directory) =>
+      readdirSync(directory)
+        .filter(isOwn)
+        .map((name) => join(directory, name)),
+    );
 }

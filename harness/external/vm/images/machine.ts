@@ -69,16 +69,24 @@ export async function provideMachine(
   const hardware: Hardware = {
     kernel: join(packages.directory, KERNEL_FILE),
     initramfs: join(system.directory, INITRAMFS_FILE),
-    memoryMiB: roles.reduce((sum, { spec }) => sum + (spec.memoryMiB ?? 0) * (spec.count ?? USUAL_NODES), MEMORY_MIB),
-    windows: [...entries.values()].map(
-      ({ directory, about }): Window => ({ file: join(directory, IMAGE_FILE), bytes: about.windowBytes }),
+    memoryMiB: roles.reduce(
+      (sum, { spec }) => sum + (spec.memoryMiB ?? 0) * (spec.count ?? USUAL_NODES),
+      MEMORY_MIB,
     ),
+    windows: [...entries.values()].map(({ directory, about }): Window => ({
+      file: join(directory, IMAGE_FILE),
+      bytes: about.windowBytes,
+    })),
   };
   const { kernel } = packages.about;
   const qemu = await describeQemu();
   const boot = [system.about.hash, listFixedFlags(hardware), hardware.windows.map(({ bytes }) => bytes)];
   const build = async (directory: string): Promise<null> => {
-    await takeSnapshot(hardware, directory, AbortSignal.any([watch.signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]));
+    await takeSnapshot(
+      hardware,
+      directory,
+      AbortSignal.any([watch.signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]),
+    );
     return null;
   };
   const doing = 'booting the guest for its snapshot (once, about half a minute)';
@@ -114,7 +122,8 @@ async function provideNodeImage(
     const words = [...args, ...Object.values(env)];
     program = await provideCommandImage({ command: command ?? '', base, words, user, field }, watch);
     start = {};
-  } else if (typeof image === 'object' && 'debian' in image) program = await provideDebianImage(image.debian, watch);
+  } else if (typeof image === 'object' && 'debian' in image)
+    program = await provideDebianImage(image.debian, watch);
   else program = await provideDockerImage(locateImage(image, base), watch);
   const { defaults } = program.about;
   const window = findWindow(program);
@@ -137,20 +146,26 @@ async function provideVolumes(
 ): Promise<Volume[]> {
   const members: Members = new Map();
   // An outer volume must be mounted before an inner one.
-  const mounts = Object.keys(volumes).sort().map((target, at) => {
-    const path = resolve(base, volumes[target]);
-    if (!existsSync(path)) throw new UsageError(`${field}.volumes: ${path} does not exist`);
-    addTree(members, path, `/${at}`, { keepsLinks: true, isLeftOut: isWrittenBySplitbrain });
-    return { source: `/${at}`, target: posix.resolve('/', target), isDirectory: statSync(path).isDirectory() };
-  });
+  const mounts = Object.keys(volumes)
+    .sort()
+    .map((target, at) => {
+      const path = resolve(base, volumes[target]);
+      if (!existsSync(path)) throw new UsageError(`${field}.volumes: ${path} does not exist`);
+      addTree(members, path, `/${at}`, { keepsLinks: true });
+      return {
+        source: `/${at}`,
+        target: posix.resolve('/', target),
+        isDirectory: statSync(path).isDirectory(),
+      };
+    });
   if (mounts.length === 0) return [];
   const build = (directory: string): Promise<ImageFacts> => squashMembers(members, directory, watch.signal);
-  const recipe = { kind: 'volumes', inputs: fingerprint(members), doing: 'building the image of the volumes', build };
+  const recipe = {
+    kind: 'volumes',
+    inputs: fingerprint(members),
+    doing: 'building the image of the volumes',
+    build,
+  };
   const window = findWindow(await provide(recipe, watch));
   return mounts.map((mount) => ({ ...mount, window }));
-}
-
-/** A volume may be the whole project. Its runs and its repository change without a change of the program. */
-function isWrittenBySplitbrain(path: string): boolean {
-  return path.endsWith('/.git') || existsSync(join(path, 'test.json')) && existsSync(join(path, 'history.jsonl'));
 }

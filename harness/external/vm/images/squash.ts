@@ -41,7 +41,8 @@ export async function runTool(
   options: Omit<CommandOptions, 'timeoutMs'>,
 ): Promise<void> {
   const { code, output } = await runCommand(program, words, { ...options, timeoutMs: BUILD_TIMEOUT_MS });
-  if (code !== 0) throw new HarnessError(`${program} failed (exit code ${code}): ${lastLines(output, OUTPUT_LINES)}`);
+  if (code !== 0)
+    throw new HarnessError(`${program} failed (exit code ${code}): ${lastLines(output, OUTPUT_LINES)}`);
 }
 
 export async function hashFile(path: string): Promise<string> {
@@ -60,7 +61,11 @@ export function fingerprint(members: Members): unknown[] {
 }
 
 /** All members belong to root, and all users may read them. */
-export async function squashMembers(members: Members, directory: string, signal: AbortSignal): Promise<ImageFacts> {
+export async function squashMembers(
+  members: Members,
+  directory: string,
+  signal: AbortSignal,
+): Promise<ImageFacts> {
   const stage = join(directory, 'stage');
   const directories = new Set([stage]);
   for (const [path, member] of members) {
@@ -99,7 +104,11 @@ function settle(path: string, mode: number, time: Date | number = 0): void {
 }
 
 /** Turns a tar archive into an image, with the archive's owners, and removes the archive. */
-export async function squashArchive(archive: string, directory: string, signal: AbortSignal): Promise<ImageFacts> {
+export async function squashArchive(
+  archive: string,
+  directory: string,
+  signal: AbortSignal,
+): Promise<ImageFacts> {
   const root = ['-root-mode', '755', '-root-uid', '0', '-root-gid', '0'];
   const command = ['sqfstar', ...OPTIONS, ...root, '-all-time', '0', join(directory, IMAGE_FILE)];
   await runTool(['sh', '-c', 'exec "$@" < "$0"', archive, ...command], {

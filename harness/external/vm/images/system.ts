@@ -37,15 +37,22 @@ export function providePackages(watch: BuildWatch): Promise<Entry<PackageFacts>>
     const flags = [`--mode=${process.getuid?.() === 0 ? 'root' : 'chrootless'}`, '--variant=extract'];
     await runTool(['mmdebstrap', ...flags, `--include=${PACKAGES.join()}`, SUITE, root], watch).catch(
       (error: unknown) => {
-        throw new HarnessError(`cannot get the guest's kernel from Debian's package mirror: ${messageOf(error)}`);
+        throw new HarnessError(
+          `cannot get the guest's kernel from Debian's package mirror: ${messageOf(error)}`,
+        );
       },
     );
     const [kernel] = globSync('boot/vmlinuz-*', { cwd: root }).map((path) => join(root, path));
     copyFileSync(kernel, join(directory, KERNEL_FILE));
     for (const unused of ['boot', 'usr/share', 'var']) rmSync(join(root, unused), { recursive: true });
-    return { kernel: `${basename(kernel).replace('vmlinuz-', '')} ${await hashFile(join(directory, KERNEL_FILE))}` };
+    return {
+      kernel: `${basename(kernel).replace('vmlinuz-', '')} ${await hashFile(join(directory, KERNEL_FILE))}`,
+    };
   };
-  return provide({ kind: 'packages', inputs: [SUITE, PACKAGES], doing: "downloading the guest's kernel (once)", build }, watch);
+  return provide(
+    { kind: 'packages', inputs: [SUITE, PACKAGES], doing: "downloading the guest's kernel (once)", build },
+    watch,
+  );
 }
 
 export async function provideSystem(packages: string, watch: BuildWatch): Promise<Entry<ImageFacts>> {

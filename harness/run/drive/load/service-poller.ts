@@ -106,7 +106,8 @@ export class ServicePoller {
     const { pollsPerFailover } = this.#run.pacing;
     for (let polls = 0; !ended.aborted && candidates.length > 0; polls++) {
       this.#run.spawn(this.#poll(candidates[polls % candidates.length], wait));
-      const gapMs = (failoverMs / pollsPerFailover) * Math.max(1, polls / (QUICK_FAILOVERS * pollsPerFailover));
+      const gapMs =
+        (failoverMs / pollsPerFailover) * Math.max(1, polls / (QUICK_FAILOVERS * pollsPerFailover));
       await this.#run.time.sleep(random.between(POLL_JITTER.low, POLL_JITTER.high) * gapMs, ended);
     }
   }
