@@ -29,7 +29,7 @@ const LAYERS = {
   'harness/history': 'findings external',
   'harness/history/formats': 'entries',
   'harness/external':
-    'assertions exchanges http mocks clients strace origins app invariants cluster pods compose',
+    'assertions exchanges http mocks clients strace origins app invariants cluster pods compose simulated',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/project': 'files',

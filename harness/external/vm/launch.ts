@@ -10,6 +10,7 @@ import type { ContainerSpec } from '../pods/spec.ts';
 import { type PlacedRole, findRole, listNodes, listPeers } from '../roles.ts';
 import type { Role } from '../system.ts';
 import { type Slot, locateSlot } from './guest/layout.ts';
+import { attempt } from '../../base/attempt.ts';
 
 type Roles = readonly PlacedRole<Role>[];
 
@@ -25,6 +26,11 @@ export function findSlot(roles: Roles, node: NodeId): Slot {
 
 export function findAddresses(roles: Roles, node: NodeId): Addresses {
   return addressesAt(findSlot(roles, node).address, portsOf(requireRole(roles, node).spec));
+}
+
+/** The arguments, variables and files of each node of this role. A launch that fails says so when its node starts. */
+export function listLaunches(roles: Roles, { nodes }: PlacedRole<Role>, stage: Stage): ContainerSpec[] {
+  return nodes.flatMap((node) => attempt(() => planLaunch(roles, node, stage)) ?? []);
 }
 
 export function planLaunch(

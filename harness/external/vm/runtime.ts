@@ -1,5 +1,6 @@
 /** The runtime `vm`: a server's nodes in one emulated guest, whose runs repeat exactly. README.md has the design. */
 import assert from 'node:assert';
+import { scryptSync } from 'node:crypto';
 import { findPackageJSON } from 'node:module';
 import { dirname, join } from 'node:path';
 import { HarnessError, UsageError } from '../../base/errors.ts';
@@ -8,10 +9,10 @@ import { explainLack, getAbilities } from '../../cluster/abilities.ts';
 import type { Preparation, Runtime } from '../../cluster/cluster.ts';
 import { testSimulator } from '../../simulator/application/simulation.ts';
 import { type TargetSource, findBase } from '../app/instance-program.ts';
-import { placeRoles, withRoles } from '../roles.ts';
+import { placeRoles, withRoles, type PlacedRole } from '../roles.ts';
 import { SimulatedSystem } from '../simulated/system.ts';
 import { TargetCopy } from '../simulated/target-copy.ts';
-import type { Roles, Service } from '../system.ts';
+import type { Roles, Service, Role } from '../system.ts';
 import { GuestDeployment } from './deployment.ts';
 import { type Machine, provideMachine } from './images/machine.ts';
 import { probeMachine } from './requirements.ts';
@@ -20,14 +21,21 @@ import { version } from '../../base/version.ts';
 import { tryReadFile } from '../../base/attempt.ts';
 import { readModules } from '../../base/loading/sources.ts';
 import { pathOf } from '../../base/stack.ts';
-import { hashOf } from '../../platform/image/build.ts';
+import { importUserModule } from '../../base/loading/loader.ts';
+import { FIRST_STAGE } from '../launch.ts';
+import { listLaunches } from './launch.ts';
 
+const HASH_BYTES = 6;
 const LOCK_FILES = ['package-lock.json', 'pnpm-lock.yaml', 'yarn.lock'];
 const OTHER_RUNTIMES = 'use --runtime docker or process';
 
 /** Rejects with a UsageError if this Node cannot run the clients in virtual time. */
 export async function createVmRuntime(system: Service | Roles, target: TargetSource): Promise<Runtime> {
-  const roles = placeRoles(system);
+  const { nodes } = (await importUserModule(target.targetModule))['default'] as { nodes: number };
+  const roles = placeRoles(
+    system,
+    Array.from({ length: nodes }, (_, at) => `n${at + 1}`),
+  );
   const obstacle = await testSimulator();
   if (obstacle !== undefined) throw new UsageError(`--runtime ${VM}: ${obstacle}; or ${OTHER_RUNTIMES}`);
   let machine: Machine | undefined;
@@ -40,7 +48,7 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
     return (machine = await provideMachine(roles, findBase(target), { progress, signal }));
   };
   const prepare = (watch?: Preparation): Promise<Machine> => (providing ??= provide(watch));
-  const ofHost = { target: hashTarget(target), splitbrain: version() };
+  let targetHash: string | undefined;
   const ofOthers = (['externalDocker', 'externalSim'] as const).flatMap((other) => [
     ...getAbilities(other).keys(),
   ]);
@@ -53,7 +61,11 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
     isOpaque: true,
     probe: probeMachine,
     prepare: async (watch) => void (await prepare(watch)),
-    identify: async (watch) => ({ ...(await prepare(watch)).setup, ...ofHost }),
+    identify: async (watch) => ({
+      ...(await prepare(watch)).setup,
+      target: (targetHash ??= hashTarget(target, roles)),
+      splitbrain: version(),
+    }),
     create(plan) {
       withinLimit(LIMITS.guestNodes, `--runtime ${VM}`, plan.nodes.length);
       const prepared = machine;
@@ -72,10 +84,15 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
   return withRoles(runtime, roles);
 }
 
-/** The clients are part of a run: the target's own modules, and the packages of its project. */
-function hashTarget({ targetModule }: TargetSource): string {
+/**
+ * Covers the clients, which are the target's own modules and its project's packages, and what the target gives the
+ * nodes, which it may have read from other files. That may have a password, so the hash is slow to guess.
+ */
+function hashTarget({ targetModule }: TargetSource, roles: readonly PlacedRole<Role>[]): string {
   const manifest = findPackageJSON(targetModule);
   const locks =
     manifest === undefined ? [] : LOCK_FILES.map((name) => tryReadFile(join(dirname(manifest), name)));
-  return hashOf([readModules([pathOf(targetModule)]), locks]);
+  const launches = roles.map((role) => listLaunches(roles, role, FIRST_STAGE));
+  const all = JSON.stringify([readModules([pathOf(targetModule)]), locks, launches]);
+  return scryptSync(all, VM, HASH_BYTES).toString('hex');
 }

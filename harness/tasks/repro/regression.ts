@@ -36,6 +36,8 @@ export type Regression = Pick<
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };
+/** A regression with a setup is from a guest, where each run takes seconds too. These have each variation once. */
+const GUEST_NEIGHBOURS = 6;
 /**
  * An outdated regression cannot rely on its replay, so it has this many times the usual neighbours. The hardest shrunk
  * repros of servers fail in about one of 70 neighbours. Suites and tests run a regression again and again, whereas a
@@ -112,13 +114,14 @@ interface RegressionRuns {
 
 /** The replays of a regression, and then its neighbours. */
 export function planRegressionRuns(
-  { scenario, fails, isOutdated = false }: Regression,
+  { scenario, fails, setup, isOutdated = false }: Regression,
   { isSimulated = true, isThorough = false, target }: RunOptions,
 ): RegressionRuns {
   const { replays, neighbours } = isSimulated
-    ? { replays: 1, neighbours: countNeighbours(scenario) }
+    ? { replays: 1, neighbours: setup === undefined ? countNeighbours(scenario) : GUEST_NEIGHBOURS }
     : { ...REAL_RUNS, replays: countRepeats(fails, REAL_RUNS.replays) };
-  const isCostly = !isSimulated || (target !== undefined && findKind(target).hasCostlyRuns === true);
+  const isCostly =
+    !isSimulated || setup !== undefined || (target !== undefined && findKind(target).hasCostlyRuns === true);
   const effort = OUTDATED_EFFORT[isCostly ? 'costly' : isThorough ? 'thorough' : 'usual'];
   // The usual neighbours would slow down the load that a recipe needs.
   const isRecipe = !isSimulated && scenario.operations === undefined;

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Cluster } from '../../../harness/cluster/cluster.ts';
 import { loadSubject } from '../../../harness/plan/plan.ts';
@@ -12,7 +11,6 @@ import { requirePrograms } from '../../support/programs.ts';
 import { buildRegister, requireVm } from '../../support/vm.ts';
 import { requireDocker } from '../docker/engine.ts';
 
-const REGISTER = pathToFileURL(join(import.meta.dirname, '../../fixtures/vm/register.ts'));
 const TIMEOUT_MS = 1000;
 /** Each node sends a datagram to each peer in a tenth of this time. */
 const GOSSIP_MS = 1000;
@@ -24,10 +22,10 @@ describe('a guest', () => {
   /** @param fields the source of the fields that replace those of the register's service */
   const load = (fields: string) => {
     const file = join(project.path, 'target.ts');
-    const system = `{ ...register.system, ${fields} }`;
+    const source = readFileSync(join(project.path, 'register.ts'), 'utf8');
     writeFileSync(
       file,
-      `import register from '${REGISTER}';\nexport default { ...register, system: ${system} };\n`,
+      source.replace('  }),\n  client:', (end) => `...{ ${fields} }${end}`),
     );
     return loadSubject(file, { runtime: 'vm' });
   };
@@ -121,7 +119,7 @@ describe('a guest', () => {
   it('should pause, resume, terminate and kill a node, as its clients see it', async () => {
     await start();
     await cluster.pause('n1');
-    await assert.rejects(ask('/uid'), /time/i);
+    await assert.rejects(ask('/uid'), /no answer within/);
     await cluster.resume('n1');
     assert.equal(await ask('/uid'), 0);
     await cluster.enter(() =>

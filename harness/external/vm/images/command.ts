@@ -12,7 +12,7 @@ import type { BuildWatch } from '../../../platform/image/build.ts';
 import { resolveCommand } from '../../../platform/process/command.ts';
 import { withFile } from '../../../platform/process/with-file.ts';
 import { type Entry, provide } from './cache.ts';
-import { addTree, listInstallation, listLibraries } from './host-files.ts';
+import { addTree, listInstallation, listLibraries, changesByItself } from './host-files.ts';
 import { NO_DEFAULTS, PATH, type ProgramFacts } from './program.ts';
 import { type Members, fingerprint, squashMembers } from './squash.ts';
 
@@ -109,7 +109,7 @@ class CommandFiles {
     const path = resolve(this.#program.base, word.replace(/\/\*$/, ''));
     const found = OF_THE_GUEST.test(path) ? undefined : attempt(() => statSync(path));
     const isBelowBase = this.#isInBase(path) && path !== this.#program.base;
-    if (found === undefined || !(found.isFile() || isBelowBase)) return;
+    if (found === undefined || !(found.isFile() || isBelowBase) || changesByItself(path)) return;
     const placed = isAbsolute(word) ? this.#place(path) : join(APP, relative(this.#program.base, path));
     this.#keepAbsolute(word);
     addTree(this.members, path, placed);

@@ -21,6 +21,7 @@ const UNREPEATABLE = [
 ];
 const FLAGS = [
   '--variant=minbase',
+  '--dpkgopt=force-unsafe-io',
   '--aptopt=APT::Cmd::Pattern-Only "true"',
   ...['doc', 'locale'].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`),
   `--customize-hook=cd "$1" && rm -rf ${UNREPEATABLE.join(' ')}`,
@@ -47,15 +48,17 @@ export function provideDebianImage(
       ...packages.map((name) => `--include=${name}`),
     ];
     const environment = { SOURCE_DATE_EPOCH: String(EPOCH_MS / 1000) };
-    await runTool(['mmdebstrap', ...flags, suite, archive], { ...watch, environment }).catch(
-      (error: unknown) => {
-        const message = messageOf(error);
-        throw (
-          explainUnknownPackages(message) ??
-          new HarnessError(`image.debian: cannot build the image: ${message}`)
-        );
-      },
-    );
+    try {
+      // The installation would notice a misspelt package only after a minute.
+      await runTool(['mmdebstrap', '--simulate', ...flags, suite, archive], { ...watch, environment });
+      await runTool(['mmdebstrap', ...flags, suite, archive], { ...watch, environment });
+    } catch (error) {
+      const message = messageOf(error);
+      throw (
+        explainUnknownPackages(message) ??
+        new HarnessError(`image.debian: cannot build the image: ${message}`)
+      );
+    }
     return { ...(await squashArchive(archive, directory, watch.signal)), defaults: NO_DEFAULTS };
   };
   return provide({ kind: 'debian', inputs: [suite, packages, FLAGS], doing, build }, watch);

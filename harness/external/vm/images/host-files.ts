@@ -34,7 +34,7 @@ export function addTree(members: Members, source: string, path: string, options:
 }
 
 /** A repository and a store of runs change although the program stays the same. Only its owner may read a store. */
-function changesByItself(path: string): boolean {
+export function changesByItself(path: string): boolean {
   const isNewStore = basename(path) === 'store' && (lstatSync(path).mode & 0o777) === 0o700;
   return basename(path) === '.git' || isNewStore || existsSync(join(path, 'latest', 'test.json'));
 }

@@ -10,7 +10,7 @@ import type { PlacedRole } from '../../roles.ts';
 import type { Role } from '../../system.ts';
 import { type Hardware, type Window, listFixedFlags } from '../guest/qemu.ts';
 import { takeSnapshot } from '../guest/snapshot.ts';
-import { planLaunch } from '../launch.ts';
+import { listLaunches } from '../launch.ts';
 import { describeQemu } from '../requirements.ts';
 import { type Entry, provide } from './cache.ts';
 import { provideCommandImage } from './command.ts';
@@ -23,8 +23,6 @@ import { INITRAMFS_FILE, KERNEL_FILE, providePackages, provideSystem } from './s
 
 /** The guest takes memory from this machine only as it uses it. */
 const MEMORY_MIB = 4096;
-/** The memory of a guest is fixed before the number of its nodes is known. */
-const USUAL_NODES = 5;
 
 export interface Volume {
   readonly window: number;
@@ -47,7 +45,10 @@ export interface Machine {
   findImage(role: string, stage: Stage): NodeImage;
 }
 
-/** @param base the directory at which relative paths start */
+/**
+ * @param roles with the target's usual number of nodes
+ * @param base the directory at which relative paths start
+ */
 export async function provideMachine(
   roles: readonly PlacedRole<Role>[],
   base: string,
@@ -69,10 +70,7 @@ export async function provideMachine(
   const hardware: Hardware = {
     kernel: join(packages.directory, KERNEL_FILE),
     initramfs: join(system.directory, INITRAMFS_FILE),
-    memoryMiB: roles.reduce(
-      (sum, { spec }) => sum + (spec.memoryMiB ?? 0) * (spec.count ?? USUAL_NODES),
-      MEMORY_MIB,
-    ),
+    memoryMiB: roles.reduce((sum, { spec, nodes }) => sum + (spec.memoryMiB ?? 0) * nodes.length, MEMORY_MIB),
     windows: [...entries.values()].map(({ directory, about }): Window => ({
       file: join(directory, IMAGE_FILE),
       bytes: about.windowBytes,
@@ -118,8 +116,10 @@ async function provideNodeImage(
   let program: Entry<ProgramFacts>;
   let start: Partial<Defaults> = { ...(command !== undefined && { entrypoint: [command], args: [] }) };
   if (image === undefined || (command !== undefined && prefersCommand(spec, command, base))) {
-    const { args = [], env = {} } = planLaunch(roles, role.nodes[0], stage);
-    const words = [...args, ...Object.values(env)];
+    const words = listLaunches(roles, role, stage).flatMap(({ args = [], env = {} }) => [
+      ...args,
+      ...Object.values(env),
+    ]);
     program = await provideCommandImage({ command: command ?? '', base, words, user, field }, watch);
     start = {};
   } else if (typeof image === 'object' && 'debian' in image)

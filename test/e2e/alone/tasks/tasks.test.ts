@@ -22,6 +22,8 @@ const NEEDS = {
 
   'go-server': ['go', 'docker'],
 
+  'repeat-a-go-failure': ['go', 'qemu-system-x86_64'],
+
   'compose-on-github-actions': ['docker'],
 
   testcontainers: ['docker'],
