@@ -30,6 +30,7 @@ const LAYERS = {
   'harness/history/formats': 'entries',
   'harness/external':
     'assertions exchanges http mocks clients strace origins app invariants cluster pods compose simulated',
+  'harness/external/vm': 'guest',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/project': 'files',

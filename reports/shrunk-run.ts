@@ -7,7 +7,7 @@ import { defined } from '../harness/base/json.ts';
 import { countOutcomes, isClient, type History, type Operation } from '../harness/history/operation.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
-import { SIM, isSimulator } from '../harness/cluster/simulators.ts';
+import { SIM, isSimulator } from '../harness/base/simulators.ts';
 
 export interface ToldRun extends RunRecord {
   /** Present if this is a shrunk run: the run in which the failure was found. */

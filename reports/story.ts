@@ -25,7 +25,7 @@ import { explainRecipe } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
-import { isSimulator } from '../harness/cluster/simulators.ts';
+import { isSimulator } from '../harness/base/simulators.ts';
 
 /** A node may log its times in whole milliseconds. */
 const LOG_RESOLUTION_NS = 1e6;

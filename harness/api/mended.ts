@@ -15,7 +15,7 @@ import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { readStoredRun } from '../run/repro/stored-run.ts';
 import { formatCommand, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
-import { isSimulator } from '../cluster/simulators.ts';
+import { isSimulator } from '../base/simulators.ts';
 import { locateFailure } from '../tasks/failure/store.ts';
 import { findSimRuntime } from '../run/testbed.ts';
 

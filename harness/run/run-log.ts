@@ -70,8 +70,8 @@ export class RunLog implements RunObserver {
   }
 
   /**
-   * Runs the action, and returns whether it succeeded. Never rejects: an error that voids the run is kept for `rethrowFatalError`, and
-   * any other error becomes a problem with the title `failureTitle`.
+   * Runs the action, and returns whether it succeeded. Never rejects: an error that voids the run is kept for
+   * `rethrowFatalError`, and any other error becomes a problem with the title `failureTitle`.
    */
   async attempt(failureTitle: string, action: () => Promise<void> | void): Promise<boolean> {
     try {
@@ -89,8 +89,8 @@ export class RunLog implements RunObserver {
   }
 
   /**
-   * Throws the first such error that `attempt` has caught, if any. The target is wrong, or the machine has failed, which
-   * matters more to the user than the failures that follow from it.
+   * Throws the first such error that `attempt` has caught, if any. The target is wrong, or the machine has failed,
+   * which matters more to the user than the failures that follow from it.
    */
   rethrowFatalError(): void {
     if (this.#firstFatalError !== undefined) throw this.#firstFatalError;

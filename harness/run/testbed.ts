@@ -21,7 +21,7 @@ import { assertCheckersExist } from './target/assert-names.ts';
 import { collectCheckers } from './checks/checkers.ts';
 import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
-import { SIM, isSimulator } from '../cluster/simulators.ts';
+import { SIM, isSimulator } from '../base/simulators.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {

@@ -25,7 +25,7 @@ import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../base/json.ts';
 import { version } from '../base/version.ts';
 import { prepareRun } from './setup.ts';
-import { isSimulator } from '../cluster/simulators.ts';
+import { isSimulator } from '../base/simulators.ts';
 
 export interface WriteRunOptions {
   /** The directory in which the run's own directory is created. */

@@ -7,7 +7,7 @@ import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
 import { withBarrier } from '../project/barrier/target.ts';
 import { type Target, findSystem } from '../run/target/target.ts';
-import { VM } from '../cluster/simulators.ts';
+import { VM } from '../base/simulators.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from './reports.ts';

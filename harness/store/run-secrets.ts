@@ -22,7 +22,7 @@ import { listFiles } from './list.ts';
 import type { RunRecord } from './reporter.ts';
 import type { TestPlan } from './results.ts';
 import { isDataWanted } from './stored-disks.ts';
-import { isSimulator } from '../cluster/simulators.ts';
+import { isSimulator } from '../base/simulators.ts';
 
 const CHUNK_BYTES = 2 ** 20;
 const ENTRIES_PER_WRITE = 10_000;

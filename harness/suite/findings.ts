@@ -17,7 +17,7 @@ import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
 import { type Finding, groupByCause, isNamed, isSameFinding } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
-import { isSimulator } from '../cluster/simulators.ts';
+import { isSimulator } from '../base/simulators.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 

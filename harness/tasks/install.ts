@@ -23,7 +23,7 @@ import { fix, diagnoseVm } from './doctor.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
 import { findRegressions } from './repro/suite-entry.ts';
 import { loadSource } from './suite/suite.ts';
-import { VM, isSimulator } from '../cluster/simulators.ts';
+import { VM, isSimulator } from '../base/simulators.ts';
 import { findVmObstacle, listMissingPackages } from '../external/vm/requirements.ts';
 import { providePackages } from '../external/vm/images/system.ts';
 
@@ -63,7 +63,7 @@ const COMPILER: Need = {
 /**
  * Returns the state of each need afterwards. A need is only reported if apt has another version, or would remove a
  * package for it: a container may serve, or the test may belong to another profile.
- * Rejects if packages cannot be installed.
+ * Rejects if it cannot.
  */
 export async function installForSuite(
   { config, docker }: { config: string | undefined; docker: boolean },

@@ -28,7 +28,7 @@ import {
 } from '../words.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
 import { linkTo, showButton } from './viewer/links.ts';
-import { isSimulator, SIM } from '../../harness/cluster/simulators.ts';
+import { isSimulator, SIM } from '../../harness/base/simulators.ts';
 
 const DETAILS_MAX = 20_000;
 
@@ -175,7 +175,8 @@ export function planSection({ plan }: RunRecord): Markup {
 
 function repeatWords(runtime: string): string {
   return isSimulator(runtime)
-    ? `${runtime === SIM ? 'In the simulator' : 'With the same image,'} the same seed gives the same history, byte for byte.`
+    ? `${runtime === SIM ? 'In the simulator' : 'With the same image,'} the same seed gives the same history, ` +
+        'byte for byte.'
     : 'The same seed gives the same operations, and the same faults at the same times. ' +
         'But nodes and network behave differently each time, so it may take several runs to see the error again.';
 }

@@ -12,7 +12,7 @@ export async function requireVm(test: Mocha.Context): Promise<void> {
   requirePrograms(test, 'gcc');
 }
 
-/** Copies test/fixtures/vm into the directory, and builds its server. Without `syncs`, it loses writes with its power. */
+/** Copies test/fixtures/vm into the directory, and builds its server. Without `syncs`, a power loss drops writes. */
 export function buildRegister(directory: string, { syncs }: { syncs: boolean }): void {
   cpSync(join(ROOT, 'test/fixtures/vm'), directory, { recursive: true });
   writeFileSync(join(directory, 'package.json'), '{ "type": "module" }\n');

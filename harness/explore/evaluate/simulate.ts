@@ -39,7 +39,7 @@ import { planCluster, prepareRun, startFollower } from '../../run/setup.ts';
 import { StepBudget } from './step-budget.ts';
 
 export interface SimulatedRun extends DriveOutcome {
-  /** The scenario that repeats the run. If the run has ended early, its `eventLimit` or `stepsMax` ends it there too. */
+  /** The scenario that repeats the run. If the run ended early, `eventLimit` or `stepsMax` ends it there too. */
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
@@ -70,7 +70,7 @@ export interface SimulateOptions {
   readonly signal?: AbortSignal | undefined;
   /** Aborts when the real time for the run is over. The history then ends with an entry that marks the cut. */
   readonly timeUp?: AbortSignal | undefined;
-  /** The real time, by `performance.now()`, by which a run in steps tries to have closed. It takes fewer steps for that. */
+  /** The real time, by `performance.now()`, by which a run in steps tries to close, with fewer steps if need be. */
   readonly endMs?: number | undefined;
   /** Is called with the run's virtual clock, before the cluster starts. */
   readonly onStart?: ((time: Time) => void) | undefined;

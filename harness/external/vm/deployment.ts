@@ -27,7 +27,7 @@ import { findAddresses, findSlot, planLaunch, requireRole } from './launch.ts';
 import { GuestNetwork } from './network.ts';
 import { GuestNode, type Installation } from './node.ts';
 import { GuestSocket } from './sockets.ts';
-import { VM } from '../../cluster/simulators.ts';
+import { VM } from '../../base/simulators.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { runOnHost } from '../../simulator/guard/host.ts';
 
@@ -152,7 +152,8 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const found = ['tcp', 'tcp6'].flatMap((table) => this.#running.network.listPorts(node, table));
     if (found.length === 0 || (await this.isListening(node))) return undefined;
     const port = this.#findFirstPort(node);
-    return `it listens on port ${found.join(', ')}, and not on ${port}: pass it \`listen\`, or give the number in \`ports\``;
+    const remedy = 'pass it `listen`, or give the number in `ports`';
+    return `it listens on port ${found.join(', ')}, and not on ${port}: ${remedy}`;
   }
 
   ending(node: NodeId): Promise<string> {

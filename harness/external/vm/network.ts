@@ -2,8 +2,8 @@
  * The links between the nodes, and the probes of links and ports.
  *
  * A fault gives a link a netem qdisc at the receiver's port of the bridge (guest/layout.ts). So it meets all IP packets
- * of the sender, of any protocol, and the sender's kernel does not notice. A cut loses all packets. A ping is a datagram
- * between the two namespaces, which takes the same way.
+ * of the sender, of any protocol, and the sender's kernel does not notice. A cut loses all packets. A ping is a
+ * datagram between the two namespaces, which takes the same way.
  */
 import { getSystemErrorName } from 'node:util';
 import { z } from 'zod';

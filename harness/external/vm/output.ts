@@ -1,4 +1,4 @@
-/** Puts into a node's log what one start of its program prints, and what the program writes with an SDK of Antithesis. */
+/** Puts into a node's log what one start of its program prints, and what it writes with an SDK of Antithesis. */
 import type { OutputLog } from '../output-log.ts';
 import type { GuestFiles } from './guest/files.ts';
 import type { Guest, Watch } from './guest/guest.ts';

@@ -16,7 +16,7 @@ import type { Roles, Service, Role } from '../system.ts';
 import { GuestDeployment } from './deployment.ts';
 import { type Machine, provideMachine } from './images/machine.ts';
 import { probeMachine } from './requirements.ts';
-import { VM } from '../../cluster/simulators.ts';
+import { VM } from '../../base/simulators.ts';
 import { version } from '../../base/version.ts';
 import { tryReadFile } from '../../base/attempt.ts';
 import { readModules } from '../../base/loading/sources.ts';
@@ -60,7 +60,9 @@ export async function createVmRuntime(system: Service | Roles, target: TargetSou
     simulates: true,
     isOpaque: true,
     probe: probeMachine,
-    prepare: async (watch) => void (await prepare(watch)),
+    async prepare(watch) {
+      await prepare(watch);
+    },
     identify: async (watch) => ({
       ...(await prepare(watch)).setup,
       target: (targetHash ??= hashTarget(target, roles)),

@@ -1,6 +1,7 @@
 /**
- * The clients' connections. To Node's sockets and the HTTP helpers, each is an end of the simulator's TCP. It stands for
- * a real socket on the guest's bridge, so the guest's kernel decides what a client sees when a node is paused or dies.
+ * The clients' connections. To Node's sockets and the HTTP helpers, each is an end of the simulator's TCP. It stands
+ * for a real socket on the guest's bridge, so the guest's kernel decides what a client sees when a node is paused or
+ * dies.
  */
 import { HARNESS } from '../../simulator/application/addresses.ts';
 import type { SimHost } from '../../simulator/application/host.ts';
@@ -127,7 +128,10 @@ export class GuestSocket implements SocketEnd {
     if (this.#unsent.length > 0) {
       const bytes = this.#unsent.subarray(0, ROOM_BYTES);
       const count = this.#guest.tryCall('sendto', this.#file, bytes, bytes.length, SOCKET.noSignal);
-      if (count < 0 && count !== -ERRNO.EAGAIN) return this.#breakLater(count);
+      if (count < 0 && count !== -ERRNO.EAGAIN) {
+        this.#breakLater(count);
+        return;
+      }
       this.#unsent = this.#unsent.subarray(Math.max(0, count));
       if (!this.isFull) this.drained?.();
     }

@@ -10,7 +10,7 @@ import { summarize } from './summary.ts';
 import { findKind } from '../kind.ts';
 import { judgeRun } from './verdicts.ts';
 import type { Evidence } from './recorded-run.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** The facts about a run that its results only pass on. */
 type RunDetails = Pick<RunResults, 'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>;

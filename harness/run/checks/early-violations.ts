@@ -18,7 +18,7 @@ import { listFamilyNames } from '../script/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import type { RecordedRun } from './recorded-run.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;

@@ -25,7 +25,7 @@ import { noteOperation } from '../../base/secrets/operations.ts';
 import { RUN_FILES, makeDirectory } from '../../store/directory.ts';
 import { writeMochaFile } from './mocha-file.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** Raise this when an older release could not read the file. */
 const FORMAT_VERSION = 1;

@@ -21,7 +21,7 @@ import { familyInLabel } from '../../store/fault-record.ts';
 import { listAddedFaults } from './added-faults.ts';
 import { type Repro, readRepro, formatCommand, formatRepro } from './repro.ts';
 import { toScenario } from './stored-plan.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
 const HISTORY_ENTRIES_MAX = 10_000;

@@ -8,7 +8,7 @@ import type { History } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
 import { toRealReplay } from './recorded-scenario.ts';
 import { type Scenario, isScenarioField, parseScenario } from './scenario.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** Converts a scenario to a test plan, which reports and runtimes read. `identity` has what a scenario lacks. */
 export function toTestPlan(

@@ -22,7 +22,7 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
 import { ENGINE } from '../../store/migrations.ts';
 import { type Failure, type RunResults, type TestPlan, findDecidingCheck } from '../../store/results.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** What a repetition needs of an earlier run. Only a `repro.json` has `shrunk`, `fails`, `certain` and `kept`. */
 export interface StoredRun extends Omit<Repro, 'failure'> {

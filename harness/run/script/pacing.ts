@@ -26,7 +26,7 @@ export interface Pacing {
   readonly limitFailovers: LogRange;
   /** The time between two polls of the nodes, for their roles or their fail points. */
   readonly pollMs: number;
-  /** How often sparse clients poll in the time of one failover. More polls notice a new leader sooner, but cost more. */
+  /** How often sparse clients poll during one failover. More polls notice a new leader sooner, but cost more. */
   readonly pollsPerFailover: number;
   /** The number of entries of the history between two routine surveys of the nodes' roles. */
   readonly entriesPerSurvey: number;

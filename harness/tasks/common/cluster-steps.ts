@@ -34,7 +34,7 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
     observer.phase(`removed leftovers of an earlier run that was killed: ${line}`);
 }
 
-/** Returns the testbed's simulator. It is prepared here, because a pool's process shows no progress and has a deadline. */
+/** Prepares the testbed's simulator here, because a pool's process shows no progress and has a deadline. */
 export async function prepareSimulator(
   testbed: Testbed,
   variant: string | undefined,

@@ -21,7 +21,7 @@ import {
 import { describeFailureRate, describeRecipe, explainRecipe } from '../../../reports/recipe.ts';
 import { isLarge } from '../../../reports/shrunk-run.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { SIM, isSimulator } from '../../cluster/simulators.ts';
+import { SIM, isSimulator } from '../../base/simulators.ts';
 
 const STILL_LARGE =
   'Shrinking found nothing smaller. The failure may need this much, or a run with another seed may shrink further.';

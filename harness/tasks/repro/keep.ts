@@ -35,7 +35,7 @@ import { shrinkRepeated } from './shrink-stored.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { listRegressionRequirements } from './regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 export interface KeepOptions {
   readonly name?: string;

@@ -80,7 +80,8 @@ function toFailingRun(stored: StoredRun, scenario: Scenario): StoredRun {
 }
 
 function describeChanges(changes: readonly string[]): string {
-  return `the ${formatList(changes.map((name) => (name === 'qemu' ? 'QEMU' : name)))} ${changes.length === 1 ? 'has' : 'have'} changed`;
+  const names = formatList(changes.map((name) => (name === 'qemu' ? 'QEMU' : name)));
+  return `the ${names} ${changes.length === 1 ? 'has' : 'have'} changed`;
 }
 
 /** Says what the search has found after a change of the setup. */

@@ -26,7 +26,7 @@ import { searchOutdated } from './outdated.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from '../failure/messages.ts';
 import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from '../failure/shrink.ts';
 import { type FailureContext, type FoundFailure, updateReports } from '../failure/store.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 import { findSimRuntime } from '../../run/testbed.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };

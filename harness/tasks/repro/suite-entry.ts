@@ -15,7 +15,7 @@ import { parseName } from '../../history/findings/key.ts';
 import { formatCommand, writeReproAs } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** The JSON files in and below a directory, relative to it. Of a run's directory, only its repro counts. */
 export function findRegressions(directory: string, seen = new Set<string>()): string[] {

@@ -39,7 +39,7 @@ import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../repro/suite-entry.ts';
-import { isSimulator, SIM } from '../../cluster/simulators.ts';
+import { isSimulator, SIM } from '../../base/simulators.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */
 const TRIED_MAX = { sim: 6, real: 2 };

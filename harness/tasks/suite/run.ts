@@ -28,7 +28,7 @@ import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../repro/suite-entry.ts';
-import { isSimulator } from '../../cluster/simulators.ts';
+import { isSimulator } from '../../base/simulators.ts';
 
 /** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
 const LEFT_RUNS_MAX = 500;

@@ -77,7 +77,7 @@ describe('--runtime vm', () => {
     assert.notEqual(numbers[0], numbers[1]);
   });
 
-  it('should replay exactly from an image and a snapshot that were built anew, in another directory @full', async () => {
+  it('should replay exactly from an image and a snapshot that were built anew elsewhere @full', async () => {
     const failed = await loseWrite();
     const other = temporaryDirectory();
     try {
@@ -93,7 +93,7 @@ describe('--runtime vm', () => {
     }
   });
 
-  it('should search, keep and gate a failure, and say that its replay is no longer exact after the fix @full', async () => {
+  it('should search, keep and gate a failure, and say after the fix that no replay is exact @full', async () => {
     const search = ['explore', './register.ts', '--runtime', 'vm', '--nemesis', 'power', '--seeds', '8'];
     await cli(EXIT.invalid, ...search, '--shrink-budget', '20s');
     const repro = join(latest(), 'repro.json');

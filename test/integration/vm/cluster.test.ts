@@ -1,4 +1,4 @@
-/** The cluster of a real guest: what its nodes see, where their programs come from, and what each fault does to them. */
+/** The cluster of a real guest: what its nodes see, where their programs come from, and what each fault does. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -28,7 +28,6 @@ type Pipe = readonly [read: number, write: number];
 
 let loaded: ReturnType<typeof loadLibc> | undefined;
 
-// oxlint-disable-next-line typescript/explicit-function-return-type -- The signatures below are the type.
 function loadLibc() {
   const ffi = withoutWarnings(() => process.getBuiltinModule('node:ffi'));
   const { functions } = ffi.dlopen('libc.so.6', {

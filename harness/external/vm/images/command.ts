@@ -92,8 +92,9 @@ class CommandFiles {
       addTree(this.members, path, this.#place(path), { keepsTimes: true });
     const head = Buffer.alloc(HEAD_BYTES);
     withFile(real, 'r', (descriptor) => readSync(descriptor, head));
-    const [interpreter, ...rest] = /^#!(.*)/.exec(head.toString())?.[1].trim().split(/\s+/) ?? [];
-    if (interpreter === undefined) return;
+    const shebang = /^#!(.*)/.exec(head.toString());
+    if (shebang === null) return;
+    const [interpreter, ...rest] = shebang[1].trim().split(/\s+/);
     this.#addSources(real, this.#place(real));
     this.#keepAbsolute(interpreter);
     this.#addProgram(interpreter);
@@ -143,12 +144,13 @@ class CommandFiles {
     }
   }
 
-  /** Returns the value for LD_LIBRARY_PATH. It takes the place of this machine's list of libraries, which often changes. */
+  /** Returns LD_LIBRARY_PATH. It takes the place of this machine's list of libraries, which often changes. */
   #addLibraries(program: string): string {
     const { missing } = listLibraries([realpathSync(program)]);
     if (missing.length > 0)
       throw new UsageError(
-        `${this.#program.field}.command: ${program} needs ${missing.join(', ')}, which this machine lacks; install that`,
+        `${this.#program.field}.command: ${program} needs ${missing.join(', ')}, ` +
+          'which this machine lacks; install that',
       );
     const sources = [...this.members.values()].flatMap((member) =>
       member.type === 'file' ? member.source : [],

@@ -1,4 +1,4 @@
-/** A *machine* is all that the guests of one target start from: the images of its roles, a kernel, QEMU and a snapshot. */
+/** A *machine* is what the guests of one target start from: its roles' images, a kernel, QEMU and a snapshot. */
 import { existsSync, statSync } from 'node:fs';
 import { isAbsolute, join, posix, resolve } from 'node:path';
 import { getOrInsert } from '../../../base/collections.ts';

@@ -53,7 +53,6 @@ const start: Benchmark = {
   async run() {
     const runtime = await prepare(SERVERS.etcd.locate());
     const times: number[] = [];
-    // oxlint-disable-next-line typescript/unbound-method -- It is put back.
     const { restart } = GuestDeployment.prototype;
     while (times.length < START.runs) {
       const plan = { runId: '', nodes: ['n1', 'n2', 'n3'], options: {}, seed: '1', directory: '' };
