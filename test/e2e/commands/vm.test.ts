@@ -28,6 +28,8 @@ const TEST = [
   '1s',
   '--rate',
   '40',
+  '--seed',
+  '1',
 ];
 
 describe('--runtime vm', () => {
@@ -40,7 +42,7 @@ describe('--runtime vm', () => {
   const latest = (): string => realpathSync(join(project.path, 'store/latest'));
   const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
   const loseWrite = async (): Promise<string> => {
-    await cli(EXIT.invalid, ...TEST, '--nemesis', 'power', '--seed', '1', '--no-shrink');
+    await cli(EXIT.invalid, ...TEST, '--nemesis', 'power', '--no-shrink');
     return latest();
   };
 
@@ -83,7 +85,7 @@ describe('--runtime vm', () => {
     try {
       buildRegister(other.path, { syncs: false });
       const env = { XDG_CACHE_HOME: join(other.path, 'cache') };
-      await splitbrain([...TEST, '--nemesis', 'power', '--seed', '1', '--no-shrink'], {
+      await splitbrain([...TEST, '--nemesis', 'power', '--no-shrink'], {
         cwd: other.path,
         env,
       });
@@ -154,8 +156,8 @@ describe('--runtime vm', () => {
       regressions: 'kept',
     };
     writeFileSync(join(project.path, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
-    await cli(EXIT.valid, 'suite');
     mkdirSync(join(project.path, 'kept'));
+    await cli(EXIT.valid, 'suite');
     const regression = { ...repro, kept, scenario: { ...scenario, target: '../register.ts' } };
     writeFileSync(join(project.path, 'kept/edited.json'), JSON.stringify(regression));
     assert.match((await cli(EXIT.harness, 'suite')).output, /should have repeated the stored run exactly/);
@@ -165,7 +167,7 @@ describe('--runtime vm', () => {
     it(`should hold a client on ${client} in step, and record its requests @full`, async () => {
       const recordings = [];
       for (let run = 0; run < 2; run++) {
-        await cli(EXIT.valid, ...TEST, '--nemesis', 'kill', '--seed', '1', '--param', `client=${client}`);
+        await cli(EXIT.valid, ...TEST, '--nemesis', 'kill', '--param', `client=${client}`);
         recordings.push(readRecording(latest()));
       }
       assert.deepEqual(recordings[1], recordings[0]);

@@ -11,14 +11,11 @@ import { NO_DEFAULTS, type ProgramFacts } from './program.ts';
 import { runTool, squashArchive } from './squash.ts';
 import { SUITE } from './system.ts';
 
-/** They differ from one build to the next, or come from this machine. */
-const UNREPEATABLE = [
-  'etc/hostname',
-  'etc/resolv.conf',
-  'etc/ssl/certs/java/cacerts',
-  'tmp/*',
-  'var/log/*.log',
-];
+/**
+ * They differ from one build to the next, or come from this machine. /tmp must stay: it has apt's settings, without
+ * which mmdebstrap would clean this machine's lists of packages.
+ */
+const UNREPEATABLE = ['etc/hostname', 'etc/resolv.conf', 'etc/ssl/certs/java/cacerts', 'var/log/*.log'];
 const FLAGS = [
   '--variant=minbase',
   '--dpkgopt=force-unsafe-io',
