@@ -48,6 +48,12 @@ function describeShrinking(benchmark: string): string[] {
   ];
 }
 
+const VM_SERVERS = [
+  ['a store on hashicorp/raft', 'go-store'],
+  ['etcd', 'etcd'],
+  ['ZooKeeper', 'zookeeper'],
+];
+
 export const SPEED_TABLES: Tables = {
   'speed-versions': () => describeVersions(BENCH_RESULTS.read()),
   simulator: defineTable(
@@ -73,6 +79,24 @@ export const SPEED_TABLES: Tables = {
     ['the time until that search reports its first finding', 'races-better-auth', /first finding/],
     ['one trial on a table of ten rows', 'races-large-table', /small table/],
     ['one trial on a table of a million rows', 'races-large-table', /million rows/],
+  ),
+  'vm-times': defineTable(
+    'what',
+    { time },
+    ['a guest for three nodes, until the first program starts', 'vm-start', /guest/],
+    ...VM_SERVERS.map(([label, name]): Row => [
+      `a test of five seconds: ${label}`,
+      'vm-repeats',
+      new RegExp(`^${name}$`),
+    ]),
+  ),
+  'vm-leaders': defineTable(
+    'search',
+    { 'changes of leader in a minute': ({ ms, operations }) => round((operations * 60_000) / ms) },
+    ...VM_SERVERS.slice(0, 2).flatMap(([label, name]): Row[] => [
+      [`${label}, in containers`, 'vm-leaders', new RegExp(`^${name}: docker`)],
+      [`${label}, in a guest`, 'vm-leaders', new RegExp(`^${name}: vm`)],
+    ]),
   ),
   faults: defineTable(
     'fault',
