@@ -15,6 +15,7 @@ const PACKAGES = {
   [QEMU]: 'qemu-system-x86',
   mksquashfs: 'squashfs-tools',
   sqfstar: 'squashfs-tools',
+  fakeroot: 'fakeroot',
   mmdebstrap: 'mmdebstrap',
   newuidmap: 'uidmap',
   setpriv: 'util-linux',

@@ -1,7 +1,6 @@
 /** The image of `image.debian`, which mmdebstrap installs without Docker. */
 import { join } from 'node:path';
 import { HarnessError, messageOf } from '../../../base/errors.ts';
-import { findOnPath } from '../../../platform/executable.ts';
 import type { BuildWatch } from '../../../platform/image/build.ts';
 import { osRelease } from '../../../platform/image/recipes.ts';
 import { EPOCH_MS } from '../../../simulator/world.ts';
@@ -16,6 +15,9 @@ import { SUITE } from './system.ts';
  * which mmdebstrap would clean this machine's lists of packages.
  */
 const UNREPEATABLE = ['etc/hostname', 'etc/resolv.conf', 'etc/ssl/certs/java/cacerts', 'var/log/*.log'];
+/** The packages' scripts write some variables into their files, so they get only those that a download needs. */
+const INHERITED = /^(?:PATH|TMPDIR|\w+_proxy)$/i;
+const ENVIRONMENT = { HOME: '/root', SOURCE_DATE_EPOCH: String(EPOCH_MS / 1000) };
 const FLAGS = [
   '--variant=minbase',
   '--dpkgopt=force-unsafe-io',
@@ -34,17 +36,14 @@ export function provideDebianImage(
   const doing = `building the image with ${packages.join(' ') || 'Debian'} (once, a minute or more)`;
   const build = async (directory: string): Promise<ProgramFacts> => {
     const isRoot = process.getuid?.() === 0;
-    if (!isRoot && findOnPath('newuidmap') === undefined)
-      throw new HarnessError(
-        'image.debian: without root, that needs newuidmap; run `splitbrain doctor --install --vm`',
-      );
     const archive = join(directory, 'image.tar');
     const flags = [
       ...FLAGS,
       `--mode=${isRoot ? 'root' : 'unshare'}`,
       ...packages.map((name) => `--include=${name}`),
     ];
-    const environment = { SOURCE_DATE_EPOCH: String(EPOCH_MS / 1000) };
+    const others = Object.keys(process.env).filter((name) => !INHERITED.test(name));
+    const environment = { ...Object.fromEntries(others.map((name) => [name, undefined])), ...ENVIRONMENT };
     try {
       // The installation would notice a misspelt package only after a minute.
       await runTool(['mmdebstrap', '--simulate', ...flags, suite, archive], { ...watch, environment });
@@ -58,5 +57,5 @@ export function provideDebianImage(
     }
     return { ...(await squashArchive(archive, directory, watch.signal)), defaults: NO_DEFAULTS };
   };
-  return provide({ kind: 'debian', inputs: [suite, packages, FLAGS], doing, build }, watch);
+  return provide({ kind: 'debian', inputs: [suite, packages, FLAGS, ENVIRONMENT], doing, build }, watch);
 }

@@ -109,8 +109,9 @@ export async function squashArchive(
   directory: string,
   signal: AbortSignal,
 ): Promise<ImageFacts> {
-  const root = ['-root-mode', '755', '-root-uid', '0', '-root-gid', '0'];
-  const command = ['sqfstar', ...OPTIONS, ...root, '-all-time', '0', join(directory, IMAGE_FILE)];
+  const flags = [...OPTIONS, '-root-mode', '755', '-all-time', '0'];
+  // sqfstar 4.5 ignores -root-uid, and gives the root directory to the user who runs it.
+  const command = ['fakeroot', 'sqfstar', ...flags, join(directory, IMAGE_FILE)];
   await runTool(['sh', '-c', 'exec "$@" < "$0"', archive, ...command], {
     signal,
     environment: { SOURCE_DATE_EPOCH: undefined },
