@@ -41,7 +41,7 @@ that type rarely. If no claim covers a fault type, the search skips that type, u
 Each failure gets a run directory, as in "splitbrain test". The search shrinks the failure, and saves the smallest
 failing run as repro.json, which "splitbrain replay" repeats. It also writes a mocha test that fails until the bug is
 fixed. Shrinking takes at most a minute for each failure. The total time for shrinking all failures is as long as
---budget, but at least 10s. Without --budget, that total is 60s.
+--budget, but at least 10s. Without --budget, that total is the default budget.
 
 With --keep-going, the search ends with a list of findings. Two failures are separate findings if they fail different
 checks, occur at different places in the code, or need different kinds of fault. To learn which faults a failure needs,
@@ -82,7 +82,7 @@ export function exploreCommand(): Command {
     .option('--runs <number>', 'number of runs, with seeds from 1 (default: as many as fit into --budget)')
     .option(
       '--budget <duration>',
-      'time limit for the search (default: 60s, 5m on real clusters, no limit with --runs or --seeds)',
+      'time limit for the search (default: 60s, 5m on real clusters and vm, no limit with --runs or --seeds)',
     )
     .option('--keep-going', 'continue searching after a failure, and list all distinct findings')
     .option(

@@ -73,7 +73,9 @@ export async function prepareExploration(
   const seeds = parseSeeds(flags.seeds, search.strategy.cycleLength);
   const { first: firstSeed, count: runs } = splitSeeds(seeds, shard);
   const drawRun = (run: number): Scenario => search.strategy.draw(String(seeds.first + run));
-  const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
+  // Emulated nodes can take more than a minute to start.
+  const isSlow = isReal || subject.runtime.isOpaque === true;
+  const budgetMs = duration('--budget', flags.budget ?? (isSlow ? REAL_SEARCH.budget : BUDGET));
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
   prepareOutDirectory(flags.out);
   return {

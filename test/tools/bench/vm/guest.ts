@@ -23,8 +23,6 @@ const SERVERS = {
 };
 const START = { runs: 5, goalMs: 4000 };
 const REPEATS = Number(process.env.SPLITBRAIN_RUNS ?? 20);
-/** A default search in a guest takes a minute, and one in containers five. */
-const GUEST_SEARCHES = Number(process.env.SPLITBRAIN_RUNS ?? 5);
 const MINUTE_MS = 60_000;
 /** Taken before the simulator replaces it. */
 const readRealMs = performance.now.bind(performance);
@@ -117,26 +115,14 @@ const repeats: Benchmark = {
   },
 };
 
-async function search(
-  name: string,
-  target: string,
-  runtime: string,
-  times: number,
-  out: string,
-): Promise<Measurement> {
-  const searches = [];
-  while (searches.length < times)
-    searches.push(await run('explore', target, '--runtime', runtime, '--out', out));
-  const operations = sum(searches.map(({ leaderChanges }) => leaderChanges));
-  const ms = sum(searches.map(({ tookMs }) => tookMs));
-  const passed = searches.filter(({ valid }) => valid === true).length;
+async function search(name: string, target: string, runtime: string, out: string): Promise<Measurement> {
+  const { leaderChanges, tookMs, valid } = await run('explore', target, '--runtime', runtime, '--out', out);
   return {
     name: `${name}: ${runtime}`,
-    operations,
-    ms,
-    outcome: `${((operations * MINUTE_MS) / ms).toFixed(1)} a minute, ${passed} of ${times} searches passed`,
-    values: { searches: times, passed },
-    ...(searches.some(({ valid }) => valid === false) && { wrong: 'a correct server has failed' }),
+    operations: leaderChanges,
+    ms: tookMs,
+    outcome: `${((leaderChanges * MINUTE_MS) / tookMs).toFixed(1)} a minute`,
+    ...(valid !== true && { wrong: `the verdict of a correct server is ${valid}` }),
   };
 }
 
@@ -147,9 +133,9 @@ const leaders: Benchmark = {
       using scratch = createScratch();
       const target = locate(scratch.path);
       await prepare(target);
-      const inContainers = await search(name, target, 'docker', 1, scratch.path);
+      const inContainers = await search(name, target, 'docker', scratch.path);
       yield inContainers;
-      const inGuest = await search(name, target, 'vm', GUEST_SEARCHES, scratch.path);
+      const inGuest = await search(name, target, 'vm', scratch.path);
       yield {
         ...inGuest,
         goalMs: (inGuest.operations * inContainers.ms) / inContainers.operations / ratioGoal,
