@@ -372,7 +372,7 @@ function nextLines(report: ExplorationReport, room: number): string[] {
 /** Simulated time, and how many times faster than real time it passed. */
 function speedWords({ simulatedMs, elapsedMs }: ExplorationState): string {
   const times = Math.round(simulatedMs / Math.max(1, elapsedMs));
-  if (times < 1) return `${formatDuration(simulatedMs)} simulated`;
+  if (times < 2) return `${formatDuration(simulatedMs)} simulated`;
   return `${formatDuration(simulatedMs)} simulated (${formatCount(times)} times real time)`;
 }
 

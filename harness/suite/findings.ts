@@ -17,7 +17,7 @@ import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
 import { type Finding, groupByCause, isNamed, isSameFinding } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
-import { isSimulator } from '../base/simulators.ts';
+import { isSimulator, SIM } from '../base/simulators.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
@@ -293,7 +293,7 @@ function exampleOf(
     seed,
     directory: place,
     report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
-    ...(hasRepro && { repro: path(RUN_FILES.repro) }),
+    ...(hasRepro && entry.runtime === SIM && { repro: path(RUN_FILES.repro) }),
     shrunk: kept?.shrunk,
     command:
       hasRepro || finding !== '' || command === undefined

@@ -22,7 +22,7 @@ const EXCHANGE_LINES = 2;
 
 export function summarizeFailure(
   { scenario, failure, directory, record, file, shrunk, unrepeatable }: StoredFailure & FollowedUp,
-  { simulates, name }: Runtime,
+  { name, simulates, isOpaque }: Runtime,
 ): FailureSummary {
   const story = record?.results.valid === false ? buildStory(record) : undefined;
   const repro = { scenario, runtime: name };
@@ -46,7 +46,7 @@ export function summarizeFailure(
       place: story?.problem.place,
       certain: describeDecidingEvent(story).at(0),
       report: record && fromHere(join(directory, 'report.html')),
-      repro: simulates ? fromHere(file) : undefined,
+      repro: simulates === true && isOpaque !== true ? fromHere(file) : undefined,
       unrepeatable,
       shrunk: shrunk && summarizeShrinking(shrunk),
       further: shrunk?.finished === false ? formatCommand('shrink', file, repro) : undefined,

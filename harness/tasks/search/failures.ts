@@ -107,10 +107,8 @@ export async function storeUnknownRun(
       context,
     );
     if (record === undefined) return { kept: fromHere(directory) };
-    return {
-      kept: findReport(directory),
-      goOn: `npx splitbrain replay ${quoted(fromHere(directory))} --trace`,
-    };
+    const goOn = `npx splitbrain replay ${quoted(fromHere(directory))} --trace`;
+    return { kept: findReport(directory), ...(context.runtime.isOpaque !== true && { goOn }) };
   } catch (error) {
     watch.observer.phase(`the failing run could not be saved: ${messageOf(error)}`);
     return {};

@@ -97,7 +97,7 @@ describe('--runtime vm', () => {
 
   it('should search, keep and gate a failure, and say after the fix that no replay is exact @full', async () => {
     const search = ['explore', './register.ts', '--runtime', 'vm', '--nemesis', 'power', '--seeds', '8'];
-    await cli(EXIT.invalid, ...search, '--shrink-budget', '20s');
+    assert.doesNotMatch((await cli(EXIT.invalid, ...search, '--shrink-budget', '20s')).output, /--debug/);
     const repro = join(latest(), 'repro.json');
     assert.match(
       (await cli(EXIT.invalid, 'replay', repro, '--runs', '3')).output,
@@ -109,7 +109,9 @@ describe('--runtime vm', () => {
     ];
     writeFileSync(join(project.path, 'splitbrain.config.ts'), `export default ${JSON.stringify({ tests })};`);
     const [regression] = globSync('regressions/*.json', { cwd: project.path });
-    assert.match((await cli(EXIT.invalid, 'suite')).output, /regression/i);
+    const gate = await cli(EXIT.invalid, 'suite');
+    assert.match(gate.output, /regression/i);
+    assert.doesNotMatch(gate.output, /--debug/);
 
     buildRegister(project.path, { syncs: true });
     const { output } = await cli(EXIT.valid, 'replay', regression);
