@@ -89,7 +89,7 @@ describe('a guest', () => {
     await cluster.enter(() => cluster.power.cut('n1').then(() => cluster.restart('n1')));
     assert.equal(await ask('/file', '/data/b.txt'), 'a single file');
     await cluster.collect({ disks: true });
-    assert.equal(Number(readFileSync(join(project.path, 'nodes/n1/data/key'), 'utf8')), 5);
+    assert.equal(readFileSync(join(project.path, 'nodes/n1/data/key'), 'utf8').trim(), '"5"');
     assert.throws(() => readFileSync(join(project.path, 'nodes/n1/data/secret')), /ENOENT/);
   });
 
