@@ -130,7 +130,8 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
   const isInexact = changes !== undefined && changes.length > 0;
   const needsSearch = isOutdated === true || (isInexact && failure !== undefined);
   const found = needsSearch ? await searchOutdated(request.stored, request, changes) : undefined;
-  const stored = found?.failing ?? request.stored;
+  const passing = isInexact ? found?.passing : undefined;
+  const stored = found?.failing ?? { ...request.stored, ...(passing && { scenario: passing }) };
   if (options.verifyDeterminism === true) {
     await verifyDeterminism(stored.scenario, testbed, watch);
     if (watch.signal.aborted) return EXIT.unknown;

@@ -30,6 +30,8 @@ export interface SearchResult {
   readonly failing?: StoredRun;
   /** Whether that run has the stored failure. */
   readonly isOwn?: boolean;
+  /** The first run that has passed. A small run often tests too little for that, once its timing has changed. */
+  readonly passing?: Scenario | undefined;
 }
 
 /** @param changes what has changed of the run's setup (run/repro/exactness.ts), if that is why it is outdated */
@@ -46,8 +48,13 @@ export async function searchOutdated(
   const isOutdated = changes.length === 0;
   const phase = `${isOutdated ? 'the repro predates the engine' : describeChanges(changes)}, so trying similar runs`;
   let runs = 0;
+  let passing: Scenario | undefined;
   const search = async (evaluator: Evaluator): Promise<NotFixed | undefined> => {
-    const evaluate: Evaluator['evaluate'] = (scenario) => evaluator.evaluate(scenario).finally(() => runs++);
+    const evaluate: Evaluator['evaluate'] = async (scenario) => {
+      const outcome = await evaluator.evaluate(scenario).finally(() => runs++);
+      if (outcome.valid === true) passing ??= scenario;
+      return outcome;
+    };
     if (isSimulated && regression !== stored) {
       const outcome = await evaluate(stored.scenario);
       if (isOwnFailure(stored, outcome)) return { why: '', run: { scenario: stored.scenario, outcome } };
@@ -64,7 +71,7 @@ export async function searchOutdated(
     () => withEvaluator(evaluator, undefined, search),
     () => `${phase}: ${plural(runs, 'run')}`,
   );
-  if (notFixed?.run?.outcome.failure === undefined) return { runs, notFixed };
+  if (notFixed?.run?.outcome.failure === undefined) return { runs, notFixed, passing };
   const { scenario, outcome } = notFixed.run;
   return { runs, notFixed, failing: toFailingRun(stored, scenario), isOwn: isOwnFailure(stored, outcome) };
 }

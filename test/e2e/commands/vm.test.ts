@@ -97,13 +97,14 @@ describe('--runtime vm', () => {
 
   it('should search, keep and gate a failure, and say after the fix that no replay is exact @full', async () => {
     const search = ['explore', './register.ts', '--runtime', 'vm', '--nemesis', 'power', '--seeds', '8'];
-    assert.doesNotMatch((await cli(EXIT.invalid, ...search, '--shrink-budget', '20s')).output, /--debug/);
+    // Shrinking must finish, or the repro would depend on the speed of this machine.
+    assert.doesNotMatch((await cli(EXIT.invalid, ...search, '--shrink-budget', '10m')).output, /--debug/);
     const repro = join(latest(), 'repro.json');
     assert.match(
       (await cli(EXIT.invalid, 'replay', repro, '--runs', '3')).output,
       /3 of 3 runs failed, all with the same/,
     );
-    await cli(EXIT.valid, 'keep', repro, '--budget', '5s');
+    await cli(EXIT.valid, 'keep', repro);
     const tests = [
       { target: './register.ts', runtime: 'vm', nemesis: 'power', timeLimit: '3s', interval: '1s' },
     ];
