@@ -87,7 +87,7 @@ export async function installForSuite(
   return removeDuplicates(findings);
 }
 
-/** Installs QEMU and the tools for images, and downloads the guest's kernel. Rejects if packages cannot be installed. */
+/** Installs QEMU and the tools for images, and downloads the guest's kernel. Rejects if apt fails. */
 export async function installForVm(progress: (line: string) => void): Promise<Finding> {
   if (findVmObstacle() === undefined) await installPackages(listMissingPackages(), progress);
   const finding = await diagnoseVm();

@@ -7,7 +7,6 @@ import { hash } from 'node:crypto';
 import { mkdtempDisposableSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sum } from '../../../../harness/base/collections.ts';
 import { GuestDeployment } from '../../../../harness/external/vm/deployment.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { readRecording } from '../../../support/vm.ts';
