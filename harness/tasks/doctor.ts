@@ -41,7 +41,7 @@ export async function diagnose(): Promise<Finding[]> {
     barrier,
     simulator,
     diagnoseSimulatedServers(simulator),
-    await diagnoseVm(),
+    await diagnoseVm(simulator),
   ];
 }
 
@@ -83,11 +83,13 @@ export function diagnoseSimulatedServers(simulator?: Finding): Finding {
   });
 }
 
-export async function diagnoseVm(): Promise<Finding> {
+export async function diagnoseVm(simulator?: Finding): Promise<Finding> {
+  const limited = { name: 'VM', status: 'limited', cost: 'no server can run with --runtime vm' } as const;
+  // The clients of a guest run in the simulator.
+  if (simulator?.status === 'limited') return { ...limited, detail: 'the simulator fails its self-test' };
   const found = await probeMachine();
   if (found.available) return { name: 'VM', status: 'ok', detail: found.detail };
-  const { detail, remedy } = found;
-  return { name: 'VM', status: 'limited', detail, cost: 'no server can run with --runtime vm', remedy };
+  return { ...limited, detail: found.detail, remedy: found.remedy };
 }
 
 function diagnoseStrace(): Finding {

@@ -98,7 +98,7 @@ describe('plan for an outside system', () => {
     [IMAGE, { nemesis: 'clock' }, /--nemesis clock: .*lacks: clock; .*clock/],
     [IMAGE, { nemesis: 'membership' }, /db does not define how to add and remove nodes \(`members`/],
     [BOTH, { runtime: 'sim' }, /--runtime sim: .* can be simulated; use --runtime docker or process/],
-    [IMAGE, { runtime: 'process' }, /without a `command`; use --runtime docker$/],
+    [IMAGE, { runtime: 'process' }, /without a `command`; use --runtime docker or vm$/],
     [`running({ ${NODES} })`, { nemesis: 'kill' }, /define faults.kill in running\(\)/],
     [`running({ ${NODES} })`, { nodes: '3' }, /--nodes: .* has the nodes a;/],
     [`running({ ${NODES}, ${KILL} })`, {}, /system.ready: .*confirm that a node was killed/],
@@ -128,7 +128,7 @@ describe('plan for an outside system', () => {
     assert.equal(code, 254);
     assert.match(stderr, /cap needs a program .* db is an external system/);
     const { stdout } = await splitbrain(['faults', file]);
-    assert.match(stdout, /docker +process\n +partition/);
+    assert.match(stdout, /docker +process +vm\n +partition/);
     assert.doesNotMatch(stdout, /slow-node/);
     assert.match(stdout, /clients: drop, delay, cut, twice +emulated +emulated/);
   });

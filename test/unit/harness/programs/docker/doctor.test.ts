@@ -47,7 +47,7 @@ describe('doctor', () => {
     const script = `
       fs.promises.readFile = () => new Promise(() => {});
       const { diagnose } = await import('${moduleBeside(import.meta.url, '../../../../../harness/tasks/doctor')}');
-      console.log(JSON.stringify((await diagnose()).slice(-2)));`;
+      console.log(JSON.stringify((await diagnose()).slice(-3)));`;
     const env = { ...process.env, DOCKER_HOST: 'unix:///nowhere/docker.sock' };
     const output = execFileSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', script], {
       env,
@@ -58,6 +58,7 @@ describe('doctor', () => {
       /^limited +Simulator +the simulator's self-test of whole files and trees fails on Node/,
     );
     assert.match(text, /^limited +Databases +the simulator fails its self-test/m);
+    assert.match(text, /^limited +VM +the simulator fails its self-test/m);
   });
 
   it('should show what is missing, its cost and its remedy if no engine answers', async () => {

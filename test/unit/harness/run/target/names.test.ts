@@ -52,7 +52,7 @@ describe('names in a target', () => {
     const env = { DOCKER_HOST: `unix://${join(directory.path, 'no.sock')}` };
     const { code, stdout, stderr } = await splitbrain(['faults', fileOf('')], { env });
     assert.equal(code, 0, stderr);
-    assert.match(stdout, /fault +docker\n +partition/);
+    assert.match(stdout, /fault +docker +vm\n +partition/);
     assert.match(stdout, /^docker is not available here: Docker is missing or not running/m);
     assert.match(stdout, /^process is not available here: .*no program "not-installed"/m);
   });
