@@ -65,7 +65,7 @@ export const TIERS = {
         'corpus/*',
         'e2e/alone/{clients/*,in-tests/in-tests,races/{doubts,jobs,verdicts},verdicts}',
         'e2e/check/*',
-        'e2e/commands/{claims,environment,target-mistakes}',
+        'e2e/commands/{claims,target-mistakes}',
         'e2e/search/{failovers,final-reads}',
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,outdated,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',
