@@ -30,6 +30,7 @@ import {
   describeSearch,
   searchOutdated,
   describeInexact,
+  searchIfInexact,
 } from '../../tasks/repro/outdated.ts';
 import {
   type Replay,
@@ -43,7 +44,7 @@ import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
 import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
-import { listChanges, InexactReplay } from '../../run/repro/exactness.ts';
+import { InexactReplay } from '../../run/repro/exactness.ts';
 import { assertSeesNodes } from '../../plan/plan.ts';
 
 export interface ReplayOptions extends DebugOptions, RunsOptions {
@@ -125,11 +126,8 @@ function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
   const { testbed, watch } = request;
-  const { isOutdated, setup, failure } = request.stored;
-  const changes = isOutdated ? undefined : await listChanges(setup, request.runtime);
+  const { changes, found } = await searchIfInexact(request.stored, request);
   const isInexact = changes !== undefined && changes.length > 0;
-  const needsSearch = isOutdated === true || (isInexact && failure !== undefined);
-  const found = needsSearch ? await searchOutdated(request.stored, request, changes) : undefined;
   const passing = isInexact ? found?.passing : undefined;
   const stored = found?.failing ?? { ...request.stored, ...(passing && { scenario: passing }) };
   if (options.verifyDeterminism === true) {

@@ -96,5 +96,6 @@ function spawn(guest: Guest, { account }: NodeRoot, { words, env, workingDirecto
 function explainError(error: number | undefined): string {
   if (error === undefined) return 'the image has no such program';
   if (error === -ERRNO.ENOENT) return 'the image lacks its interpreter or its dynamic linker';
-  return error === -ERRNO.ENOEXEC ? 'it is not a program for Linux on x86-64' : getSystemErrorMessage(error);
+  if (error !== -ERRNO.ENOEXEC) return getSystemErrorMessage(error);
+  return 'it is not a program for Linux on x86-64; a script must begin with #!, without a byte order mark';
 }

@@ -4,9 +4,11 @@
  * that it is not deterministic. A hidden secret matches any text, because machines differ in the secrets they know.
  */
 import { formatLine } from '../../history/formats/jsonl.ts';
-import type { History } from '../../history/operation.ts';
+import type { History, Operation } from '../../history/operation.ts';
 import type { StoredRun } from './stored-run.ts';
 import { matchesHidden } from '../../base/passwords.ts';
+import { findCut } from '../../history/time-up.ts';
+import { attempt } from '../../base/attempt.ts';
 
 /** The result of comparing the history of a repetition with the recorded history. */
 export type HistoryComparison =
@@ -32,6 +34,9 @@ export function compareHistories(
 ): HistoryComparison {
   // After the last line break there is nothing, or a partial line from a run that was killed.
   const recordedLines = history.split('\n').slice(0, -1);
+  // An interruption ends the history with a cut, where the repetition goes on.
+  const last = attempt(() => JSON.parse(recordedLines.at(-1) ?? '') as Operation);
+  if (!complete && last && findCut([last]) !== undefined) recordedLines.pop();
   const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());
   const length = complete ? Math.max(recordedLines.length, repeatedLines.length) : recordedLines.length;
   for (let entry = 0; entry < length; entry++) {

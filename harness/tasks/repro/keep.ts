@@ -33,7 +33,7 @@ import { withEvaluator } from '../common/runs.ts';
 import { formatKeptSize } from '../failure/messages.ts';
 import { shrinkRepeated } from './shrink-stored.ts';
 import { isPath } from '../../run/target/reference.ts';
-import { listRegressionRequirements } from './regression.ts';
+import { listRegressionRequirements, expectFailure } from './regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
@@ -204,7 +204,7 @@ async function shrinkIfSimulated(
   if (!isSimulator(run.runtime ?? defaultReplayRuntime(run, testbed) ?? '')) return asRecorded;
   await prepareSimulator(testbed, run.scenario.variant, watch);
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
-    const outcome = await evaluator.evaluate(run.scenario);
+    const outcome = await evaluator.evaluate(run.scenario, expectFailure(run, testbed));
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.
     const isSame = symptoms
       ? failsAlike(outcome, { failure, symptoms })

@@ -1,7 +1,8 @@
 /**
  * Looks for the failure of an *outdated* run, which an older engine has stored (store/migrations.ts). Its times and its
- * seed now give a slightly different run, so a pass says nothing about its bug. `replay`, `shrink` and `keep` therefore
- * search among similar runs (regression.ts), and go on with the first that fails.
+ * seed now give a slightly different run, so a pass says nothing about its bug. The same holds for a run whose setup
+ * has changed. `replay`, `shrink` and `keep --renew` therefore search among similar runs (regression.ts), and go on with
+ * the first that fails.
  */
 import { fromHere, quoted } from '../../base/shell.ts';
 import { plural, printable, formatList } from '../../base/words.ts';
@@ -16,6 +17,7 @@ import { reporters } from '../../stock/reports.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
 import type { FailureContext } from '../failure/store.ts';
+import { listChanges } from '../../run/repro/exactness.ts';
 
 export interface SearchContext extends FailureContext {
   /** Where runs on real clusters leave their directories. */
@@ -34,7 +36,21 @@ export interface SearchResult {
   readonly passing?: Scenario | undefined;
 }
 
-/** @param changes what has changed of the run's setup (run/repro/exactness.ts), if that is why it is outdated */
+/**
+ * Searches if the stored failure cannot be repeated exactly.
+ * `changes` names what has changed of its setup, and is undefined for a run without one (run/repro/exactness.ts).
+ */
+export async function searchIfInexact(
+  stored: StoredRun,
+  context: SearchContext,
+): Promise<{ readonly changes?: readonly string[] | undefined; readonly found?: SearchResult }> {
+  if (stored.isOutdated) return { found: await searchOutdated(stored, context) };
+  const changes = await listChanges(stored.setup, context.runtime);
+  if (changes === undefined || changes.length === 0 || stored.failure === undefined) return { changes };
+  return { changes, found: await searchOutdated(stored, context, changes) };
+}
+
+/** @param changes what has changed of the run's setup, if that is why it is outdated */
 export async function searchOutdated(
   stored: StoredRun,
   context: SearchContext,

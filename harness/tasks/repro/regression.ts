@@ -137,10 +137,11 @@ export function planRegressionRuns(
 
 /** With the regression's own setup, its bug cannot be fixed. So its replay must fail, or splitbrain is at fault. */
 export function expectFailure(
-  { scenario: { seed }, setup, isOutdated }: Regression,
+  { scenario: { seed }, setup, isOutdated, failure }: Regression,
   { changedVariables }: Pick<Testbed, 'changedVariables'>,
 ): EvaluateOptions {
-  return setup === undefined || isOutdated || changedVariables ? {} : { mustFail: { seed, setup } };
+  const isExact = setup !== undefined && !isOutdated && !changedVariables;
+  return isExact && failure !== undefined ? { mustFail: { seed, setup } } : {};
 }
 
 /** Whether the run fails the check or the invariant that the regression has failed. */

@@ -22,7 +22,8 @@ import { loadRun } from '../../store/load.ts';
 import { type Watch, prepareRuntime, prepareSimulator } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { searchOutdated } from './outdated.ts';
+import { describeInexact, searchIfInexact } from './outdated.ts';
+import { expectFailure } from './regression.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from '../failure/messages.ts';
 import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from '../failure/shrink.ts';
 import { type FailureContext, type FoundFailure, updateReports } from '../failure/store.ts';
@@ -76,7 +77,11 @@ export async function shrinkStored(
   const context = { testbed, watch, options, runDirectory: isInRun ? directory : undefined };
   const simulator = isSimulated ? await prepareSimulator(testbed, stored.scenario.variant, watch) : undefined;
   const search = simulator && { testbed, runtime: simulator, store: directory, watch };
-  const found = search && stored.isOutdated ? await searchOutdated(stored, search) : undefined;
+  const { changes, found } = search ? await searchIfInexact(stored, search) : {};
+  if (changes !== undefined && found !== undefined && found.failing === undefined) {
+    const message = `Nothing to shrink. The run is ${describeInexact(changes, found).join(' ')}`;
+    return found.notFixed === undefined ? { valid: true, message } : unknownBecause(message);
+  }
   const simulated = isSimulated ? await trySimulator(found?.failing ?? stored, jobs, context) : undefined;
   const result = simulated ?? (await tryClusters(stored, context));
   if ('message' in result)
@@ -97,7 +102,7 @@ function trySimulator(
   const { scenario, runtime, path, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
-    const outcome = await evaluator.evaluate(scenario);
+    const outcome = await evaluator.evaluate(scenario, expectFailure(stored, testbed));
     const { failure, valid, unknown } = outcome;
     const failedElsewhere = !isSimulator(runtime) && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)

@@ -284,11 +284,11 @@ function listRepeatCommands(
   return scenarios.map((scenario) => writeBaseReplay(scenario, inSimulator(entry.about), request));
 }
 
-/** Writes a repro whose target is the base's, and returns the command that replays it. */
 function inSimulator(entry: JournalEntry): JournalEntry {
   return isSimulator(entry.runtime) ? entry : { ...entry, runtime: SIM };
 }
 
+/** Writes a repro whose target is the base's, and returns the command that replays it. */
 function writeBaseReplay(
   scenario: Scenario,
   entry: JournalEntry,

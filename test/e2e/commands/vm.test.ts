@@ -117,6 +117,10 @@ describe('--runtime vm', () => {
     buildRegister(project.path, { syncs: true });
     const { output } = await cli(EXIT.valid, 'replay', regression);
     assert.match(output, /no longer exact: the image has changed.* None of \d+ runs of its scenario/);
+    assert.match(
+      (await cli(EXIT.valid, 'shrink', regression)).output,
+      /Nothing to shrink.* None of \d+ runs/,
+    );
     await cli(EXIT.valid, 'suite');
   });
 
@@ -127,6 +131,20 @@ describe('--runtime vm', () => {
       (await cli(EXIT.invalid, 'replay', failed)).output,
       /no longer exact: .* Its failure came back/,
     );
+    await cli(EXIT.invalid, 'shrink', failed, '--budget', '1s');
+    const [repro, plan] = ['repro.json', 'test.json'].map((name) => readJson(join(failed, name)));
+    assert.notEqual(repro.setup.image, plan.setup.image);
+  });
+
+  it('should replay an interrupted run exactly as far as it was recorded @full', async () => {
+    let child;
+    const flags = ['--nemesis', 'kill', '--time-limit', '30s'];
+    const ended = splitbrain([...TEST, ...flags], { cwd: project.path, started: (one) => (child = one) });
+    await until(() => tryReadFile(join(project.path, 'store/latest/history.jsonl')) !== '');
+    child.kill('SIGINT');
+    await ended;
+    assert.match(readRecording(latest())['history.jsonl'], /"cut-short"/);
+    assert.match((await cli(EXIT.valid, 'replay', latest())).output, /up to the end of the recording/);
   });
 
   it('should never pass a replay that should be exact and is not @full', async () => {
@@ -154,6 +172,8 @@ describe('--runtime vm', () => {
     const { output } = await cli(EXIT.harness, 'replay', 'edited.json');
     assert.match(output, /should have repeated the stored run exactly/);
     assert.doesNotMatch(output, /PASS/);
+    for (const command of ['shrink', 'keep'])
+      assert.match((await cli(EXIT.harness, command, 'edited.json')).output, /should have repeated/);
     const config = {
       tests: [{ target: './register.ts', runtime: 'vm', nemesis: 'kill', timeLimit: '3s' }],
       regressions: 'kept',
@@ -224,6 +244,11 @@ describe('--runtime vm', () => {
       (await cli(EXIT.usage, 'test', 'raft', '--runtime', 'vm')).output,
       /only a server runs in a guest/,
     );
+  });
+
+  it('should name the byte order mark of a script as the reason why it cannot start @full', async () => {
+    writeFileSync(join(project.path, 'register'), '\uFEFF#!/bin/sh\n');
+    assert.match((await cli(EXIT.usage, ...TEST)).output, /cannot start .*register.* byte order mark/);
   });
 
   it('should leave no QEMU behind when it is killed @full', async () => {
