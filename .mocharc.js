@@ -31,13 +31,13 @@ export const GROUPS = {
 
 const named = (...names) => names.map((name) => `test/${name}.test.ts`);
 
-/** These take seconds even at their quick size, need a server, or test the primitives and the project's own tools. */
+/** These take seconds even at their quick size, need root or a server, or test the primitives and our own tools. */
 const SLOW_UNIT = named(
   'unit/{docs,targets,tools/mutants}/**/*',
   'unit/checkers/{common/turns,models/{declarations,mistakes}}',
   'unit/checkers/isolation/{assumptions,brute-force,database,random-transactions}',
   'unit/checkers/linearizable/{explain/*,frontier/optional,limits,worker-pool}',
-  'unit/harness/{api/*,base/{loading/decorator-metadata,mistake},programs/docker/doctor}',
+  'unit/harness/{api/*,base/{home,loading/decorator-metadata,mistake},programs/docker/doctor}',
   'unit/harness/explore/{shrink/shrink,strategies/swarm,measurement}',
   'unit/harness/{databases/statements/proxy,external/plan}',
   'unit/harness/history/formats/{formats,fuzz,stream}',

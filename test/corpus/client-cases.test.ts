@@ -44,7 +44,7 @@ const CHECKS = {
   },
 };
 
-describe('the cases of clients', () => {
+describe('the cases of clients @full', () => {
   const rows = expectedRows(FOLDER);
   shareCommandProcess();
   before(function () {

@@ -76,7 +76,7 @@ describe('splitbrain check', () => {
       exit: 0,
       says: /fit the model bank/,
     },
-    'should not list a claim that a suite saw violated as not tested': {
+    'should not list a claim that a suite saw violated as not tested @full': {
       command: 'suite not-tested.config.ts --seed 1 --jobs 1',
       exit: 1,
       says: /fencing: write with an old fencing token/,

@@ -55,7 +55,7 @@ describe('claims on the command line', function () {
     assert.equal(again.code, 1, again.stdout);
   });
 
-  it('should all be judged in a search as well', async () => {
+  it('should all be judged in a search as well @full', async () => {
     for (const [claims, expected] of [
       [[], 2],
       [['--claims', 'all'], 1],

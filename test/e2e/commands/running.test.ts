@@ -102,7 +102,7 @@ describe('splitbrain test on a running cluster', () => {
     assert.match(readFileSync(join(stored, 'nodes/db-2/node.log'), 'utf8'), /kill of db-2.*the log of db-2/s);
   });
 
-  it('should fail for a broken assertion among the lines that `logs` returns', async () => {
+  it('should fail for a broken assertion among the lines that `logs` returns @full', async () => {
     await theirCluster({ hasFaults: false });
     const { code, results } = await run(`${TEST} --time-limit 1s --no-shrink`, {
       env: { SDK_LINE: formatAssertion() },
@@ -132,7 +132,7 @@ describe('splitbrain test on a running cluster', () => {
     assert.deepEqual([...inForce], []);
   });
 
-  it('should blame the client, and not the system, for a read that returns text', async () => {
+  it('should blame the client, and not the system, for a read that returns text @full', async () => {
     await theirCluster({ hasFaults: false });
     const args = `${TEST} --time-limit 1m --variant text --fail-fast`.split(' ');
     const { code, stderr } = await splitbrain(args, { cwd: directory.path });
@@ -140,7 +140,7 @@ describe('splitbrain test on a running cluster', () => {
     assert.match(stderr, /"read" \(at .*theirs.ts:\d+\) returned '\d+', .* expects number \| null; .*Number/);
   });
 
-  it('should inject no fault without means, replay a failure, and not see the data of earlier runs', async () => {
+  it('should inject no fault without means, replay a failure, and not see the data of earlier runs @full', async () => {
     await theirCluster({ hasFaults: false });
     const failed = await run(`${TEST} --time-limit 1s --variant amnesia`);
     assert.deepEqual([failed.code, failed.plan.nemesis], [1, 'none']);

@@ -44,7 +44,7 @@ describe('the secrets of a run', () => {
 
   const withMirror = () => ['--param', `mirror=redis://:${encodeURIComponent(planted.param)}@mirror.invalid`];
 
-  for (const seed of sized({ quick: [1, 2], full: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] }))
+  for (const seed of sized({ quick: [1], full: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] }))
     it(`should be in no file and no output, with the secrets of seed ${seed}`, async () => {
       await plant(seed);
       const output = await run([...TEST, ...withMirror()], 1);
@@ -75,7 +75,7 @@ describe('the secrets of a run', () => {
     assert.deepEqual(findInFiles(inProject('store'), planted), []);
   });
 
-  it("should come from the target's code again for a regression, which has none", async () => {
+  it("should come from the target's code again for a regression, which has none @full", async () => {
     await plant(1);
     await run([...TEST, ...withMirror(), '--param', 'source=code'], 1);
     // The variable may also have the whole URL.
@@ -86,7 +86,7 @@ describe('the secrets of a run', () => {
     await run(['replay', regression], 1, env);
   });
 
-  for (const first of ['book', 'echo'])
+  for (const first of sized({ quick: ['book'], full: ['book', 'echo'] }))
     it(`should be in no file of a search that shrinks a failure, after a first ${first}`, async () => {
       await plant(1);
       const explore =
@@ -96,14 +96,14 @@ describe('the secrets of a run', () => {
       assert.match(output, /Shrunk to 2 operations/);
     });
 
-  it("should include a header's key that an operation also has", async () => {
+  it("should include a header's key that an operation also has @full", async () => {
     await plant(1);
     await run([...TEST, ...withMirror(), '--param', 'source=header'], 1);
     assert.deepEqual(findInFiles(inProject('store'), planted), []);
     assert.match(readFileSync(inProject('store/latest/history.jsonl'), 'utf8'), /"badge":"hidden\(/);
   });
 
-  it('should be asked for if the target has read them from a file', async () => {
+  it('should be asked for if the target has read them from a file @full', async () => {
     await plant(1);
     await run([...TEST, '--param', 'source=constant'], 1);
     const [stored] = globSync(inProject('store/careless/2*'));

@@ -14,9 +14,14 @@ const red = { code: 1, junit: ['failure'] } as const;
 const old = { before: ['late'], after: ['late'] };
 
 const SITUATIONS: Record<string, Situation> = {
-  'a new failure': { before: ['right'], after: ['late'], ...red, says: /New failure .* New: 0 of 1 run/ },
+  'a new failure @full': {
+    before: ['right'],
+    after: ['late'],
+    ...red,
+    says: /New failure .* New: 0 of 1 run/,
+  },
   'an old failure': { ...old, code: 0, junit: ['skipped'], says: /Old failure .* Old: 1 of 1 run/ },
-  'an old failure that is to block': {
+  'an old failure that is to block @full': {
     ...old,
     more: { oldFailures: undefined },
     ...red,

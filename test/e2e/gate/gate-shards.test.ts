@@ -113,7 +113,7 @@ describe('splitbrain merge', () => {
     assert.deepEqual(seedsOf('deep'), seedsOf('b'));
   });
 
-  it('should split the seeds of a search, and merge its shards', async () => {
+  it('should split the seeds of a search, and merge its shards @full', async () => {
     project.write('answers.ts', "export default ['right'];");
     const search = 'explore ./oracle.ts --nemesis none --time-limit 1s --rate 20 --jobs 1 --seeds 5..9';
     for (const shard of [1, 2]) await project.run(`${search} --shard ${shard}/2 --out search/${shard}`);

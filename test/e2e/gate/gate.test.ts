@@ -35,7 +35,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     junit: ['failure'],
     says: /NOT CAUGHT .* was not caught by answers in 3 runs/,
   },
-  'a variant that fails, but not by its checker': {
+  'a variant that fails, but not by its checker @full': {
     tests: [{ ...caught, variant: 'late-elsewhere' }],
     code: 1,
     junit: ['failure'],
@@ -47,13 +47,13 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     junit: ['error', 'passed'],
     says: /Unknown verdict in 2 of 2 runs: No answer is clear. npx splitbrain explore .* --seeds (\d+)\.\.\1/,
   },
-  'a few runs without a verdict': {
+  'a few runs without a verdict @full': {
     tests: [{ ...QUICK, variant: 'moody', runs: 12, seed: 1 }],
     code: 0,
     junit: ['passed'],
     says: /1 passed/,
   },
-  'a failure of the harness': {
+  'a failure of the harness @full': {
     tests: [QUICK, noEngine],
     code: 255,
     junit: ['error', 'passed'],
@@ -66,7 +66,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     junit: ['error'],
     says: /REFUSED .* The test cannot be run/,
   },
-  'a budget that ends before all runs': {
+  'a budget that ends before all runs @full': {
     tests: [{ ...QUICK, runs: 1_000_000 }],
     more: { budget: '1s' },
     code: 0,
@@ -101,7 +101,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     junit: ['failure'],
     says: /EXPIRED .* expired on 2020-01-01/,
   },
-  'a known failure that has stopped': {
+  'a known failure that has stopped @full': {
     tests: [QUICK],
     more: known(undefined, '2999-01-01'),
     code: 0,

@@ -47,7 +47,7 @@ describe('the reports of one failure', () => {
   shareCommandProcess();
 
   for (const isShrunk of [true, false])
-    describe(isShrunk ? 'that was shrunk' : 'that was not shrunk', () => {
+    describe(isShrunk ? 'that was shrunk @full' : 'that was not shrunk', () => {
       const project = temporaryDirectory();
       after(() => project.remove());
       before(() => {
@@ -94,7 +94,7 @@ describe('the reports of one failure', () => {
           assert.equal(isShrunk && text.includes(original), false, `${name} also has: ${original}`);
       }
 
-      it(`should agree in a test${isShrunk ? ' @full' : ''}`, async () => {
+      it('should agree in a test', async () => {
         const { stdout, stderr } = await run(
           `test ./likes.ts ${OPTIONS} --seed 1 --out test ${isShrunk ? '--shrink 10m' : '--no-shrink'}`,
         );

@@ -31,7 +31,7 @@ describe('a repro that predates the engine', () => {
     return stdout.replaceAll(/\s+/g, ' ');
   }
 
-  it('should fail in a similar run, and by itself once it is renewed', async () => {
+  it('should fail in a similar run, and by itself once it is renewed @full', async () => {
     store();
     assert.match(await run(`replay ${FILE}`, 1), /similar run fails.* keep --renew regressions\/old.json/);
     await assert.rejects(assertMended(join(project.path, FILE)), /election-safety|assertions/);

@@ -56,14 +56,14 @@ export function describeChunks(project: string, run): void {
       assert.equal(await runNode(0, ['exports.mjs', 'chunks']), plain);
     });
 
-    it('should share its modules with imports by path, and give the history of the sources', async () => {
+    it('should share its modules with imports by path, and give the history of the sources @full', async () => {
       const output = await runNode(0, [LAUNCHER, 'test', './by-path.ts', ...SHORT]);
       assert.deepEqual(output.match(/^from \w+/gm), ['from chunks', 'from chunks']);
       await splitbrain(['test', 'raft', ...SHORT, '--out', 'from-sources'], { cwd: project });
       assert.equal(read('store/latest/history.jsonl'), read('from-sources/latest/history.jsonl'));
     });
 
-    it('should not be used after a preloaded file, which may have imported single modules', async () => {
+    it('should not be used after a preloaded file, which may have imported single modules @full', async () => {
       const output = await runNode(0, ['--import', 'splitbrain', LAUNCHER, 'test', './by-path.ts', ...SHORT]);
       assert.deepEqual(output.match(/^from \w+/gm), ['from modules', 'from modules']);
     });
@@ -72,7 +72,7 @@ export function describeChunks(project: string, run): void {
       assert.match(await testWith("fs.existsSync('.');", 254), /existsSync/);
     });
 
-    it("should name a node's assertion that was not reached, also after an edit", async () => {
+    it("should name a node's assertion that was not reached, also after an edit @full", async () => {
       for (const name of ['first', 'first', 'second'])
         assert.match(
           await testWith(`all.sometimes(false, '${name}');`, 0),
@@ -80,7 +80,7 @@ export function describeChunks(project: string, run): void {
         );
     });
 
-    it('should measure coverage in the processes of a search', async () => {
+    it('should measure coverage in the processes of a search @full', async () => {
       for (const target of ['raft', './splitbrain.target.mts']) {
         const flags = '--seeds 1..6 --time-limit 2s --jobs 1 --coverage'.split(' ');
         const search = ['explore', target, ...flags];

@@ -365,7 +365,7 @@ describe('the package', () => {
         await assertRefused(process.execPath, '--require', './older.cjs');
       });
 
-      it('should have no syntax or import that fails before that', async function () {
+      it('should have no syntax or import that fails before that @full', async function () {
         await assertRefused(requireOlderNode(this));
       });
     });

@@ -27,7 +27,7 @@ describe('the first run of a search', () => {
     'should hold its cut for a failover of 400 ms @full': findsLoss('failoverMs=400'),
     'should hold its cut for a failover of 30 s': findsLoss('failoverMs=30000'),
     'should wait for a slow `leads` @full': findsLoss('statusMs=900'),
-    'should take the node that acknowledges writes for the leader': findsLoss('leads=absent'),
+    'should take the node that acknowledges writes for the leader @full': findsLoss('leads=absent'),
     'should attack each node in turn if all nodes accept writes @full': {
       command: `${FIRST_RUN} --param leads=absent,forwards=yes`,
       exit: 1,
@@ -139,7 +139,7 @@ describe('a suite entry', () => {
       exit: 2,
       says: /no node took over from the leader n3/,
     },
-    'should be unknown if it could not attack the leader': {
+    'should be unknown if it could not attack the leader @full': {
       command: 'suite --seed 1',
       config: { tests: [{ ...suiteOf(`${NEVER},leads=denies`).tests[0], runs: 4 }] },
       exit: 2,

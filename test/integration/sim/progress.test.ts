@@ -37,7 +37,7 @@ const failed = ({ judgement }: Judged): string[] =>
   judgement.checks.filter(({ valid }) => valid === false).map(({ checker }) => checker);
 
 describe('progress in the simulator', function () {
-  it('should be made by the correct Raft after every family of faults, with 16 seeds of 20 seconds', async () => {
+  it('should be made by the correct Raft after every family of faults, with 16 seeds of 20 seconds @full', async () => {
     // A node with an old disk breaks Raft's promises. Membership changes are tested elsewhere.
     const promised = listUsableFamilies(faults, simRuntime).filter(
       ({ name, asks }) => name !== 'files' && asks === undefined,

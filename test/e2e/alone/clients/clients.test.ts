@@ -77,7 +77,7 @@ describe('the client of a server', () => {
         says: /PASS .* Some nodes got no request: n2 and n3\./,
         check: assertWritesRecorded,
       },
-      [`should record node:http on ${runtime}`]: {
+      [`should record node:http on ${runtime} @full`]: {
         command: `${command('http')} --param leads=true`,
         exit: 0,
         says: /PASS/,
@@ -89,7 +89,7 @@ describe('the client of a server', () => {
         says: /PASS/,
         check: assertRedirectsRecorded,
       },
-      [`should record the nodes of another protocol on ${runtime}`]: {
+      [`should record the nodes of another protocol on ${runtime} @full`]: {
         command: command('lines'),
         exit: 0,
         says: /PASS/,
@@ -189,7 +189,7 @@ describe('the assertions of a server', () => {
   shareCommandProcess();
 
   const calm = (client) => simulated(client, '--nemesis none --time-limit 1s');
-  for (const [runtime, command] of Object.entries({ sim: calm, process: real }))
+  for (const [runtime, command] of Object.entries({ 'sim @full': calm, process: real }))
     testCases('clients', {
       [`should fail a broken always on ${runtime}, with its file and line`]: {
         command: `${command('fetch')} --param bug=assertion`,
@@ -206,7 +206,7 @@ describe('the assertions of a server', () => {
 
   const SEARCH = 'explore ./target.ts --runtime sim --runs 1 --jobs 1 --nemesis none --time-limit 1s';
   testCases('clients', {
-    'should list the unreached sometimes of a search': {
+    'should list the unreached sometimes of a search @full': {
       command: SEARCH,
       exit: 0,
       says: /Never true 1 of 2 sometimes: "a value is negative" \(store\/apply\.go:13\)/,

@@ -50,7 +50,7 @@ describe('races inside tests', () => {
       project = copyProject('tickets');
     });
 
-    it('should find a race, with its line', async () => {
+    it('should find a race, with its line @full', async () => {
       const found = await search(flags);
       assert.deepEqual([found.code, listPairs(found, 'failed'), found.doubts], [1, pairs, []], found.output);
       assert.match(readHeldLine(found.findings[0]), /INSERT INTO Ticket/);
@@ -87,9 +87,10 @@ describe('races inside tests', () => {
   });
 
   for (const [runner, command] of Object.entries(RUNNERS)) {
+    const tag = runner === 'jest' ? '' : ' @full';
     const pairs = [`${PAY},${PAY}`, `DELETE /orders/:id,${PAY}`];
 
-    it(`should find races, with their test and line, and rerun only their file: ${runner}`, async () => {
+    it(`should find races, with their test and line, and rerun only their file: ${runner}${tag}`, async () => {
       project = copyProject('shop');
       const found = await search([...MIGRATE, '--', command]);
       assert.equal(found.code, 1, found.output);
@@ -99,7 +100,7 @@ describe('races inside tests', () => {
       assert.equal(read('runs.txt'), 'orders ');
     });
 
-    it(`should pass the same tests under a lock: ${runner}${runner.endsWith('@full') ? '' : ' @full'}`, async () => {
+    it(`should pass the same tests under a lock: ${runner} @full`, async () => {
       project = copyProject('shop');
       await assertPasses([...MIGRATE, '--', command], pairs);
     });
@@ -115,7 +116,7 @@ describe('races inside tests', () => {
     await assertPasses(args, pairs);
   });
 
-  it("should race Fastify's inject on postgres.js and Redis, with a database for each test", async () => {
+  it("should race Fastify's inject on postgres.js and Redis, with a database for each test @full", async () => {
     project = copyProject('cart');
     const flags = ['--', 'node', '--test'];
     const { findings, doubts, output } = await search(flags);

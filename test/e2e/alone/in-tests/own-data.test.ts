@@ -85,7 +85,7 @@ describe("races beside the developer's own database", () => {
 
   it('should keep Python, psql by its path and a native driver from it, and pass', () => assertSafe([]));
 
-  it('should do so for a user who is not root', function () {
+  it('should do so for a user who is not root @full', function () {
     return assertSafeAsNobody(this);
   });
 

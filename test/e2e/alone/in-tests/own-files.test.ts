@@ -83,7 +83,7 @@ describe("races beside the user's files", () => {
     assert.doesNotMatch(found.output, /tests again/);
   });
 
-  it('should stop the copies of Node processes without the barrier', async () => {
+  it('should stop the copies of Node processes without the barrier @full', async () => {
     const found = await search('node late harmless', { ...ONLY_COPIES, ...NO_BARRIER });
     assert.deepEqual([found.code, readData()], [2, original], found.output);
     assertUntested(found, [...NODE_ROUTES, ...LATE_ROUTES], /^a copy was stopped/);
@@ -96,7 +96,7 @@ describe("races beside the user's files", () => {
     assertUntested(found, PYTHON_ROUTES, /^without the barrier, .* `data\/python/);
   });
 
-  it('should notice without the barrier that another program has changed a file for a request', async () => {
+  it('should notice without the barrier that another program has changed a file for a request @full', async () => {
     const found = await search('unseen harmless', NO_BARRIER);
     assertUntested(found, ['rewrite', 'prune'], /^it changes `data\/(python|folder)`/);
     assert.equal(readData().python, `${original.python}x`);

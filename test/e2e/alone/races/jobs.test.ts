@@ -77,7 +77,7 @@ describeSearch(
 );
 
 describeSearch(
-  'requests whose connections end with RST or FIN',
+  'requests whose connections end with RST or FIN @full',
   {
     retriesAfterRst: ['failure: repeated effect [retry_rst]'],
     retriesAfterFin: ['failure: repeated effect [retry_fin]'],

@@ -15,6 +15,7 @@ import { startPostgres } from '../../../support/e2e/postgres.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { skip } from '../../../support/skip.ts';
 import { DEADLINE_MS } from '../../../support/until.ts';
+import { sized } from '../../../support/size.ts';
 
 const SPLITBRAIN = [process.execPath, join(ROOT, 'harness/cli/splitbrain.js')];
 const RACES = ['races', './shop.ts', '--operation-timeout=60s'];
@@ -86,9 +87,9 @@ describe("a target beside the developer's own database", () => {
   const CALLERS = {
     migration: 'migrate',
     instance: 'app',
-    worker: 'cleaner',
+    'worker @full': 'cleaner',
     setup: HOOK,
-    execSync: CHILD,
+    'execSync @full': CHILD,
     'mock @full': 'mail',
     'request @full': HOOK,
     'invariant @full': HOOK,
@@ -103,7 +104,7 @@ describe("a target beside the developer's own database", () => {
       return assertRefused(caller);
     });
 
-  for (const command of ['test', 'explore @full', 'suite @full'])
+  for (const command of ['test @full', 'explore @full', 'suite @full'])
     it(`should stop in ${command} too`, () => {
       write('instance');
       const [name] = command.split(' ');
@@ -116,7 +117,7 @@ describe("a target beside the developer's own database", () => {
     return assertRefused('migrate', ['explore', './shop.ts', '--runtime', 'sim']);
   });
 
-  it('should stop for a user who is not root', function () {
+  it('should stop for a user who is not root @full', function () {
     if (process.geteuid() !== 0) skip(this, 'only root can become another user');
     write('migration');
     chmodSync(project.path, 0o777);
@@ -137,7 +138,7 @@ describe("a target beside the developer's own database", () => {
         edits: [['shop.ts', /migrate: .*/, `migrate: ${JSON.stringify(CLIENT)},`]],
         words: RACES,
       },
-      'as --migrate': { words: ['races', '--migrate', CLIENT, '--', 'true'] },
+      'as --migrate @full': { words: ['races', '--migrate', CLIENT, '--', 'true'] },
     };
     for (const [place, { edits, words }] of Object.entries(MIGRATIONS))
       it(`should stop ${place}, and reach the socket only with the barrier off`, async () => {
@@ -170,7 +171,11 @@ describe("a target beside the developer's own database", () => {
     const touching = [['shop.ts', /migrate: .*/, "migrate: 'touch ran && node reset.js',"]];
     const hasRun = () => existsSync(join(project.path, 'ran'));
 
-    for (const words of [RACES, ['races', '--', 'touch ran'], ['test', './shop.ts'], ['suite']])
+    const others = sized({
+      quick: [],
+      full: [['races', '--', 'touch ran'], ['test', './shop.ts'], ['suite']],
+    });
+    for (const words of [RACES, ...others])
       it(`should run nothing in ${words.slice(0, 2).join(' ')}, and give the address and the remedies`, async () => {
         write('nothing', { edits: touching });
         const { code, output } = await run(words, { prefix: WITHOUT_BARRIER, environment: { CI: 'true' } });
@@ -179,7 +184,7 @@ describe("a target beside the developer's own database", () => {
         assert.match(output, /Stop the local servers.*SPLITBRAIN_BARRIER=off/);
       });
 
-    it('should go on if no server listens there', async function () {
+    it('should go on if no server listens there @full', async function () {
       if (process.geteuid() !== 0) skip(this, 'only root can hide the databases that this machine may have');
       write('nothing', { edits: touching });
       // The namespaces have none of this machine's ports and sockets.
@@ -190,7 +195,7 @@ describe("a target beside the developer's own database", () => {
     });
   });
 
-  describe('in containers', () => {
+  describe('in containers @full', () => {
     before(requireDocker);
 
     it('should stop before an instance reaches a database on another host, unless the barrier is off', async () => {

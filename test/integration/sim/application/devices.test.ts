@@ -24,7 +24,7 @@ describe('devices in the simulator', () => {
       exit: 0,
       says: /\d+ acknowledged edits by devices-converge.*offline 1, 1 confirmed/,
     },
-    'should wait for a back-off that doubles': {
+    'should wait for a back-off that doubles @full': {
       command: test('--workload pub-sub --nemesis offline:refused'),
       exit: 0,
       says: /\d+ acknowledged messages by pub-sub.*offline 1, 1 confirmed/,
@@ -38,7 +38,7 @@ describe('devices in the simulator', () => {
       exit: 1,
       says: /app-1, app-2 and app-3 lack \d+/,
     },
-    'should catch a duplicate that comes long after the devices agree': {
+    'should catch a duplicate that comes long after the devices agree @full': {
       command: test('--workload pub-sub --nemesis none --time-limit 10s'),
       edits: [inTarget('  dial();', '$& setTimeout(() => log.push(1), 100_000);')],
       exit: 1,

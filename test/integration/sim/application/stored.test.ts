@@ -20,6 +20,7 @@ import { loadRun } from '../../../../harness/store/load.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { createShop, fixShop } from '../../../support/e2e/shop.ts';
 import { requirePrograms } from '../../../support/programs.ts';
+import { sized } from '../../../support/size.ts';
 
 const STORED = join(ROOT, 'test/fixtures/stored/application');
 const RUN = 'store/shop/20261229T174741Z-1';
@@ -84,7 +85,7 @@ describe('the stored files of an application', () => {
       assert.deepEqual(now.problems[0].statements.rows, before.problems[0].statements.rows);
     });
 
-    for (const file of [REPRO, REGRESSION])
+    for (const file of sized({ quick: [REGRESSION], full: [REPRO, REGRESSION] }))
       it(`should fail as before, with the same operations: ${file}`, async () => {
         const { failure, scenario } = JSON.parse(readText(STORED, file));
         const { directory, plan, results } = await run(broken.path, 1, 'replay', file);

@@ -83,7 +83,7 @@ describe('a run in steps', () => {
     assert.equal(findDecidingCheck(await run(scenarios[0]), false).kind, 'recovery');
   });
 
-  it('should write until a node compacts its log, and attack there', async () => {
+  it('should write until a node compacts its log, and attack there @full', async () => {
     const { findFailure, run } = await planSteps(await copyBug('compaction-misses-last-update'), {
       nemesis: 'kill',
       timeLimit: '2s',
@@ -93,7 +93,7 @@ describe('a run in steps', () => {
     assertPassed(await run(withBulks(0)(scenario)));
   });
 
-  it('should move shards on top of its steps', async () => {
+  it('should move shards on top of its steps @full', async () => {
     const { scenarios, run } = await planSteps(serverNamed('sharded'), { nemesis: 'kill,maintenance' });
     const result = await run(
       scenarios.find(({ faults }) => faults.some(({ plan }) => plan.family === 'maintenance')),
@@ -102,7 +102,7 @@ describe('a run in steps', () => {
     assert.ok(result.faults.some(({ evidence }) => evidence.startsWith('move completed')));
   });
 
-  it('should shrink to a cause with the node and the line, and to a regression that the fix passes', async () => {
+  it('should shrink to a cause with the node and the line, and to a regression that the fix passes @full', async () => {
     const { testbed, findFailure } = await planSteps(DEPOT, {
       workload: 'own-steppable',
       nemesis: 'power,pause',

@@ -74,7 +74,7 @@ describe('clusterProperty and the search space of a target', () => {
     return (await fc.sample(property, { seed: 1, numRuns: 20, noPredicateExecution: true })).flat();
   }
 
-  it('should pass a correct target that needs timely messages', async () => {
+  it('should pass a correct target that needs timely messages @full', async () => {
     // Without timely messages, run 29 commits too early.
     const property = clusterProperty(threePhaseCommit, { timeLimit: '2s' });
     await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true });

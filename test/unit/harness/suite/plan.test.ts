@@ -229,7 +229,7 @@ describe('the plan of a suite', () => {
     assert.throws(() => findBase(project.path, 'origin/main'), /no commit "origin\/main"; fetch it first/);
   });
 
-  it("should cover every target in the project's own suite, simulated and in containers", async () => {
+  it("should cover every target in the project's own suite, simulated and in containers @full", async () => {
     const names = await namesOf({ ...own, durations: undefined });
     for (const target of Object.keys(targets))
       for (const runtime of ['sim', 'docker'])
