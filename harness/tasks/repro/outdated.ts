@@ -1,8 +1,8 @@
 /**
  * Looks for the failure of an *outdated* run, which an older engine has stored (store/migrations.ts). Its times and its
- * seed now give a slightly different run, so a pass says nothing about its bug. The same holds for a run whose setup
- * has changed. `replay`, `shrink` and `keep --renew` therefore search among similar runs (regression.ts), and go on
- * with the first that fails.
+ * seed now give a slightly different run, so a pass says nothing about its bug. `replay`, `shrink` and `keep --renew`
+ * therefore search among similar runs (regression.ts), and go on with the first that fails. `replay` and `shrink` also
+ * do so for a run whose setup has changed.
  */
 import { fromHere, quoted } from '../../base/shell.ts';
 import { plural, printable, formatList } from '../../base/words.ts';
