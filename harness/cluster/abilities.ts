@@ -116,6 +116,7 @@ const TABLE = {
   'crash-point': {
     traits: ['disk'],
     ...inRealPrograms(native('the node kills itself with SIGKILL at the crash point')),
+    vm: native('SIGKILL, just after the system call or the packet'),
     ...IN_SIMULATOR,
   },
   memory: {
@@ -244,14 +245,20 @@ const TABLE = {
     ...inRealPrograms(emulated("the program's disk operations are delayed")),
     ...IN_SIMULATOR,
   },
-  'sync-delay': { traits: ['strace'], ...inRealSystems(emulated('strace delays the system calls')) },
+  'sync-delay': {
+    traits: ['strace'],
+    ...inRealSystems(emulated('strace delays the system calls')),
+    vm: emulated('seccomp delays the system calls'),
+  },
   'sync-error': {
     traits: ['strace', 'damaging'],
     ...inRealSystems(emulated('strace returns EIO in place of the system call')),
+    vm: emulated('seccomp returns EIO in place of the system call'),
   },
   'call-trap': {
     traits: ['strace'],
     ...inRealSystems(emulated('strace stops the node inside the system call')),
+    vm: emulated('the cgroup freezer stops the node inside the system call'),
   },
   'bit-flip': editFiles('bytes of the files are changed'),
   truncate: editFiles('the files are truncated'),

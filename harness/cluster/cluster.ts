@@ -205,9 +205,10 @@ export interface ClusterRecord {
     readonly isUnresolved: boolean;
     readonly resets: number;
   };
-  /** Calls `listener` after each activity of a node, in place of the previous listener. */
-  watch(listener: ((activity: Activity) => void) | undefined): void;
 }
+
+/** Calls `listener` after each activity of a node, in place of the previous listener. */
+export type WatchActivity = (listener: ((activity: Activity) => void) | undefined) => void;
 
 export function requireProgram({ nodeModule }: ClusterPlan): string {
   assert(nodeModule !== undefined, 'a runtime of node programs was given an external system');
@@ -255,6 +256,8 @@ export interface Cluster extends Partial<Parts> {
   readonly followsCallers?: boolean;
   /** Internal: present if the simulator's record takes the place of probes in this run. */
   readonly record?: ClusterRecord | undefined;
+  /** Internal: present if the cluster sees what its nodes do to their files. */
+  readonly watchActivity?: WatchActivity | undefined;
   /**
    * Internal: call at the end of a run. A probe shows that a fault was in force, but not that the system depends on
    * what it disturbed. Tells why a fault with these abilities has missed the system on these nodes, if it has.

@@ -64,7 +64,7 @@ export interface Deployment
   /** True if the cluster holds ports of the host or a subnet, for which a second one would wait. */
   readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
-  readonly simulation?: Pick<Simulation, 'record' | 'time' | 'enter' | 'end'>;
+  readonly simulation?: Pick<Simulation, 'record' | 'watchActivity' | 'time' | 'enter' | 'end'>;
   /** How the HTTP helpers send their requests. Default: on real sockets. */
   readonly transport?: Transport | undefined;
   /** Present if the Node instances are traced. In the simulator, only from `start` on. */

@@ -161,6 +161,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
     isExternal: target.system !== undefined,
     isOpaque: plan.runtime.isOpaque,
+    hasCrashPoints: plan.runtime.abilities.has('crash-point'),
     hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,

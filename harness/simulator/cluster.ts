@@ -57,6 +57,7 @@ export class SimCluster implements SimulatedCluster {
   readonly #settings: SimSettings;
   readonly world: World;
   readonly record: Cluster['record'];
+  readonly watchActivity: Cluster['watchActivity'] = (listener) => (this.world.onActivity = listener);
   readonly #network: SimNetwork;
   /** Draws how long requests of clients travel. */
   readonly #random: MomentRandom;

@@ -201,7 +201,6 @@ export class SimNetwork {
         const { cut, shape, resets } = this.#find(link);
         return { isCut: cut, delayMs: shape.delayMs ?? 0, isUnresolved: shape.unresolved === true, resets };
       },
-      watch: (listener) => (this.#world.onActivity = listener),
     };
   }
 

@@ -140,7 +140,7 @@ export class World {
   /** What kills and power losses have destroyed. It is kept apart from logs and the history, which must not change. */
   readonly lostBytes: LostBytes[] = [];
 
-  /** Set while the harness watches the nodes (`ClusterRecord.watch`). */
+  /** Set while the harness watches the nodes (`Cluster.watchActivity`). */
   onActivity: ((activity: Activity) => void) | undefined;
 
   /** Set to compare runs event by event. */

@@ -23,6 +23,10 @@ export const stepSettingsShape = z.strictObject({
    * seconds.
    */
   bulkShare: share,
+  /** The share of the steps that heal the previous fault first, and begin while its victim catches up. Default: 0. */
+  rejoinShare: share.exactOptional(),
+  /** The share of the simulated steps that write so much that their victim may need a snapshot. Default: 0. */
+  lagShare: share.exactOptional(),
   /** On real nodes: the number of steps that are taken even after the time limit. */
   stepsMin: z.int().min(0).exactOptional(),
   /** The number of steps after which the run has ended early, because a search had no real time for more. */

@@ -25,6 +25,8 @@ const SUCCESSION_MS = 3000;
 /** Long enough for a node to give up on its peers and act alone. */
 const ALONE_MS: Range = [2000, 3500];
 
+const SAME_MOMENT_AGAIN = 0.2;
+
 const COMPACTION: CrashTrigger = { on: ['compaction'], patienceMs: 1500 };
 /** Any step of a protocol. A node that has to die soon nearly always dies at the first step of its next request. */
 const MID_PROTOCOL: CrashTrigger = { on: ['send', 'point', 'disk'], patienceMs: 1500, meanMs: 600 };
@@ -184,6 +186,18 @@ const KINDS = {
         except.push(death.moment);
         await chain.restart([victim]);
       }
+    },
+  },
+  // The types of event are few, so a run soon gets to the rare ones, such as each step of a checkpoint.
+  'at-new-moment': {
+    summary: 'restarts it immediately; waits for a type of event after which no node of this run has crashed',
+    words: 'at which no node has died before, and restarts at once',
+    async steps(chain) {
+      const { random, usedMoments: except } = chain;
+      const trigger = { on: EVERY_MOMENT, patienceMs: 10_000, meanMs: 0, except };
+      const death = await chain.death(await chain.candidates(false), trigger);
+      // The next crash there may meet another role, or another state.
+      if (death !== undefined && !random.chance(SAME_MOMENT_AGAIN)) except.push(death.moment);
     },
   },
   'before-sync': {

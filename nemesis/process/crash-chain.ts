@@ -12,7 +12,7 @@ import type { Confirmation } from '../../harness/cluster/fault.ts';
 import type { Ambush, MomentClass } from '../../harness/node/fault-state.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { confirmAnswering, eventually, isDown, maskedBecause } from '../common/confirm.ts';
-import { drawWhole, type Range } from '../common/family.ts';
+import { drawWhole, perRun, type Range } from '../common/family.ts';
 import { ALIVE, createOutage, noteStarting } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
@@ -51,9 +51,13 @@ export interface ChainPlan {
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
+const usedMomentsOfRun = perRun((): Record<'killed' | 'torn', string[]> => ({ killed: [], torn: [] }));
+
 /** The steps that chains are made of, and their record. */
 export class CrashChain extends RepeatingFault<ChainPlan> {
   readonly random = createRandom(this.plan.seed);
+  /** The moments at which this run's chains have used up their crashes, by kill or by power failure. */
+  readonly usedMoments = usedMomentsOfRun(this.ledger)[this.plan.torn ? 'torn' : 'killed'];
   readonly #outage = createOutage(this.ledger);
   readonly #down = new Set<NodeId>();
   readonly #struck = new Set<NodeId>();

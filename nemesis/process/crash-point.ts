@@ -136,5 +136,6 @@ const atMarkedPoints = defineFamily({
 export const crashPoint: FaultFamily = {
   ...withKinds(withChains(atMarkedPoints), crashesAtCalls),
   favourites: [ANY, 'then-others', 'then-every-moment', 'at-sync'],
+  onRequest: () => ['at-new-moment'],
   takesMs: { 'then-all-in-turn': 6000 },
 };

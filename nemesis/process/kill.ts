@@ -4,21 +4,26 @@
  * system are in the kernel's page cache, and survive.
  */
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
+import { withChains } from './chain-kinds.ts';
 import { crashFamily } from './crash-family.ts';
 import { ALIVE } from '../common/outage.ts';
 
+const kills = crashFamily({
+  name: 'kill',
+  summary:
+    'kills nodes as SIGKILL does, and restarts them later; ' +
+    'node programs lose unsynced writes, but external systems keep them, unless you use the fault type power',
+  needs: ['kill'],
+  word: 'killed',
+  by: 'kill',
+  states: ALIVE,
+  die: (node, cluster) => cluster.kill(node),
+});
+
 export const kill: FaultFamily = {
-  ...crashFamily({
-    name: 'kill',
-    summary:
-      'kills nodes as SIGKILL does, and restarts them later; ' +
-      'node programs lose unsynced writes, but external systems keep them, unless you use the fault type power',
-    needs: ['kill'],
-    word: 'killed',
-    by: 'kill',
-    states: ALIVE,
-    die: (node, cluster) => cluster.kill(node),
-  }),
+  // A claim about kills covers a kill at any moment, so a search in steps asks for this kind.
+  ...withChains(kills, { only: ['at-new-moment'] }),
+  onRequest: () => ['at-new-moment'],
 
   takeAway(nodes) {
     return { family: 'kill', kind: 'minority', parameters: nodes };

@@ -56,8 +56,8 @@ const cuts = withChains(
     die: (node, cluster, isDead) => cluster.power.cut(node, isDead),
     aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),
   }),
-  { torn: true, only: ['then-others', 'then-recovery', 'before-sync'] },
+  { torn: true, only: ['then-others', 'then-recovery', 'at-new-moment', 'before-sync'] },
 );
 
-// Many systems never come to the moment of `before-sync`, and a test would then have fewer power failures.
-export const power: FaultFamily = { ...cuts, onRequest: () => ['before-sync'] };
+// Many systems never come to the moments of these kinds, and a test would then have fewer power failures.
+export const power: FaultFamily = { ...cuts, onRequest: () => ['at-new-moment', 'before-sync'] };

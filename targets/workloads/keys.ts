@@ -46,6 +46,8 @@ export interface KeyedOperations {
   readonly updates: Generator;
   /** Reads only, without end. Default: whole reads. */
   readonly reads?: Generator;
+  /** The reads of a search in steps, in which a key has few operations. Default: `reads`. */
+  readonly stepReads?: Generator;
 }
 
 /** How keys are named and used. */
@@ -79,7 +81,10 @@ export function onManyKeys(
     numberOf,
     build: (asked, firstKey) => shareKeys(asked, (index) => keyOf(firstKey + index), operationsOn, options),
   });
-  return steppable(generator, (index) => ({ key: keyOf(index), reads: READS, ...operationsOn(index) }));
+  return steppable(generator, (index) => {
+    const { reads = READS, stepReads = reads, ...others } = operationsOn(index);
+    return { key: keyOf(index), reads: stepReads, ...others };
+  });
 }
 
 function shareKeys(

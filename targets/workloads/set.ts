@@ -2,7 +2,7 @@
  * Sets under many keys, of two kinds. Every other set only grows and is read whole, so every later read
  * reveals a lost addition. The rest also have removals, and clients ask for one element at a time. That
  * reveals a removal that was lost, or repeated after a later addition. (Whole reads of these sets would
- * connect all their elements, and make checking hard.)
+ * connect all their elements, and make checking hard. Only a search in steps, whose sets are small, makes them.)
  */
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
@@ -38,7 +38,9 @@ const containsAny = repeat(op('contains', (random) => random.int(ASKED_FOR)));
 const isGrowing = (index: number): boolean => index % 2 === 0;
 
 function operationsOn(index: number): KeyedOperations {
-  return isGrowing(index) ? { updates: growing } : { updates: changing, reads: containsAny };
+  return isGrowing(index)
+    ? { updates: growing }
+    : { updates: changing, reads: containsAny, stepReads: repeat(op('read')) };
 }
 
 const finalReadOf = (key: Json): Generator => (isGrowing(numberOf(key)) ? repeat(op('read')) : containsAny);

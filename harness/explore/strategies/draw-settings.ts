@@ -35,6 +35,17 @@ export function drawClusterSettings(
   };
 }
 
+/** A guest has only these two settings. It gives each link one delay for the whole run. */
+export function drawGuestSettings({ isTimely }: SearchSpace, random: Random): Partial<SimSettings> {
+  const { simulator, emulated } = WEIGHTS;
+  const mean = random.pick<number>(emulated.syncMs);
+  const latencyMs = isTimely === true ? 0 : random.pick<number>(emulated.latencyMs);
+  return {
+    ...(mean > 0 && { syncMs: { exponential: { least: simulator.syncMs.least, mean } } }),
+    ...(latencyMs > 0 && { latencyMs: { uniform: [simulator.latencyMs.least, latencyMs] } }),
+  };
+}
+
 /** The settings for the network between an application's instances and their databases or servers. */
 export function drawApplicationNetwork({ hasDevices }: SearchSpace, random: Random): Partial<SimSettings> {
   const { degradeChance, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;

@@ -4,8 +4,8 @@
  * are one step (run/script/compile.ts).
  *
  * A simulated step has a main fault, and each extra fault by its own chance, so a new extra fault makes no other fault
- * rarer. A run picks these chances once, and most of them are 0, because a fault that is always there hides the bugs
- * that show only without it.
+ * rarer. Most of these chances are 0, because a fault that is always there hides the bugs that show only without it. A
+ * run picks them anew for each *phase*, which in the simulator is the whole run.
  *
  * A minute holds about twenty real steps, which is too few to leave their faults to chance. So such a run plays the
  * cards of a *deck* (decks.ts) in order, and then shuffles the deck until the time limit is filled.
@@ -36,6 +36,7 @@ import {
   type MainFault,
 } from './step-faults.ts';
 import type { SearchSpace } from './strategy.ts';
+import { planUnevenRestart } from './uneven-restarts.ts';
 import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** The seed for the choices of the loop that takes the steps is below this bound. */
@@ -51,8 +52,8 @@ export function drawSimulatedSteps(
   nodes: readonly NodeId[],
   random: Random,
 ): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
-  const { mainFaults, extraChances, servingNodeChance, stepMs } = findStepWeights(space);
-  const aimAt = createAimer(space.parts, nodes, random);
+  const { mainFaults, stepMs, phaseSteps } = findStepWeights(space);
+  const aimAt = createAimer(space, space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
   const allowedLists = mainFaults
     .map((names: readonly MainFault[]) =>
@@ -60,20 +61,46 @@ export function drawSimulatedSteps(
     )
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
-  const mainNames = random.pick(allowedLists);
+  const stepCount = Math.ceil(space.fixed.timeLimitMs / stepMs);
+  const steps: StepFault[][] = [];
+  while (steps.length < stepCount) {
+    const planSteps = drawPhase(space, { nodes, aimAt, mainNames: random.pick(allowedLists) }, random);
+    const phaseEnd = Math.min(stepCount, steps.length + phaseSteps);
+    while (steps.length < phaseEnd) steps.push(...planSteps());
+  }
+  return { faults: scheduleSteps(steps.slice(0, stepCount)), steps: drawStepSettings(space, random) };
+}
+
+interface Phase {
+  readonly nodes: readonly NodeId[];
+  readonly aimAt: (victim: NodeId) => Step;
+  readonly mainNames: readonly MainFault[];
+}
+
+/** Picks the chances of a phase. Returns a function that plans its next step, or the steps of an uneven restart. */
+function drawPhase(
+  space: SearchSpace,
+  { nodes, aimAt, mainNames }: Phase,
+  random: Random,
+): () => StepFault[][] {
+  const { extraChances, servingNodeChance, uneven } = findStepWeights(space);
   // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
   const lastsSteps = 1 + random.int(countLargestMinority(nodes));
   const extras = (Object.keys(EXTRA_FAULTS) as ExtraFault[]).map((name) => ({
     planFaults: EXTRA_FAULTS[name],
     chance: random.pick<number>(extraChances[name]),
   }));
-  const steps = Array.from({ length: Math.ceil(space.fixed.timeLimitMs / stepMs) }, () => {
+  const unevenChance = random.pick<number>(uneven.chances);
+  return () => {
     const step = aimAt(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
+    const restart = random.chance(unevenChance)
+      ? planUnevenRestart(step, random.chance(uneven.longChance))
+      : [];
+    if (restart.length > 0) return restart;
     const [main] = MAIN_FAULTS[random.pick(mainNames)](step);
     const added = extras.flatMap(({ planFaults, chance }) => (random.chance(chance) ? planFaults(step) : []));
-    return [{ ...main, lastsSteps }, ...added];
-  });
-  return { faults: scheduleSteps(steps), steps: drawStepSettings(space, random) };
+    return [[{ ...main, lastsSteps }, ...added]];
+  };
 }
 
 export interface DeckRequest {
@@ -92,30 +119,31 @@ export function drawRealSteps(
 ): Required<Pick<Scenario, 'faults' | 'steps' | 'timeLimitMs'>> {
   const { cards, triesEveryFamily, anyFaultMs, timeLimitFactor = 1, settings } = DECKS[name];
   const timeLimitMs = (space.allowsLongRuns ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
-  const aimAt = createAimer(attacks, nodes, random);
+  const aimAt = createAimer(space, attacks, nodes, random);
   const turns = parts.map((part) => createTurns(part, nodes, random.fork(part.family.name)));
   const dealTurn = createDealer(turns, random);
-  const play = (card: Card): StepFault[] => {
-    if (card !== 'any') return CARDS[card](aimAt(nodes[0]));
-    return turns.length === 0 ? [] : [{ ...dealTurn()(), ...defined({ lastsMs: anyFaultMs }) }];
+  const play = (card: Card): StepFault[][] => {
+    if (card === 'uneven' || card === 'absence')
+      return planUnevenRestart(aimAt(nodes[0]), card === 'absence');
+    if (card !== 'any') return CARDS[card](aimAt(nodes[0])).map((fault) => [fault]);
+    return turns.length === 0 ? [] : [[{ ...dealTurn()(), ...defined({ lastsMs: anyFaultMs }) }]];
   };
 
-  const faults = cards.flatMap(play);
+  const steps = cards.flatMap(play);
   const isMissed = ({ family }: NemesisPart): boolean =>
-    faults.every(({ plan }) => plan.family !== family.name);
+    steps.every(([{ plan }]) => plan.family !== family.name);
   if (triesEveryFamily)
-    faults.push(...turns.flatMap((planTurn, index) => (isMissed(parts[index]) ? planTurn() : [])));
-  const families = triesEveryFamily ? faults.map(({ plan }) => plan.family) : [];
+    steps.push(...turns.flatMap((planTurn, index) => (isMissed(parts[index]) ? [[planTurn()]] : [])));
+  const families = triesEveryFamily ? steps.map(([{ plan }]) => plan.family) : [];
   const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
   const stepsMin = Math.max(DECK_DEFAULTS.stepsMin, lastNewFamilyIndex + 1);
   // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
   const lacksAttacks = (): boolean =>
-    attacks.length > 0 && faults.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
+    attacks.length > 0 && steps.filter(([{ lastsMs }]) => lastsMs === undefined).length < nodes.length;
   const dealCard = createDealer(cards, random);
-  while (faults.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks())
-    faults.push(...play(dealCard()));
+  while (steps.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks()) steps.push(...play(dealCard()));
   return {
-    faults: scheduleSteps(faults.map((fault) => [fault])),
+    faults: scheduleSteps(steps),
     steps: { ...drawStepSettings(space, random), ...DECK_DEFAULTS, stepsMin, ...settings },
     timeLimitMs,
   };
@@ -123,11 +151,12 @@ export function drawRealSteps(
 
 /** Returns a function that begins the planning of a step with this victim. */
 function createAimer(
+  { hasCrashPoints = false }: SearchSpace,
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
   random: Random,
 ): (victim: NodeId) => Step {
-  const run = { parts, nodes, random, delayMs: random.pick(WEIGHTS.steps.delayMs) };
+  const run = { parts, hasCrashPoints, nodes, random, delayMs: random.pick(WEIGHTS.steps.delayMs) };
   return (victim) => ({ ...run, victim, peers: random.shuffle(nodes.filter((node) => node !== victim)) });
 }
 
@@ -156,7 +185,7 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
 
 /** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
 function drawStepSettings(space: SearchSpace, random: Random): StepSettings {
-  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } =
+  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare, rejoinShare, lagShare } =
     findStepWeights(space).settings;
   return {
     seed: random.int(LOOP_SEED_BOUND),
@@ -168,5 +197,7 @@ function drawStepSettings(space: SearchSpace, random: Random): StepSettings {
     newKeyShare: random.pick<number>(newKeyShare),
     burstShare: random.pick<number>(burstShare),
     bulkShare: random.pick<number>(bulkShare),
+    rejoinShare: random.pick<number>(rejoinShare),
+    lagShare: random.pick<number>(lagShare),
   };
 }

@@ -3,7 +3,8 @@
  * node, the *victim*, and perhaps some `EXTRA_FAULTS`. A step on real nodes has one of the `CARDS`.
  *
  * The user may have limited the search to some fault types and kinds. So each entry *requests* its faults, and returns
- * only those that the search allows. The cluster's first node is a placeholder for the node that has just served.
+ * only those that the search allows. The cluster's first node is a placeholder for the node that has just served,
+ * its second node for the node that was away last, and so on.
  */
 import type { JsonObject } from '../../base/json.ts';
 import { type LogRange, type Random, logBetween } from '../../base/random.ts';
@@ -21,6 +22,8 @@ export type ExtraFault = keyof typeof WEIGHTS.steps.extraChances;
 const LATE_LINK_STEPS = { least: 2, extra: 2 };
 /** Maintenance outlasts its own step, so that the next main fault can interrupt an action. */
 const MAINTENANCE_STEPS = 2;
+/** Most moments come only during some part of a step. */
+const NEW_MOMENT_STEPS = 2;
 /** The least duration of a fault on real nodes that is healed within its step. */
 export const REAL_FAULT_MS = 1000;
 
@@ -28,6 +31,8 @@ export const REAL_FAULT_MS = 1000;
 export interface Step {
   /** The search's fault types with their allowed kinds. */
   readonly parts: readonly NemesisPart[];
+  /** Whether nodes can crash at a moment, such as just after a write. */
+  readonly hasCrashPoints: boolean;
   readonly nodes: readonly NodeId[];
   readonly victim: NodeId;
   /** The nodes other than the victim, in random order. */
@@ -59,7 +64,7 @@ interface Details extends Omit<StepFault, 'plan'> {
 }
 
 /** For example, `request(step, 'kill', 'one', { exactKind: 'n2' })` kills n2 if the search allows `kill:one`. */
-function request(step: Step, name: string, kind: string, details: Details = {}): StepFault[] {
+export function request(step: Step, name: string, kind: string, details: Details = {}): StepFault[] {
   const { exactKind = kind, aim, parameters, ...duration } = details;
   const family = step.parts.find((part) => part.family.name === name && part.kinds.includes(kind))?.family;
   if (family === undefined) return [];
@@ -71,11 +76,11 @@ function request(step: Step, name: string, kind: string, details: Details = {}):
   return [{ plan: { ...plan, kind: isDeclaredKind ? exactKind : kind, parameters: merged }, ...duration }];
 }
 
-const hitVictim = (step: Step, family: string): StepFault[] =>
+export const hitVictim = (step: Step, family: string): StepFault[] =>
   request(step, family, 'one', { exactKind: step.victim });
 
 /** The link `n1>n2` carries what n1 sends to n2. */
-const cut = (step: Step, kind: string, links: readonly string[], details: Details = {}): StepFault[] =>
+export const cut = (step: Step, kind: string, links: readonly string[], details: Details = {}): StepFault[] =>
   request(step, 'partition', kind, { exactKind: links.join('/'), ...details });
 
 /** Slows the links of these nodes. With `receiver`, only their messages to that node are delayed. */
@@ -84,7 +89,7 @@ function delay(step: Step, nodes: readonly NodeId[], range: LogRange, receiver?:
   return request(step, 'slow-link', 'one', { exactKind: nodes.join('-'), parameters });
 }
 
-const drawMs = ({ random }: Step, range: LogRange): number => Math.round(logBetween(random, range));
+export const drawMs = ({ random }: Step, range: LogRange): number => Math.round(logBetween(random, range));
 
 interface NodeGroup {
   /** The kind of fault that hits this many nodes. */
@@ -175,6 +180,12 @@ export const EXTRA_FAULTS: Readonly<Record<ExtraFault, PlanFaults>> = {
   // Cuts a node's power when it sends a message while one of its writes is not yet synced to disk. A search that allows
   // `power:then-recovery` gets this kind too.
   unsynced: (step) => request(step, 'power', 'then-recovery', { exactKind: 'before-sync' }),
+  // Crashes a node at a moment that the run has not tried yet. A search that may crash all nodes gets this kind too.
+  newMoment(step) {
+    const families = step.hasCrashPoints ? step.random.shuffle(['kill', 'power']) : [];
+    const details = { exactKind: 'at-new-moment', lastsSteps: NEW_MOMENT_STEPS };
+    return families.flatMap((family) => request(step, family, 'all', details)).slice(0, 1);
+  },
   // Crashes a node in the middle of its work.
   crash(step) {
     const { family, kind } = step.random.pick(WEIGHTS.steps.crashes);

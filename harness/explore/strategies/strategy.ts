@@ -40,6 +40,8 @@ export interface SearchSpace {
   readonly isExternal?: boolean;
   /** See `Runtime.isOpaque`. Such nodes are emulated, so each operation and each idle second costs real time. */
   readonly isOpaque?: boolean | undefined;
+  /** Whether the runtime can crash a node at a moment, such as just after a write. */
+  readonly hasCrashPoints?: boolean;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether a run in steps on a real cluster may be longer than the time limit. */

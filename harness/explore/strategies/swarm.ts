@@ -18,7 +18,7 @@ import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { planFirstAttacks } from './attacks.ts';
 import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenario.ts';
 import { drawFamilies, drawFocus, drawSchedule, drawSoloSchedule, isFocusSeed } from './draw-faults.ts';
-import { drawClusterSettings, drawTcpSegments } from './draw-settings.ts';
+import { drawClusterSettings, drawGuestSettings, drawTcpSegments } from './draw-settings.ts';
 import { drawSimulatedSteps } from './draw-steps.ts';
 import type { SearchSpace, Strategy } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
@@ -52,14 +52,18 @@ export function drawScenario(
   };
   if (!space.isExternal) return buildScenario(space, run, random);
   if (space.isOpaque)
-    return buildScenario(space, { ...run, ...planForEmulation(run), failFast: true }, random);
+    return buildScenario(space, { ...run, ...planForEmulation(space, run, random), failFast: true }, random);
   const settings = { ...run.settings, ...drawTcpSegments(random, WEIGHTS.simulator.segments.serverChance) };
   return buildScenario(space, { ...run, settings, failFast: true }, random);
 }
 
-/** The simulator's settings do not reach emulated nodes, and their clients must be slow. */
-function planForEmulation({ clients }: DrawnRun): Pick<DrawnRun, 'settings' | 'clients'> {
-  return { settings: {}, clients: { ...clients, rate: WEIGHTS.emulated.rate } };
+/** Emulated nodes have settings of their own, and their clients must be slow. */
+function planForEmulation(
+  space: SearchSpace,
+  { clients }: DrawnRun,
+  random: Random,
+): Pick<DrawnRun, 'settings' | 'clients'> {
+  return { settings: drawGuestSettings(space, random), clients: { ...clients, rate: WEIGHTS.emulated.rate } };
 }
 
 function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], random: Random): number {

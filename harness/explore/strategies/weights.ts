@@ -79,7 +79,9 @@ const STEPS = {
   defaultSettingsChance: 0.25,
   /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
   stepMs: 400,
-  /** A run takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
+  /** The number of steps in a phase. */
+  phaseSteps: Infinity,
+  /** A phase takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
   mainFaults: [
     ['isolate'],
     ['isolate'],
@@ -101,12 +103,15 @@ const STEPS = {
     reset: [0, 0, 0.3, 0.8],
     restart: [0, 0, 0.15, 0.5, 0.9],
     unsynced: [0, 0, 0.6],
+    newMoment: [0, 0, 0, 0, 0, 0.5],
     crash: [0, 0, 0, 0.3],
     disk: [0, 0, 0, 0.15],
     clock: [0, 0, 0.15],
     maintenance: [0, 0.3, 0.6],
     membership: [0, 0, 0.15],
   },
+  /** The chance that an uneven restart takes the place of a step, and the chance that it is a long one. */
+  uneven: { chances: [0, 0, 0, 0.15], longChance: 0.3 },
   /** The alternatives for the extra fault `crash`. */
   crashes: [
     { family: 'crash-point', kind: 'then-restart' },
@@ -133,6 +138,8 @@ const STEPS = {
     newKeyShare: [0.3, 0.6, 1],
     burstShare: [0, 0, 0.1, 0.3],
     bulkShare: [0, 0, 0, 0, 0.15],
+    rejoinShare: [0, 0, 0.3],
+    lagShare: [0, 0, 0, 0, 0, 0, 0, 0.05],
   },
 } as const;
 
@@ -140,8 +147,13 @@ const STEPS = {
 const EMULATED = {
   /** The operations per second of all clients together, in the runs that do not go in steps. */
   rate: { low: 8, high: 30 },
+  /** The mean time of a sync, and the longest delay of a link. With 0, the setting keeps its default. */
+  syncMs: [0, 5, 15, 15, 40],
+  latencyMs: [0, 0, 10, 40],
   steps: {
     ...STEPS,
+    // A search has only a few runs, so each run has many phases.
+    phaseSteps: 6,
     // A step that leaves no majority, or spares the leader, costs as much as one with a failover. So those are rarer.
     mainFaults: [
       ['isolate'],
@@ -157,14 +169,20 @@ const EMULATED = {
       ...STEPS.extraChances,
       lateLink: [0, 0, 0, 0.1],
       freeze: [0, 0, 0.15],
-      restart: [0, 0.05, 0.15],
+      restart: [0, 0, 0.3],
+      unsynced: [0, 0, 0, 0.3],
+      newMoment: [0, 0.5],
+      crash: [0, 0, 0, 0.2],
     },
+    uneven: { chances: [0, 0, 0.3], longChance: 0.3 },
     settings: {
       ...STEPS.settings,
       dwell: [0.02, 0.02, 0.02, 0.1],
+      earlyShare: [0, 0.1, 0.25],
       overlapShare: [0, 0, 0.2],
-      // Nothing tells the harness about the files of these nodes, so a series of writes could not end at a snapshot.
-      bulkShare: [0],
+      bulkShare: [0.05, 0.15],
+      rejoinShare: [0.1, 0.3],
+      lagShare: [0.03, 0.08],
     },
   },
 } as const;

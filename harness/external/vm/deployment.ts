@@ -8,6 +8,7 @@ import type { NodeAddresses } from '../../cluster/access.ts';
 import type { NodeState, Parts } from '../../cluster/cluster.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 import type { NodeId } from '../../node/program.ts';
+import { drawMs } from '../../simulator/options.ts';
 import { EPOCH_MS } from '../../simulator/world.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import type { Transport } from '../http/direct.ts';
@@ -24,6 +25,7 @@ import { restoreSnapshot } from './guest/snapshot.ts';
 import type { Machine } from './images/machine.ts';
 import { PATH } from './images/program.ts';
 import { findAddresses, findSlot, planLaunch, requireRole } from './launch.ts';
+import { holdSyncs } from './moments/syncs.ts';
 import { GuestNetwork } from './network.ts';
 import { GuestNode, type Installation } from './node.ts';
 import { GuestSocket } from './sockets.ts';
@@ -60,7 +62,15 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
   readonly power: Parts['power'] = {
-    cut: (node, isOff) => this.member(node).cutPower(() => this.#site.kill(node).then(isOff)),
+    cut: (node, isOff) => this.member(node).cutPower(isOff),
+  };
+  readonly crashes: Parts['crashes'] = {
+    arm: (node, crash) => this.member(node).moments.arm(crash),
+    ambush: (node, ambush, died) => this.member(node).moments.ambush(ambush, died),
+    callOff: (node, ambush) => this.member(node).moments.callOff(ambush),
+  };
+  readonly fileCalls: Parts['fileCalls'] = {
+    intercept: (node, rule) => asPromise(() => this.member(node).moments.rules.intercept(rule)),
   };
   readonly disks: Parts['disks'] = {
     wipe: (node) => this.member(node).inTurn(() => asPromise(() => this.member(node).disk.wipe())),
@@ -81,6 +91,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     this.simulation = {
       time,
       record: undefined,
+      watchActivity: simulation.watchActivity,
       enter: (work) => simulation.enter(work),
       end: () => simulation.end(),
     };
@@ -107,12 +118,16 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
         id,
         slot,
         log: this.#site.log(id),
-        time: simulation.time,
+        simulation,
+        kill: () => this.#site.kill(id),
         hosts: `127.0.0.1 localhost\n::1 localhost\n${hosts.join('')}`,
         mountWindow: (window: number) => this.#mountWindow(window),
       };
       this.members.set(id, new GuestNode(plan, this.#planInstallation(id, FIRST_STAGE)));
     }
+    holdSyncs(running.guest, running.files, (sync) => {
+      if (!this.members.values().some((node) => node.takeSync(sync))) sync.release();
+    });
     await settleAll([...this.members.keys()].map((id) => this.#site.launch(id, () => this.restart(id))));
   }
 
@@ -145,7 +160,9 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   async isListening(node: NodeId): Promise<boolean> {
     const port = this.#findFirstPort(node);
     if ((await this.state(node)) === 'down') return false;
-    return port === undefined || this.#running.network.isListening(node, port);
+    const isListening = port === undefined || this.#running.network.isListening(node, port);
+    this.member(node).moments.isUp ||= isListening;
+    return isListening;
   }
 
   async hint(node: NodeId): Promise<string | undefined> {
@@ -168,6 +185,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   probe(node: NodeId, name: string, body: JsonObject): JsonObject {
     if (name === 'power') return this.member(node).disk.lastCut;
     if (this.member(node).state() === 'down') throw new Error(`${node} is down`);
+    if (name === 'points') return this.member(node).moments.passes;
     return this.#running.network.probe(node, name, body);
   }
 
@@ -209,7 +227,8 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const guest = new Guest(qemu, world, harness);
     const files = new GuestFiles(guest);
     try {
-      this.#started = { guest, files, network: new GuestNetwork(guest, files) };
+      const network = new GuestNetwork(guest, files, () => drawMs(simulation.settings.latencyMs, random));
+      this.#started = { guest, files, network };
     } catch (error) {
       await harness.awaitReal(() => guest.close());
       throw error;

@@ -11,7 +11,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise } from '../../base/settle.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { type Link, type LinkShape, type Parts, linkName } from '../../cluster/cluster.ts';
+import { type Link, type LinkShape, type Parts, allLinks, linkName } from '../../cluster/cluster.ts';
 import { requireNode } from '../../cluster/node-group.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -22,7 +22,7 @@ import type { Slot } from './guest/layout.ts';
 import { EPOLL, OPEN, SOCKET, packAddress, packInts, packLongs } from './guest/linux.ts';
 
 /** Above the ports that the kernel picks for connections. */
-const PING_PORT = 65_001;
+export const PING_PORT = 65_001;
 const PING = z.object({ to: z.string().optional(), nonce: z.string(), times: z.int().default(1) });
 const UNCONNECTED = '07';
 /** RTM_NEWQDISC as a request that creates or replaces, and is acknowledged. */
@@ -46,6 +46,8 @@ export class GuestNetwork {
   readonly #netlink: number;
   readonly #cuts = new Set<string>();
   readonly #shapes = new Map<string, LinkShape>();
+  readonly #drawLatencyMs: () => number;
+  readonly #latenciesMs = new Map<string, number>();
   readonly #heard = new HeardProbes();
 
   readonly links: Required<Pick<Parts['links'], 'cut' | 'heal' | 'shape'>> = {
@@ -54,7 +56,9 @@ export class GuestNetwork {
     shape: (links, shape) => this.#change(links, (name) => this.#shapes.set(name, shape)),
   };
 
-  constructor(guest: Guest, files: GuestFiles) {
+  /** @param drawLatencyMs picks the delay that a link has for the whole run */
+  constructor(guest: Guest, files: GuestFiles, drawLatencyMs: () => number) {
+    this.#drawLatencyMs = drawLatencyMs;
     this.#guest = guest;
     this.#files = files;
     this.#ownNamespace = files.open('/proc/self/ns/net');
@@ -75,6 +79,8 @@ export class GuestNetwork {
       }
     });
     this.#interfaces.set(node, { slot, namespace, pings });
+    for (const link of allLinks([...this.#interfaces.keys()]))
+      if (link.from === node || link.to === node) this.#install(link);
   }
 
   /** The agent's calls in `work` are made in the node's namespace. */
@@ -122,14 +128,19 @@ export class GuestNetwork {
   #change(links: readonly Link[], note: (name: string) => void): Promise<void> {
     return asPromise(() => {
       for (const link of links) {
-        const name = linkName(link);
-        note(name);
-        this.#install(link, { ...this.#shapes.get(name), ...(this.#cuts.has(name) && { loss: 1 }) });
+        note(linkName(link));
+        this.#install(link);
       }
     });
   }
 
-  #install(link: Link, shape: LinkShape): void {
+  #findShape(name: string): LinkShape {
+    const { delayMs = 0, ...shape } = this.#shapes.get(name) ?? {};
+    const latencyMs = this.#latenciesMs.getOrInsertComputed(name, this.#drawLatencyMs);
+    return { ...shape, delayMs: latencyMs + delayMs, ...(this.#cuts.has(name) && { loss: 1 }) };
+  }
+
+  #install(link: Link): void {
     const { band } = requireNode(this.#interfaces, link.from).slot;
     const { portIndex } = requireNode(this.#interfaces, link.to).slot;
     // struct tcmsg: the family, the interface, the handle of the qdisc, its parent, and nothing.
@@ -137,7 +148,7 @@ export class GuestNetwork {
     const body = Buffer.concat([
       place,
       packAttribute(ATTRIBUTE.kind, Buffer.from('netem\0')),
-      packNetem(shape),
+      packNetem(this.#findShape(linkName(link))),
     ]);
     const header = packInts(
       NETLINK.headerBytes + body.length,

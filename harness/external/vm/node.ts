@@ -2,14 +2,17 @@
 import { posix } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
-import { type ClusterTime, Bell } from '../../base/time.ts';
+import { Bell } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { GroupMember } from '../../cluster/node-group.ts';
+import type { Simulation } from '../../simulator/application/simulation.ts';
 import { SDK_OUTPUT } from '../assertions/file.ts';
 import type { OutputLog } from '../output-log.ts';
 import { HOLD_MS } from '../power.ts';
 import { GuestDisk } from './disk.ts';
 import { EPOLL, SIGNALS, packInts } from './guest/linux.ts';
+import { NodeMoments } from './moments/moments.ts';
+import type { HeldSync } from './moments/syncs.ts';
 import { ProgramOutput, SDK_FILE } from './output.ts';
 import { type Command, type Surroundings, startProcess } from './process.ts';
 import { NodeRoot, type RootPlan } from './root.ts';
@@ -29,7 +32,9 @@ export interface Installation extends Pick<RootPlan, 'image' | 'data'> {
 
 export interface NodePlan extends Surroundings, Pick<RootPlan, 'mountWindow' | 'hosts'> {
   readonly log: OutputLog;
-  readonly time: ClusterTime;
+  readonly simulation: Simulation;
+  /** Kills the node, and tells the cluster. */
+  readonly kill: () => Promise<void>;
 }
 
 /** One start of the program. */
@@ -43,6 +48,7 @@ interface Life {
 
 export class GuestNode implements GroupMember {
   readonly disk: GuestDisk;
+  readonly moments: NodeMoments;
   /** How the program last exited. */
   ending = '';
   /** Power cuts, and all else that needs the disk, go one after another. */
@@ -59,6 +65,19 @@ export class GuestNode implements GroupMember {
     this.disk = new GuestDisk(plan.guest, plan.files, plan.slot);
     this.#installation = installation;
     this.#root = this.#createRoot();
+    this.moments = new NodeMoments(plan, plan.simulation, this.disk.data, {
+      freeze: () => this.#freeze(),
+      die: (byPowerFailure) => this.#dieNow(byPowerFailure),
+    });
+  }
+
+  /** Returns false if the sync is that of another node. */
+  takeSync(sync: HeldSync): boolean {
+    const path = this.#root.findInside(sync.path);
+    if (path === undefined) return false;
+    const file = posix.relative(this.#installation.data, path);
+    this.moments.sync(sync, file.startsWith('..') ? path : file).catch((error) => this.#plan.log.fail(error));
+    return true;
   }
 
   state(): NodeState {
@@ -80,6 +99,7 @@ export class GuestNode implements GroupMember {
     const { command } = this.#installation;
     const env = { HOME: this.#root.account.home, HOSTNAME: id, ...command.env, [SDK_OUTPUT]: SDK_FILE };
     log.started();
+    this.moments.begin();
     const output = new ProgramOutput(guest, files, this.#root, log);
     const started = startProcess(this.#plan, this.#root, { ...command, env });
     output.follow(started.output);
@@ -95,8 +115,9 @@ export class GuestNode implements GroupMember {
     const life = this.#life;
     if (life === undefined) return;
     life.isDoomed = true;
+    this.moments.end();
     this.#writeControl('kill', 1);
-    await this.#plan.time.sleep(SETTLE_MS, life.ended);
+    await this.#plan.simulation.time.sleep(SETTLE_MS, life.ended);
     if (!life.ended.aborted)
       throw this.#plan.guest.failure ?? new HarnessError(`${this.#plan.id} does not die`);
   }
@@ -107,7 +128,7 @@ export class GuestNode implements GroupMember {
     life.isDoomed = true;
     this.resume();
     this.#plan.guest.tryCall('kill', life.pid, SIGNALS[this.#installation.stopSignal]);
-    await this.#plan.time.sleep(graceMs, life.ended);
+    await this.#plan.simulation.time.sleep(graceMs, life.ended);
     if (!life.ended.aborted) await this.kill();
   }
 
@@ -115,7 +136,7 @@ export class GuestNode implements GroupMember {
     if (this.#life === undefined) throw new HarnessError(`${this.#plan.id} is down: it cannot be paused`);
     this.#isPaused = true;
     this.#writeControl('freeze', 1);
-    await this.#awaitCgroup(() => !this.#isPaused || this.#hasEvent('frozen'));
+    await this.#awaitFrozen(() => !this.#isPaused);
   }
 
   resume(): void {
@@ -132,19 +153,52 @@ export class GuestNode implements GroupMember {
     this.disk.copyOut(to, given);
   }
 
-  /** @param kill kills the node, and tells the cluster */
-  cutPower(kill: () => Promise<void>): Promise<void> {
+  cutPower(isOff?: () => void): Promise<void> {
     return this.inTurn(async () => {
+      this.moments.end();
       this.disk.holdWrites();
-      await this.#plan.time.sleep(HOLD_MS);
-      // A process that is being killed cannot act on the errors of its writes.
-      const dying = kill();
-      this.disk.dropWrites();
-      await dying;
-      this.#root.detachDisk();
-      this.disk.powerOn();
-      this.#root.attachDisk();
+      await this.#plan.simulation.time.sleep(HOLD_MS);
+      await this.#dropDisk(isOff);
     });
+  }
+
+  async #dropDisk(isOff?: () => void): Promise<void> {
+    // A process that is being killed cannot act on the errors of its writes.
+    const dying = this.#plan.kill().then(isOff);
+    this.disk.dropWrites();
+    await dying;
+    this.#root.detachDisk();
+    this.disk.powerOn();
+    this.#root.attachDisk();
+  }
+
+  /** The program runs no further instruction, but the kernel finishes the call that it is in. */
+  #dieNow(byPowerFailure: boolean): Promise<void> {
+    if (!byPowerFailure) return this.#plan.kill();
+    const life = this.#life;
+    this.#freeze();
+    return this.inTurn(async () => {
+      await this.#awaitFrozen(() => this.#life !== life);
+      if (this.#life !== life) return;
+      this.moments.end();
+      this.disk.holdWrites();
+      await this.#dropDisk();
+    });
+  }
+
+  #freeze(): () => void {
+    const life = this.#life;
+    this.#writeControl('freeze', 1);
+    return () => {
+      if (this.#life === life && !this.#isPaused) this.#writeControl('freeze', 0);
+    };
+  }
+
+  /** A thread that waits in a sync freezes only afterwards, but runs nothing until then. */
+  #awaitFrozen(isMoot: () => boolean): Promise<void> {
+    return this.#awaitCgroup(
+      () => isMoot() || this.moments.rules.waitingSyncs > 0 || this.#hasEvent('frozen'),
+    );
   }
 
   #createRoot(): NodeRoot {
@@ -170,7 +224,9 @@ export class GuestNode implements GroupMember {
     await this.#awaitCgroup(() => !this.#hasEvent('populated'));
     // The agent is the first process of the guest, and so inherits the orphans.
     while (guest.tryCall('wait4', -life.pid, 0, NO_HANG) > 0);
-    this.resume();
+    this.#isPaused = false;
+    this.#writeControl('freeze', 0);
+    this.moments.end();
     output.close();
     this.ending = describeStatus(status.readInt32LE());
     if (!isDoomed) log.ended('error', this.ending);
@@ -190,7 +246,7 @@ export class GuestNode implements GroupMember {
     for (let waitedMs = 0; !isDone(); waitedMs += POLL_MS) {
       if (waitedMs >= SETTLE_MS)
         throw new HarnessError(`a process of ${this.#plan.id} is stuck in the kernel`);
-      await this.#plan.time.sleep(POLL_MS);
+      await this.#plan.simulation.time.sleep(POLL_MS);
     }
   }
 }

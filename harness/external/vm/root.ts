@@ -75,6 +75,11 @@ export class NodeRoot {
     }
   }
 
+  /** Turns a path of the agent into the node's own. Undefined if it lies outside this root. */
+  findInside(path: string): string | undefined {
+    return `${path}/`.startsWith(`${this.#path}/`) ? path.slice(this.#path.length) || '/' : undefined;
+  }
+
   /** Also mounts the volumes, which may lie inside the data directory. */
   attachDisk(): void {
     const { disk, data, image, mountWindow } = this.#plan;

@@ -120,7 +120,7 @@ export class MainPhase implements Director {
   aim({ plan, aim }: ScriptedFault): FaultPlan {
     const { cluster, ledger, leaders, request } = this.#run;
     if (aim?.at === 'victim')
-      return { ...plan, parameters: swapNodes(plan.parameters, cluster.nodes[0], this.#steps.victim) };
+      return { ...plan, parameters: renameNodes(plan.parameters, cluster.nodes, this.#steps.lineup) };
     if (aim === undefined || plan.kind !== 'leader' || leaders.hasSeenLeader) return plan;
     const members = ledger.members();
     const node = members[aim.standIn % members.length];
@@ -249,11 +249,11 @@ function watchForExits(run: LiveRun, finished: Bell): void {
   else if (run.stopsAtExit) void watchNodes(run.ledger, finished, (node) => run.onExit(node));
 }
 
-/** Exchanges the names of two nodes everywhere in a JSON value. */
-function swapNodes(value: Json, a: NodeId, b: NodeId): Json {
-  if (Array.isArray(value)) return value.map((item: Json) => swapNodes(item, a, b));
+/** Replaces each name in `from`, everywhere in a JSON value, by the name at the same place in `to`. */
+function renameNodes(value: Json, from: readonly NodeId[], to: readonly NodeId[]): Json {
+  const rename = (part: Json): Json => renameNodes(part, from, to);
+  if (Array.isArray(value)) return value.map(rename);
   if (isJsonObject(value))
-    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, swapNodes(field, a, b)]));
-  if (value === a) return b;
-  return value === b ? a : value;
+    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, rename(field)]));
+  return typeof value === 'string' && from.includes(value) ? to[from.indexOf(value)] : value;
 }

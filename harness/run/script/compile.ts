@@ -3,11 +3,11 @@
  * times, whether they come from a schedule file, from `--nemesis` or from the record of an earlier run. In a run *in
  * steps*, the faults with the same `start` form one step, and the times give only their order.
  */
-import { createRandom, logBetween } from '../../base/random.ts';
+import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
 import { type ScheduledFault, groupSteps } from './schedule.ts';
 import type { Pacing } from './pacing.ts';
-import type { Condition, Script, ScriptedFault } from './script.ts';
+import type { Condition, Rejoin, Script, ScriptedFault, Work } from './script.ts';
 
 const injected = ({ id }: ScheduledFault): Condition => ({ for: 'injected', id });
 const healed = ({ id }: ScheduledFault): Condition => ({ for: 'healed', id });
@@ -62,13 +62,16 @@ const EARLY_SYNCS_MAX = 5;
 const DWELL_SHARE = { low: 0.1, high: 1 };
 /** A short pause hits the node in the middle of its new work. After a long pause, the other nodes have followed. */
 const AFTER_NEW_ACTIVITY_MS = { low: 1, high: 500 };
+/** Systems keep from a few dozen to thousands of entries behind a snapshot. More writes would take too long. */
+const LAG_WRITES = { low: 100, high: 260 };
+const REJOIN = { changesMax: 6, ms: { low: 20, high: 1000 }, victimChance: 0.25 };
 /** A leader without its majority mostly steps down within this share of the time that a failover takes. */
 const STEP_DOWN_FAILOVERS = 0.5;
 
 /**
  * A fault with `keepsLength` lasts `end - start` milliseconds. Any other fault is healed by the first step whose
  * `start` is at or after its `end`, once that step's faults are injected, so that the cluster has no moment to recover.
- * A step with such a fault is an *attack*, and waits for the other nodes to take over.
+ * A step with such a fault, or one that such a fault outlasts, is an *attack*, and waits for the other nodes to take over.
  */
 export function compileSteps(
   schedule: readonly ScheduledFault[],
@@ -90,7 +93,9 @@ export function compileSteps(
     const { attacks = [], timed = [] } = Object.groupBy(step, (one) =>
       one.keepsLength ? 'timed' : 'attacks',
     );
-    const isAttack = attacks.length > 0;
+    const expired = lasting.filter(({ end }) => end <= first.start);
+    lasting = [...attacks, ...lasting.filter(({ end }) => end > first.start)];
+    const isAttack = lasting.length > 0;
     // A restart of all nodes hits hardest while the previous victim is behind. In other timed steps, a missing node
     // would hide the effect.
     const needsAllNodes =
@@ -98,12 +103,12 @@ export function compileSteps(
     const leadMs = random.chance(HEAD_START.share) ? logBetween(random, HEAD_START.ms) : 0;
     const updateLeadMs = random.chance(UPDATE_SHARE) ? leadMs : undefined;
     const isRequired = index < (settings.stepsMin ?? 0);
-    starts.set(first, [...sincePreviousStep, { for: 'turn', seed, isRequired, needsAllNodes, updateLeadMs }]);
+    const rejoin = drawRejoin(expired, settings, random.fork('rejoin'));
+    const turn: Condition = { for: 'turn', seed, isRequired, needsAllNodes, updateLeadMs, rejoin };
+    starts.set(first, [...sincePreviousStep, turn]);
     for (const [before, fault] of step.slice(1).entries()) starts.set(fault, [injected(step[before])]);
 
     const overlap = random.chance(settings.overlapShare) ? logBetween(random, OVERLAP_FAILOVERS) : 0;
-    const expired = lasting.filter(({ end }) => end <= first.start);
-    lasting = [...attacks, ...lasting.filter(({ end }) => end > first.start)];
     for (const fault of expired) ends.set(fault, [allInjected, { for: 'delay', ms: 0, failovers: overlap }]);
     for (const fault of timed) {
       const ms = fault.end - fault.start;
@@ -111,18 +116,14 @@ export function compileSteps(
       ends.set(fault, [allInjected, { for: 'delay', ms, failovers: isOutage ? STEP_DOWN_FAILOVERS : 0 }]);
     }
 
-    const isBulk = random.chance(settings.bulkShare) && (isAttack || !hasAttacks);
-    const burstMs = pacing.burstMs?.[isBulk ? 'long' : 'brief'];
     const work: Condition = {
-      for: 'work',
-      ms: burstMs === undefined ? 0 : logBetween(random, burstMs),
-      failovers: settings.dwell * logBetween(random, DWELL_SHARE),
-      afterNewActivityMs: isBulk ? logBetween(random, AFTER_NEW_ACTIVITY_MS) : undefined,
+      ...drawWork(settings, pacing, isAttack || !hasAttacks, random),
       leavesVictimBehind: first.start === settings.longStep,
     };
     const survival: Condition = {
       for: 'survival',
       seed,
+      mainId: attacks.at(0)?.id,
       ids: lasting.map(({ id }) => id),
       limitFailovers: logBetween(random, pacing.limitFailovers),
       syncsMax: random.chance(settings.earlyShare) ? 1 + random.int(EARLY_SYNCS_MAX) : Infinity,
@@ -148,4 +149,32 @@ export function compileSteps(
     return { id, plan, aim, start, end: ends.get(fault) ?? [at(Infinity)], stopsClock: keepsLength };
   });
   return { faults, end: sincePreviousStep };
+}
+
+function drawRejoin(
+  expired: readonly ScheduledFault[],
+  { rejoinShare = 0 }: StepSettings,
+  random: Random,
+): Rejoin | undefined {
+  if (expired.length === 0 || !random.chance(rejoinShare)) return undefined;
+  return {
+    ids: expired.map(({ id }) => id),
+    changes: 1 + random.int(REJOIN.changesMax),
+    ms: logBetween(random, REJOIN.ms),
+    isVictim: random.chance(REJOIN.victimChance),
+  };
+}
+
+function drawWork(settings: StepSettings, pacing: Pacing, allowsBulk: boolean, random: Random): Work {
+  const lag = random.fork('lag');
+  const isLag = lag.chance(settings.lagShare ?? 0);
+  const isBulk = (random.chance(settings.bulkShare) || isLag) && allowsBulk;
+  const burstMs = pacing.burstMs?.[isBulk ? 'long' : 'brief'];
+  return {
+    for: 'work',
+    ms: burstMs === undefined ? 0 : logBetween(random, burstMs),
+    failovers: settings.dwell * logBetween(random, DWELL_SHARE),
+    afterNewActivityMs: isBulk ? logBetween(random, AFTER_NEW_ACTIVITY_MS) : undefined,
+    writesMin: isLag ? Math.round(logBetween(lag, LAG_WRITES)) : 0,
+  };
 }

@@ -28,6 +28,10 @@ export interface Pacing {
   readonly pollMs: number;
   /** How often sparse clients poll during one failover. More polls notice a new leader sooner, but cost more. */
   readonly pollsPerFailover: number;
+  /** In one wait, a node gets at most this many extra polls, each after a sync, and with such a delay. */
+  readonly syncPolls: { readonly max: number; readonly delayMs: LogRange };
+  /** A series of writes has this many clients, each of which begins at most one write in `periodMs`. */
+  readonly series: { readonly writers: number; readonly periodMs: number };
   /** The number of entries of the history between two routine surveys of the nodes' roles. */
   readonly entriesPerSurvey: number;
   /** How long the audit may take to count the keys that are stuck. */
@@ -46,6 +50,8 @@ const SIMULATED: Pacing = {
   limitFailovers: { low: 2, high: 4 },
   pollMs: 20,
   pollsPerFailover: 2.5,
+  syncPolls: { max: 2, delayMs: { low: 0.5, high: 40 } },
+  series: { writers: 1, periodMs: 0 },
   entriesPerSurvey: 100,
   countingMs: 600_000,
 };
@@ -54,10 +60,15 @@ const EMULATED: Pacing = {
   ...SIMULATED,
   missesMax: 2,
   limitFailovers: { low: 1.5, high: 2.5 },
-  pollsPerFailover: 10,
+  pollsPerFailover: 6,
+  // Storage engines sync several times for one vote.
+  syncPolls: { max: 12, delayMs: { low: 0.5, high: 20 } },
+  // Concurrent writes share their syncs and messages. The period leaves time for snapshots that a timer begins.
+  series: { writers: 4, periodMs: 40 },
 };
 
 const REAL: Pacing = {
+  ...SIMULATED,
   takeover: 'failover',
   steps: { dwell: 0, overlapShare: 0 },
   // A long burst outlasts the usual timers for flushes and snapshots.
@@ -68,7 +79,6 @@ const REAL: Pacing = {
   learnedLimit: { quantile: 1, margin: 2, minMs: 4000 },
   limitFailovers: { low: 2, high: 2 },
   pollMs: 30,
-  pollsPerFailover: 2.5,
   entriesPerSurvey: 1,
   countingMs: 10_000,
 };

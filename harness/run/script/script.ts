@@ -34,7 +34,10 @@ export interface ScriptedFault {
 }
 
 export type Aim =
-  /** In the plan, the cluster's first node stands for the node that the step attacks. */
+  /**
+   * In the plan, the cluster's first node stands for the node that the step attacks. The further nodes stand for the
+   * others, beginning with the node that was away last.
+   */
   | { readonly at: 'victim' }
   /** The leader or, if no node has been seen to lead, the member with this index. */
   | { readonly at: 'leader'; readonly standIn: number };
@@ -85,13 +88,27 @@ export interface Turn {
   readonly needsAllNodes: boolean;
   /** If present, the victim gets updates this long before the fault. */
   readonly updateLeadMs: number | undefined;
+  readonly rejoin: Rejoin | undefined;
+}
+
+/** The previous victim comes back before the step, whose fault then hits while that node catches up. */
+export interface Rejoin {
+  /** The faults to heal. */
+  readonly ids: readonly number[];
+  /** The step begins after this many changes of that node's files. If the cluster cannot see those, it waits `ms`. */
+  readonly changes: number;
+  readonly ms: number;
+  /** Whether the step attacks that node again, and not the leader. */
+  readonly isVictim: boolean;
 }
 
 /** The other nodes have taken over from a step's victims. If they keep failing to, all faults are healed. */
 export interface Survival {
   readonly for: 'survival';
   readonly seed: string;
-  /** The faults that last until a later step, the step's main fault first. */
+  /** Undefined if the step only restarts nodes, while the victim of an earlier step stays away. */
+  readonly mainId: number | undefined;
+  /** The faults that last until a later step. */
   readonly ids: readonly number[];
   /** The limit, as a multiple of the usual length of a failover. */
   readonly limitFailovers: number;
@@ -106,6 +123,8 @@ export interface Work {
   readonly failovers: number;
   /** If present, they first write until a node does something new to its files, and the next step hits it this late. */
   readonly afterNewActivityMs?: number | undefined;
+  /** They write at least this often before that, which leaves the victim behind. */
+  readonly writesMin?: number;
   /** Whether they work until the victim needs a snapshot, and then visit it. */
   readonly leavesVictimBehind?: boolean;
 }

@@ -9,7 +9,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, within } from '../../base/settle.ts';
 import type { ClusterTime } from '../../base/time.ts';
-import type { ClusterPlan, ClusterRecord, Parts } from '../../cluster/cluster.ts';
+import type { ClusterPlan, ClusterRecord, Parts, WatchActivity } from '../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
 import type { NodeId } from '../../node/program.ts';
 import { installBuiltins } from '../builtins/install.ts';
@@ -36,6 +36,7 @@ export class Simulation {
   readonly tcp: SimTcp;
   readonly harness: SimHost;
   readonly record: ClusterRecord | undefined;
+  readonly watchActivity: WatchActivity = (listener) => (this.world.onActivity = listener);
   readonly #network: SimNetwork;
   readonly #heard = new HeardProbes();
   readonly #ended = Promise.withResolvers<undefined>();

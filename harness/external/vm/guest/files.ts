@@ -6,6 +6,7 @@ import type { Guest } from './guest.ts';
 import { OPEN } from './linux.ts';
 
 const CHUNK_BYTES = 65_536;
+const PATH_BYTES_MAX = 4096;
 const SEEK = { end: 2, data: 3 };
 /** `struct linux_dirent64` */
 const DIRENT = { length: 16, type: 18, name: 19, directory: 4, file: 8 };
@@ -58,6 +59,16 @@ export class GuestFiles {
 
   readText(path: string): string {
     return this.withFile(path, OPEN.read, (file) => this.readFrom(file, 0).toString());
+  }
+
+  /** Empty if there is no such link. */
+  readLink(path: string): string {
+    const target = Buffer.alloc(PATH_BYTES_MAX);
+    return target.toString(
+      'utf8',
+      0,
+      Math.max(0, this.#guest.tryCall('readlink', path, target, target.length)),
+    );
   }
 
   readSize(file: number): number {

@@ -17,8 +17,8 @@ import { BUFFERS_OFFSET, MAILBOX, WORD } from './mailbox.ts';
 import type { Qemu } from './qemu.ts';
 
 export type Call = keyof typeof CALLS;
-/** A text, bytes and a list of texts become pointers. The kernel's changes of bytes are copied back. */
-export type Argument = number | string | Uint8Array | readonly string[];
+/** A text, bytes and a list become pointers. A list ends with a zero. The kernel's changes of bytes are copied back. */
+export type Argument = number | string | Uint8Array | readonly Argument[];
 
 /**
  * The guest runs at least this long, so that a burst of the harness's timers costs one turn. It also runs at most this
@@ -164,7 +164,7 @@ export class Guest implements SimPeer {
     if (typeof argument === 'number') return argument;
     if (typeof argument === 'string') return this.#encode(Buffer.from(`${argument}\0`));
     if (!(argument instanceof Uint8Array))
-      return this.#encode(packLongs(...argument.map((text) => this.#encode(text)), 0));
+      return this.#encode(packLongs(...argument.map((item) => this.#encode(item)), 0));
     const offset = this.#usedBytes;
     this.#mailbox.set(argument, offset);
     this.#usedBytes += Math.ceil(argument.length / WORD_BYTES) * WORD_BYTES;

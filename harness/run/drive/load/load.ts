@@ -37,8 +37,10 @@ export interface Load {
   sendUpdates?(node: NodeId, random: Random): void;
   /** Called during a wait when a node has synced a file, as it does when it takes over. */
   noteSync?(node: NodeId): void;
-  /** Updates a key at the node, and returns whether that succeeded. */
-  addData?(node: NodeId): Promise<boolean>;
+  /** Updates a key at the node, and returns whether that succeeded. Calls with the same `slot` share their keys. */
+  addData?(node: NodeId, slot: number): Promise<boolean>;
+  /** Reads the keys of `addData` that the node has not returned since their update, or since its crash. */
+  readData?(node: NodeId): Promise<void>;
   /** Called when the script has ended. The closing phase needs operations to see whether the system recovers. */
   keepTrying?(): void;
 }

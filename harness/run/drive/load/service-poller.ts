@@ -28,10 +28,6 @@ const POLL_JITTER = { low: 0.5, high: 1.5 };
  * where an update would not: it may need more nodes, or a key that has been written.
  */
 const BLIND_UPDATE_EVERY = 4;
-/** In one wait, a node gets at most this many extra polls because it has synced a file. */
-const SYNC_POLLS_MAX = 2;
-/** The delay between a node's sync and its extra poll. */
-const SYNC_POLL_DELAY_MS = { low: 0.5, high: 40 };
 /** A node that begins to serve gets reads of this many of the latest keys that it has not returned yet. */
 const LATEST_READS = 3;
 /** After a fault has hit a node, the node must return this many of the latest keys again. */
@@ -94,9 +90,10 @@ export class ServicePoller {
     const isUpdateOpen = candidates.some(
       ({ hasResponded, openPollNs }) => hasResponded && openPollNs !== undefined,
     );
-    if (candidate === undefined || isUpdateOpen || candidate.syncPolls >= SYNC_POLLS_MAX) return;
+    const { max, delayMs } = this.#run.pacing.syncPolls;
+    if (candidate === undefined || isUpdateOpen || candidate.syncPolls >= max) return;
     candidate.syncPolls++;
-    const delay = this.#run.time.sleep(logBetween(wait.random, SYNC_POLL_DELAY_MS));
+    const delay = this.#run.time.sleep(logBetween(wait.random, delayMs));
     this.#run.spawn(delay.then(() => this.#poll(candidate, wait)));
   }
 
@@ -125,7 +122,7 @@ export class ServicePoller {
     }
     const isServing = (candidate.hasResponded || isBlindUpdate) && (await this.#tryUpdate(node, wait));
     // If a blind update has ended the wait, the node has not had its reads of old keys yet.
-    if (!candidate.hasResponded && isServing) this.#onFirstResponse(candidate, wait);
+    if (isServing) this.#onFirstResponse(candidate, wait);
     candidate.openPollNs = undefined;
   }
 
@@ -136,6 +133,7 @@ export class ServicePoller {
 
   /** Reads the latest keys that the node has not returned since their update, and one older such key at random. */
   #onFirstResponse(candidate: Candidate, { random }: ServiceWait): void {
+    if (candidate.hasResponded) return;
     candidate.hasResponded = true;
     const older = this.#keys.updated.filter(({ readAt }) => !readAt.has(candidate.node));
     const keys = older.splice(-LATEST_READS);

@@ -40,6 +40,9 @@ const BURST = {
   singleNodeChance: 0.5,
 };
 
+/** How many of the keys of the latest series of writes are read back, and how many at once. */
+const DATA_KEYS = { kept: 14, readers: 5 };
+
 /** The pause between two exercises while the run waits for the system to recover. It doubles up to `max`. */
 const RETRY_MS = { first: 125, max: 1000 };
 
@@ -49,6 +52,9 @@ export class SparseLoad implements Load {
   readonly #settings: StepSettings;
   readonly #keys: Keys;
   readonly #poller: ServicePoller;
+  readonly #slots = new Map<number, Key>();
+  /** The keys that `addData` has updated last. */
+  #dataKeys: readonly Key[] = [];
 
   constructor(
     run: LiveRun,
@@ -61,6 +67,13 @@ export class SparseLoad implements Load {
     this.#settings = settings;
     this.#keys = new Keys(new StepClients(run, stopped), operationsOnKey);
     this.#poller = new ServicePoller(run, this.#keys, settings.newKeyShare);
+    run.faults.listeners.add({
+      onInjected: ({ logged: { record } }) => {
+        // After a crash, a node gets its data from a snapshot and a log, which may not fit together.
+        if (record.effect?.by === undefined || record.effect.by === 'pause') return;
+        for (const key of this.#dataKeys) for (const node of record.nodes) key.readAt.delete(node);
+      },
+    });
   }
 
   /** The followers get requests too, because the audit expects of each node only what that node has served before. */
@@ -118,11 +131,33 @@ export class SparseLoad implements Load {
     this.#poller.noteSync(node);
   }
 
-  async addData(node: NodeId): Promise<boolean> {
-    // The latest key is reused, because each further key would cost a final read at each node.
-    const latest = this.#keys.updated.at(-1);
-    const key = latest?.isUsedUp === false ? latest : this.#keys.pickNew();
+  async addData(node: NodeId, slot: number): Promise<boolean> {
+    const key = this.#pickDataKey(slot);
+    this.#dataKeys = [...this.#dataKeys.filter((other) => other !== key), key].slice(-DATA_KEYS.kept);
     return (await this.#keys.update(node, key, this.#run.service.mayFail))?.type === 'ok';
+  }
+
+  async readData(node: NodeId): Promise<void> {
+    const unread = this.#dataKeys.filter(({ readAt }) => !readAt.has(node));
+    const readSome = async (): Promise<void> => {
+      for (let key; (key = unread.pop()) !== undefined;)
+        if ((await this.#keys.read(node, key))?.type !== 'ok') return;
+    };
+    await Promise.all(Array.from({ length: DATA_KEYS.readers }, readSome));
+  }
+
+  /**
+   * Prefers a key that has data. A node that catches up may then mix old data with new, and each further key would cost
+   * a final read at each node.
+   */
+  #pickDataKey(slot: number): Key {
+    const current = this.#slots.get(slot);
+    if (current?.isUsedUp === false) return current;
+    const taken = new Set(this.#slots.values());
+    const key =
+      this.#keys.updated.findLast((one) => !one.isUsedUp && !taken.has(one)) ?? this.#keys.pickNew();
+    this.#slots.set(slot, key);
+    return key;
   }
 
   #sendSingleUpdate(node: NodeId, key: Key, random: Random): void {

@@ -1,10 +1,11 @@
 /**
  * Finds moments inside the nodes at which a step's fault hits hardest (steps.ts). The harness knows no protocol and no
- * storage engine, so it goes by what the nodes do to their files. Only a cluster with a `record` reports that.
+ * storage engine, so it goes by what the nodes do to their files. Only the simulator and a guest report that.
  */
 import type { Random } from '../../../base/random.ts';
-import { type Bell, NANOS_PER_MS } from '../../../base/time.ts';
+import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
+import type { Rejoin } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load/load.ts';
 
@@ -13,6 +14,8 @@ import type { Load } from '../load/load.ts';
  * writes, or after `limitMs`, so that a system with slow writes does not spend its whole run on one step.
  */
 const WRITES = { baseline: 5, max: 300, limitMs: 10_000 };
+/** A series that leaves a node behind spreads over this many keys. */
+const LAG_KEYS = 12;
 
 interface WatchedWait {
   readonly victims: readonly NodeId[];
@@ -37,10 +40,10 @@ export function watchFailover({ cluster, ledger }: LiveRun, load: Load, wait: Wa
   const { victims, syncsMax, random, ended } = wait;
   const watch: FailoverWatch = {
     busyNode: random.pick(ledger.members()),
-    [Symbol.dispose]: () => cluster.record?.watch(undefined),
+    [Symbol.dispose]: () => cluster.watchActivity?.(undefined),
   };
   const synced: NodeId[] = [];
-  cluster.record?.watch(({ node, what }) => {
+  cluster.watchActivity?.(({ node, what }) => {
     if (what === 'died') {
       watch.deadNode = node;
       // Only the nodes that got the dead node's last message know what it has forgotten, so attack such a node.
@@ -63,26 +66,64 @@ const fruitless = new WeakSet<Load>();
 /**
  * Writes at the serving node until some node does something new to its files, such as a compaction or a snapshot, and
  * returns that node. Undefined if none does.
+ *
+ * @param writesMin what the nodes do during this many first writes does not end the series
  */
 export async function provokeNewActivity(
-  { cluster: { record }, time }: LiveRun,
+  { cluster, time, pacing }: LiveRun,
   load: Load,
   servingNode: NodeId,
+  writesMin = 0,
 ): Promise<NodeId | undefined> {
-  if (fruitless.has(load) || load.addData === undefined) return undefined;
-  const deadlineNs = time.now() + WRITES.limitMs * NANOS_PER_MS;
+  if (load.addData === undefined) return undefined;
+  const { writers, periodMs } = pacing.series;
+  const keyCount = writesMin > 0 ? LAG_KEYS : writers;
+  const writesMax = writesMin + (fruitless.has(load) ? 0 : WRITES.max);
   const baseline = new Set<string>();
+  let deadlineNs = Infinity;
   let activeNode: NodeId | undefined;
+  let hasSeenNewActivity = false;
+  let isServing = true;
+  let begun = 0;
   let writes = 0;
-  record?.watch(({ node, what, file }) => {
+  cluster.watchActivity?.(({ node, what, file }) => {
     const activity = `${what} ${file}`;
     if (writes < WRITES.baseline) baseline.add(activity);
-    else if (!baseline.has(activity)) activeNode ??= node;
+    else if (baseline.has(activity)) return;
+    else if (writes >= writesMin) activeNode ??= node;
+    else hasSeenNewActivity = true;
   });
-  const needsMoreWrites = (): boolean =>
-    activeNode === undefined && time.now() < deadlineNs && writes < WRITES.max;
-  while (needsMoreWrites() && (await load.addData(servingNode))) writes++;
-  record?.watch(undefined);
-  if (writes === WRITES.max) fruitless.add(load);
+  const write = async (): Promise<void> => {
+    while (isServing && activeNode === undefined && time.now() < deadlineNs && begun < writesMax) {
+      if (begun === writesMin) deadlineNs = time.now() + WRITES.limitMs * NANOS_PER_MS;
+      const period = periodMs > 0 ? time.sleep(periodMs) : undefined;
+      if ((await load.addData?.(servingNode, begun++ % keyCount)) === true) writes++;
+      else isServing = false;
+      await period;
+    }
+  };
+  await Promise.all(Array.from({ length: writers }, write));
+  cluster.watchActivity?.(undefined);
+  if (writes === writesMax && !hasSeenNewActivity) fruitless.add(load);
   return activeNode;
+}
+
+/** Waits until one of these nodes is in the middle of catching up, as far as the cluster can tell. */
+export async function awaitCatchingUp(
+  { cluster, time }: LiveRun,
+  nodes: readonly NodeId[],
+  { changes, ms }: Rejoin,
+  limitMs: number,
+): Promise<void> {
+  if (cluster.watchActivity === undefined) return time.sleep(ms);
+  const seen = new Bell();
+  let left = changes;
+  cluster.watchActivity(({ node }) => {
+    if (!nodes.includes(node)) return;
+    // A node that has missed little changes its files only once or twice.
+    if (left === changes) void time.sleep(ms, seen).then(() => seen.ring());
+    if (--left === 0) seen.ring();
+  });
+  await time.sleep(limitMs, seen);
+  cluster.watchActivity(undefined);
 }

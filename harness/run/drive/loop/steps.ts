@@ -10,12 +10,12 @@ import { createRandom } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { hasAttackedLeader } from '../../checks/failovers.ts';
-import type { StepCondition, Survival, Turn, Work } from '../../script/script.ts';
+import type { Rejoin, StepCondition, Survival, Turn, Work } from '../../script/script.ts';
 import { findVictims, takesNodesAway } from '../faults.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load/load.ts';
 import { sendClientsTo } from '../sides.ts';
-import { provokeNewActivity, watchFailover } from './activity.ts';
+import { awaitCatchingUp, provokeNewActivity, watchFailover } from './activity.ts';
 import type { ScriptClock } from './clock.ts';
 import { FAILOVER_LIMIT_MS } from './failovers.ts';
 import type { HoldRequest, Holds } from './holds.ts';
@@ -68,6 +68,11 @@ export class Steps {
     clock.ended.addEventListener('abort', () => this.#ended.abort());
   }
 
+  /** The victim, and then the other nodes, beginning with the node that was away last. */
+  get lineup(): NodeId[] {
+    return [this.victim, ...this.#order.filter((node) => node !== this.victim).reverse()];
+  }
+
   awaitCondition(condition: StepCondition): Promise<void> {
     switch (condition.for) {
       case 'service':
@@ -85,7 +90,7 @@ export class Steps {
     }
   }
 
-  async #beginStep({ seed, isRequired, needsAllNodes, updateLeadMs }: Turn): Promise<void> {
+  async #beginStep({ seed, isRequired, needsAllNodes, updateLeadMs, rejoin }: Turn): Promise<void> {
     if (!this.#mayBeginStep(isRequired)) this.#clock.ended.ring();
     if (this.#clock.ended.aborted) return;
     this.#stepsTaken++;
@@ -93,11 +98,19 @@ export class Steps {
       await this.#restoreCluster();
       await this.#work({ for: 'work', ms: REJOIN_WORK_MS, failovers: 0 });
     }
+    if (rejoin !== undefined && this.#away.length > 0 && this.#missesInARow === 0) await this.#rejoin(rejoin);
     this.victim = this.#pickVictim();
     // After a miss, the victim is in the middle of a failover. It then always gets an update, and the fault follows.
     const leadMs = this.#missesInARow > 0 ? 0 : updateLeadMs;
     if (leadMs !== undefined) this.#load.sendUpdates?.(this.victim, createRandom(seed).fork('updates'));
     await this.#clock.sleep(Math.max(SENDING_MS, leadMs ?? 0));
+  }
+
+  async #rejoin(rejoin: Rejoin): Promise<void> {
+    const returning = this.#away;
+    for (const id of rejoin.ids) await this.#run.faults.heal(id);
+    await awaitCatchingUp(this.#run, returning, rejoin, this.#holds.failovers.usualMs);
+    if (rejoin.isVictim) this.#busyNode = returning[0];
   }
 
   /** The steps go on past the time limit until the required ones are taken, and a failover has been tested. */
@@ -134,10 +147,10 @@ export class Steps {
     return this.#busyNode ?? leader ?? this.#servingNode ?? this.#order[0];
   }
 
-  async #awaitSurvival({ seed, ids, limitFailovers, syncsMax }: Survival): Promise<void> {
+  async #awaitSurvival({ seed, mainId, ids, limitFailovers, syncsMax }: Survival): Promise<void> {
     const { faults, pacing, time } = this.#run;
     const { failovers } = this.#holds;
-    const fault = faults.active.get(ids[0]);
+    const fault = mainId === undefined ? undefined : faults.active.get(mainId);
     const wasServing = this.#missesInARow === 0;
     const victims = this.#listVictims(ids);
     this.#away = victims;
@@ -208,10 +221,11 @@ export class Steps {
     });
     this.#missesInARow = outcome.isReached ? 0 : this.#missesInARow + 1;
     if (outcome.isReached) this.#servedNs = time.now();
+    this.#busyNode = undefined;
     // Only an update shows which node has the role that the next step should attack.
     if (event !== 'update') return outcome;
     this.#servingNode = outcome.isReached ? outcome.servingNode : undefined;
-    this.#busyNode = outcome.isReached ? undefined : watch.busyNode;
+    if (!outcome.isReached) this.#busyNode = watch.busyNode;
     this.#firstAsked = this.#servingNode ?? watch.deadNode ?? this.#firstAsked;
     return outcome;
   }
@@ -240,12 +254,13 @@ export class Steps {
     this.#wereNodesReady = (await cluster.awaitReady?.(limit).catch(() => undefined)) === undefined;
   }
 
-  async #work({ ms, failovers, afterNewActivityMs, leavesVictimBehind }: Work): Promise<void> {
+  async #work({ ms, failovers, afterNewActivityMs, writesMin, leavesVictimBehind }: Work): Promise<void> {
     if (this.#missesInARow > 0) return;
     this.#load.beginWork?.();
     if (leavesVictimBehind === true) return this.#leaveVictimBehind();
+    if (this.#servingNode !== undefined) await this.#load.readData?.(this.#servingNode);
     if (afterNewActivityMs !== undefined && this.#servingNode !== undefined) {
-      this.#busyNode = await provokeNewActivity(this.#run, this.#load, this.#servingNode);
+      this.#busyNode = await provokeNewActivity(this.#run, this.#load, this.#servingNode, writesMin);
       if (this.#busyNode !== undefined) return this.#clock.sleep(afterNewActivityMs);
     }
     await this.#clock.sleep(Math.max(ms, failovers * this.#holds.failovers.usualMs));

@@ -1,0 +1,85 @@
+/** The time that a node's syncs take, and the faults at its calls (cluster/file-calls.ts). */
+import { asPromise } from '../../../base/settle.ts';
+import { Bell, type ClusterTime, whenAborted } from '../../../base/time.ts';
+import {
+  type CallRule,
+  type FileCall,
+  type Interception,
+  type Trap,
+  filePattern,
+} from '../../../cluster/file-calls.ts';
+import { ERRNO } from '../guest/linux.ts';
+import type { HeldSync } from './syncs.ts';
+
+interface ActiveRule {
+  readonly rule: CallRule;
+  readonly ended: Bell;
+  readonly met: { count: number; file: string };
+  /** The calls that a trap has let pass. */
+  passed: number;
+}
+
+export interface CallRulesPlan {
+  readonly time: ClusterTime;
+  /** How long a sync takes while no fault is active. */
+  readonly drawSyncMs: () => number;
+  /** Stops all threads of the node, and returns a function that lets them go on. */
+  readonly freeze: () => () => void;
+}
+
+export class CallRules {
+  /** The number of threads that wait in a sync. */
+  waitingSyncs = 0;
+  readonly #plan: CallRulesPlan;
+  readonly #active = new Set<ActiveRule>();
+
+  constructor(plan: CallRulesPlan) {
+    this.#plan = plan;
+  }
+
+  intercept(rule: CallRule): Interception {
+    const active = { rule, ended: new Bell(), met: { count: 0, file: '' }, passed: 0 };
+    this.#active.add(active);
+    return {
+      met: () => Promise.resolve({ ...active.met }),
+      end: () =>
+        asPromise(() => {
+          this.#active.delete(active);
+          active.ended.ring();
+        }),
+    };
+  }
+
+  /** Returns whether the kernel makes the sync. */
+  async performSync(sync: HeldSync, file: string): Promise<boolean> {
+    const { time, drawSyncMs } = this.#plan;
+    this.waitingSyncs++;
+    this.meetTraps('sync', file);
+    let error: number | undefined;
+    for (const { rule, ended, met } of this.#active) {
+      if (rule.effect === 'trap') continue;
+      Object.assign(met, { count: met.count + 1, file });
+      if (rule.effect === 'fail') error = ERRNO.EIO;
+      else if (rule.effect === 'delay') await time.doze(rule.delayMs, ended);
+      else await new Promise<void>((resolve) => whenAborted(ended, resolve));
+    }
+    const ms = drawSyncMs();
+    if (ms > 0) await time.doze(ms);
+    this.waitingSyncs--;
+    return sync.release(error) && error === undefined;
+  }
+
+  meetTraps(call: FileCall, file: string): void {
+    for (const active of this.#active) {
+      const { rule, met, ended } = active;
+      if (rule.effect !== 'trap' || met.count > 0 || !catches(rule, call, file)) continue;
+      if (++active.passed < rule.nth) continue;
+      Object.assign(met, { count: 1, file });
+      whenAborted(ended, this.#plan.freeze());
+    }
+  }
+}
+
+function catches({ call: wanted, except, only = '' }: Trap, call: FileCall, file: string): boolean {
+  return call === wanted && file.includes(only) && !except.includes(filePattern(file));
+}

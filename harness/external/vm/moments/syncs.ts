@@ -1,0 +1,53 @@
+/**
+ * Stops each sync of a node before it begins, until the host lets it go on (seccomp_unotify(2)). The nodes inherit the
+ * filter from the agent, which makes none of these calls itself.
+ */
+import { BPF, type Instruction, packFilter } from '../guest/filter.ts';
+import type { GuestFiles } from '../guest/files.ts';
+import type { Guest } from '../guest/guest.ts';
+import { EPOLL, packInts } from '../guest/linux.ts';
+
+const SYNC_CALLS = { msync: 26, fsync: 74, fdatasync: 75 };
+const ACTION = { allow: 0x7fff_0000, notify: 0x7fc0_0000 };
+const SET_MODE_FILTER = 1;
+/** A real sync is not interrupted by signals either, so only SIGKILL ends the wait. */
+const NEW_LISTENER_IGNORING_SIGNALS = 8 | 32;
+const REQUEST = { receive: 0xc050_2100, send: 0xc018_2101 };
+/** `struct seccomp_notif` */
+const NOTIFICATION = { bytes: 80, idBytes: 8, thread: 8, call: 16, firstArgument: 32 };
+const CONTINUE = 1;
+
+export interface HeldSync {
+  /** The file as the agent sees it. For mapped memory, it is the node's root. */
+  readonly path: string;
+  /** Without an error number, the kernel makes the call. Returns false if the thread has died meanwhile. */
+  release(error?: number): boolean;
+}
+
+/** Call once, before the first node starts. */
+export function holdSyncs(guest: Guest, files: GuestFiles, onSync: (sync: HeldSync) => void): void {
+  const filter = packFilter([
+    [BPF.loadWord, 0],
+    ...Object.values(SYNC_CALLS).flatMap((call): Instruction[] => [
+      [BPF.ifEqual, call, 0, 1],
+      [BPF.return, ACTION.notify],
+    ]),
+    [BPF.return, ACTION.allow],
+  ]);
+  const listener = guest.call('seccomp', SET_MODE_FILTER, NEW_LISTENER_IGNORING_SIGNALS, filter);
+  guest.watch(listener, EPOLL.in, () => {
+    const notification = Buffer.alloc(NOTIFICATION.bytes);
+    if (guest.tryCall('ioctl', listener, REQUEST.receive, notification) < 0) return;
+    const [thread, call, file] = [NOTIFICATION.thread, NOTIFICATION.call, NOTIFICATION.firstArgument].map(
+      (offset) => notification.readInt32LE(offset),
+    );
+    onSync({
+      path: files.readLink(`/proc/${thread}/${call === SYNC_CALLS.msync ? 'root' : `fd/${file}`}`),
+      release(error = 0) {
+        const outcome = packInts(0, 0, -error, error === 0 ? CONTINUE : 0);
+        const response = Buffer.concat([notification.subarray(0, NOTIFICATION.idBytes), outcome]);
+        return guest.tryCall('ioctl', listener, REQUEST.send, response) === 0;
+      },
+    });
+  });
+}
