@@ -6,6 +6,7 @@
  */
 import { type Random, logBetween } from '../../base/random.ts';
 import type { Distribution, LateRule, SimSettings } from '../../simulator/options.ts';
+import type { Theme } from './guest-weights.ts';
 import type { SearchSpace } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
@@ -36,10 +37,14 @@ export function drawClusterSettings(
 }
 
 /** A guest has only these two settings. It gives each link one delay for the whole run. */
-export function drawGuestSettings({ isTimely }: SearchSpace, random: Random): Partial<SimSettings> {
-  const { simulator, emulated } = WEIGHTS;
-  const mean = random.pick<number>(emulated.syncMs);
-  const latencyMs = isTimely === true ? 0 : random.pick<number>(emulated.latencyMs);
+export function drawGuestSettings(
+  { isTimely }: SearchSpace,
+  theme: Theme,
+  random: Random,
+): Partial<SimSettings> {
+  const { simulator } = WEIGHTS;
+  const mean = random.pick<number>(theme.syncMs);
+  const latencyMs = isTimely === true ? 0 : random.pick<number>(theme.latencyMs);
   return {
     ...(mean > 0 && { syncMs: { exponential: { least: simulator.syncMs.least, mean } } }),
     ...(latencyMs > 0 && { latencyMs: { uniform: [simulator.latencyMs.least, latencyMs] } }),

@@ -25,34 +25,22 @@ import type { StepSettings } from '../../store/step-settings.ts';
 import { countLargestMinority } from './covering.ts';
 import { type Card, DECKS, DECK_DEFAULTS, type DeckName } from './decks.ts';
 import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
-import {
-  CARDS,
-  EXTRA_FAULTS,
-  type ExtraFault,
-  MAIN_FAULTS,
-  REAL_FAULT_MS,
-  type Step,
-  type StepFault,
-  type MainFault,
-} from './step-faults.ts';
+import { CARDS, EXTRA_FAULTS, MAIN_FAULTS, REAL_FAULT_MS, type Step, type StepFault } from './step-faults.ts';
 import type { SearchSpace } from './strategy.ts';
 import { planUnevenRestart } from './uneven-restarts.ts';
-import { WEIGHTS, getFamilyWeights } from './weights.ts';
+import { type ExtraFault, type MainFault, type StepWeights, WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** The seed for the choices of the loop that takes the steps is below this bound. */
 const LOOP_SEED_BOUND = 2 ** 30;
-
-function findStepWeights({ isOpaque }: SearchSpace): typeof WEIGHTS.steps | typeof WEIGHTS.emulated.steps {
-  return isOpaque === true ? WEIGHTS.emulated.steps : WEIGHTS.steps;
-}
 
 /** Fills the search's time limit. Undefined if the search allows none of the main faults. */
 export function drawSimulatedSteps(
   space: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
+  weights: StepWeights = WEIGHTS.steps,
 ): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
-  const { mainFaults, stepMs, phaseSteps } = findStepWeights(space);
+  const { mainFaults, stepShare, phaseSteps } = weights;
   const aimAt = createAimer(space, space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
   const allowedLists = mainFaults
@@ -61,14 +49,17 @@ export function drawSimulatedSteps(
     )
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
-  const stepCount = Math.ceil(space.fixed.timeLimitMs / stepMs);
+  const stepCount = Math.ceil((stepShare * space.fixed.timeLimitMs) / WEIGHTS.steps.stepMs);
   const steps: StepFault[][] = [];
   while (steps.length < stepCount) {
-    const planSteps = drawPhase(space, { nodes, aimAt, mainNames: random.pick(allowedLists) }, random);
+    const planSteps = drawPhase(weights, { nodes, aimAt, mainNames: random.pick(allowedLists) }, random);
     const phaseEnd = Math.min(stepCount, steps.length + phaseSteps);
     while (steps.length < phaseEnd) steps.push(...planSteps());
   }
-  return { faults: scheduleSteps(steps.slice(0, stepCount)), steps: drawStepSettings(space, random) };
+  return {
+    faults: scheduleSteps(steps.slice(0, stepCount)),
+    steps: drawStepSettings(space, weights, random),
+  };
 }
 
 interface Phase {
@@ -79,11 +70,10 @@ interface Phase {
 
 /** Picks the chances of a phase. Returns a function that plans its next step, or the steps of an uneven restart. */
 function drawPhase(
-  space: SearchSpace,
+  { extraChances, servingNodeChance, uneven }: StepWeights,
   { nodes, aimAt, mainNames }: Phase,
   random: Random,
 ): () => StepFault[][] {
-  const { extraChances, servingNodeChance, uneven } = findStepWeights(space);
   // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
   const lastsSteps = 1 + random.int(countLargestMinority(nodes));
   const extras = (Object.keys(EXTRA_FAULTS) as ExtraFault[]).map((name) => ({
@@ -144,7 +134,7 @@ export function drawRealSteps(
   while (steps.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks()) steps.push(...play(dealCard()));
   return {
     faults: scheduleSteps(steps),
-    steps: { ...drawStepSettings(space, random), ...DECK_DEFAULTS, stepsMin, ...settings },
+    steps: { ...drawStepSettings(space, WEIGHTS.steps, random), ...DECK_DEFAULTS, stepsMin, ...settings },
     timeLimitMs,
   };
 }
@@ -184,9 +174,9 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
 }
 
 /** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
-function drawStepSettings(space: SearchSpace, random: Random): StepSettings {
+function drawStepSettings(space: SearchSpace, { settings }: StepWeights, random: Random): StepSettings {
   const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare, rejoinShare, lagShare } =
-    findStepWeights(space).settings;
+    settings;
   return {
     seed: random.int(LOOP_SEED_BOUND),
     // A user who names a rate wants the workload's own operations, and not those that the steps would choose.

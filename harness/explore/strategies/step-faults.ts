@@ -13,10 +13,7 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { mergeParameters } from '../../run/script/schedule.ts';
-import { WEIGHTS } from './weights.ts';
-
-export type MainFault = (typeof WEIGHTS.steps.mainFaults)[number][number];
-export type ExtraFault = keyof typeof WEIGHTS.steps.extraChances;
+import { type ExtraFault, type MainFault, WEIGHTS } from './weights.ts';
 
 /** A cut of a single link lasts for `least` steps, and up to `extra` more. */
 const LATE_LINK_STEPS = { least: 2, extra: 2 };
@@ -125,6 +122,14 @@ function restart(
   return families.flatMap((family) => hitGroup(step, family, group, 0)).slice(0, 1);
 }
 
+/** Crashes nodes at moments that the run has not tried yet. A search that may crash all nodes gets this kind too. */
+function crashAtNewMoment(step: Step, lastsSteps: number): StepFault[] {
+  const families = step.hasCrashPoints ? step.random.shuffle(['kill', 'power']) : [];
+  return families
+    .flatMap((family) => request(step, family, 'all', { exactKind: 'at-new-moment', lastsSteps }))
+    .slice(0, 1);
+}
+
 export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
   isolate: (step) => hitVictim(step, 'partition'),
   // The victim receives, but cannot send.
@@ -150,6 +155,7 @@ export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
   kill: (step) => hitVictim(step, 'kill'),
   power: (step) => hitVictim(step, 'power'),
   pause: (step) => hitVictim(step, 'pause'),
+  moment: (step) => crashAtNewMoment(step, 1),
 };
 
 /** The extra faults, in the order of their injection. A restart is last, since most faults skip a node that is down. */
@@ -180,12 +186,7 @@ export const EXTRA_FAULTS: Readonly<Record<ExtraFault, PlanFaults>> = {
   // Cuts a node's power when it sends a message while one of its writes is not yet synced to disk. A search that allows
   // `power:then-recovery` gets this kind too.
   unsynced: (step) => request(step, 'power', 'then-recovery', { exactKind: 'before-sync' }),
-  // Crashes a node at a moment that the run has not tried yet. A search that may crash all nodes gets this kind too.
-  newMoment(step) {
-    const families = step.hasCrashPoints ? step.random.shuffle(['kill', 'power']) : [];
-    const details = { exactKind: 'at-new-moment', lastsSteps: NEW_MOMENT_STEPS };
-    return families.flatMap((family) => request(step, family, 'all', details)).slice(0, 1);
-  },
+  newMoment: (step) => crashAtNewMoment(step, NEW_MOMENT_STEPS),
   // Crashes a node in the middle of its work.
   crash(step) {
     const { family, kind } = step.random.pick(WEIGHTS.steps.crashes);

@@ -20,6 +20,7 @@ import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenar
 import { drawFamilies, drawFocus, drawSchedule, drawSoloSchedule, isFocusSeed } from './draw-faults.ts';
 import { drawClusterSettings, drawGuestSettings, drawTcpSegments } from './draw-settings.ts';
 import { drawSimulatedSteps } from './draw-steps.ts';
+import { GUEST_WEIGHTS, type Theme } from './guest-weights.ts';
 import type { SearchSpace, Strategy } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
@@ -51,19 +52,18 @@ export function drawScenario(
     ...(failovers ?? drawScheduledRun(space, nodes, focus?.parts, random)),
   };
   if (!space.isExternal) return buildScenario(space, run, random);
-  if (space.isOpaque)
-    return buildScenario(space, { ...run, ...planForEmulation(space, run, random), failFast: true }, random);
+  const theme = findTheme(space, runNumber);
+  if (theme !== undefined) {
+    const clients = { ...run.clients, rate: GUEST_WEIGHTS.rate };
+    const settings = drawGuestSettings(space, theme, random);
+    return buildScenario(space, { ...run, settings, clients, failFast: true }, random);
+  }
   const settings = { ...run.settings, ...drawTcpSegments(random, WEIGHTS.simulator.segments.serverChance) };
   return buildScenario(space, { ...run, settings, failFast: true }, random);
 }
 
-/** Emulated nodes have settings of their own, and their clients must be slow. */
-function planForEmulation(
-  space: SearchSpace,
-  { clients }: DrawnRun,
-  random: Random,
-): Pick<DrawnRun, 'settings' | 'clients'> {
-  return { settings: drawGuestSettings(space, random), clients: { ...clients, rate: WEIGHTS.emulated.rate } };
+function findTheme({ isOpaque }: SearchSpace, seed: number): Theme | undefined {
+  return isOpaque === true ? GUEST_WEIGHTS.themes[seed % GUEST_WEIGHTS.themes.length] : undefined;
 }
 
 function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], random: Random): number {
@@ -89,7 +89,7 @@ function drawFailoverRun(
   }
   const wantsSteps = space.isExternal || random.chance(WEIGHTS.steps.programChance);
   if (!wantsSteps || isFocusSeed(seed) || nodes.length === 1) return undefined;
-  const steps = drawSimulatedSteps(space, nodes, random);
+  const steps = drawSimulatedSteps(space, nodes, random, findTheme(space, seed));
   return steps && { ...shared, ...steps, timeLimitMs };
 }
 

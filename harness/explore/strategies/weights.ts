@@ -10,7 +10,7 @@
  *
  * A *family* is a fault type such as `partition`, and a *kind* is a variation of a family, such as `partition:bridge`.
  * Real clusters and applications follow fixed lists of runs: see round-weights.ts, decks.ts and
- * application-turn-lists.ts.
+ * application-turn-lists.ts. Guests have guest-weights.ts.
  */
 import type { LogRange } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -79,6 +79,8 @@ const STEPS = {
   defaultSettingsChance: 0.25,
   /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
   stepMs: 400,
+  /** The share of those steps that a run takes. */
+  stepShare: 1,
   /** The number of steps in a phase. */
   phaseSteps: Infinity,
   /** A phase takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
@@ -143,50 +145,6 @@ const STEPS = {
   },
 } as const;
 
-/** What differs for emulated nodes, where an operation costs about 20 ms of CPU time, and an idle second 200 ms. */
-const EMULATED = {
-  /** The operations per second of all clients together, in the runs that do not go in steps. */
-  rate: { low: 8, high: 30 },
-  /** The mean time of a sync, and the longest delay of a link. With 0, the setting keeps its default. */
-  syncMs: [0, 5, 15, 15, 40],
-  latencyMs: [0, 0, 10, 40],
-  steps: {
-    ...STEPS,
-    // A search has only a few runs, so each run has many phases.
-    phaseSteps: 6,
-    // A step that leaves no majority, or spares the leader, costs as much as one with a failover. So those are rarer.
-    mainFaults: [
-      ['isolate'],
-      ['isolate', 'pause'],
-      ['isolate', 'pause', 'kill', 'power'],
-      ['isolate', 'mute', 'pause', 'power'],
-      ['mute', 'pause'],
-      ['lag', 'mute', 'pause', 'isolate'],
-      ['isolate', 'mute', 'deafen', 'pause', 'kill'],
-    ],
-    servingNodeChance: 0.95,
-    extraChances: {
-      ...STEPS.extraChances,
-      lateLink: [0, 0, 0, 0.1],
-      freeze: [0, 0, 0.15],
-      restart: [0, 0, 0.3],
-      unsynced: [0, 0, 0, 0.3],
-      newMoment: [0, 0.5],
-      crash: [0, 0, 0, 0.2],
-    },
-    uneven: { chances: [0, 0, 0.3], longChance: 0.3 },
-    settings: {
-      ...STEPS.settings,
-      dwell: [0.02, 0.02, 0.02, 0.1],
-      earlyShare: [0, 0.1, 0.25],
-      overlapShare: [0, 0, 0.2],
-      bulkShare: [0.05, 0.15],
-      rejoinShare: [0.1, 0.3],
-      lagShare: [0.03, 0.08],
-    },
-  },
-} as const;
-
 /** The simulated network and disks (draw-settings.ts). simulator/options.ts explains the settings. */
 const SIMULATOR = {
   /** The chance that a run replaces a default, separately for latency, loss, duplicates and syncs. */
@@ -222,6 +180,22 @@ const SIMULATOR = {
     longestDelayMs: { low: 100, high: 15_000 },
   },
 } as const;
+
+type Alternatives<Name extends string> = Readonly<Record<Name, readonly number[]>>;
+
+/** The fields of `STEPS` that differ between runtimes. */
+export interface StepWeights {
+  readonly stepShare: number;
+  readonly phaseSteps: number;
+  readonly mainFaults: readonly (readonly MainFault[])[];
+  readonly servingNodeChance: number;
+  readonly extraChances: Alternatives<ExtraFault>;
+  readonly uneven: { readonly chances: readonly number[]; readonly longChance: number };
+  readonly settings: Alternatives<keyof typeof STEPS.settings>;
+}
+
+export type MainFault = (typeof STEPS.mainFaults)[number][number] | 'moment';
+export type ExtraFault = keyof typeof STEPS.extraChances;
 
 /** The clients of one sort of run (draw-clients.ts). */
 export interface ClientWeights {
@@ -275,7 +249,6 @@ export const WEIGHTS = {
   families: FAMILIES,
   faults: FAULTS,
   steps: STEPS,
-  emulated: EMULATED,
   /** Stalls extend a run only beyond this share of its time limit, because a new run is worth more than a long run. */
   toleratedStallShare: 0.5,
   simulator: SIMULATOR,
