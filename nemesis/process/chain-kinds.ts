@@ -8,6 +8,7 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { Ability } from '../../harness/cluster/abilities.ts';
 import { requiredAbilities, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
+import type { MomentClass } from '../../harness/node/fault-state.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range, withKinds } from '../common/family.ts';
@@ -25,6 +26,13 @@ const SUCCESSION_MS = 3000;
 /** Long enough for a node to give up on its peers and act alone. */
 const ALONE_MS: Range = [2000, 3500];
 
+/** A kill keeps all writes, so it can tear any change of files. A power failure matters once others rely on a write. */
+const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> = {
+  killed: ['compaction', 'compaction', 'disk', 'disk', 'disk', 'send'],
+  torn: ['compaction', 'disk', 'send', 'send', 'answer'],
+};
+const NEW_MOMENT_MS = 3000;
+/** The chance that a moment stays new after a crash. The next crash there may meet another role, or another state. */
 const SAME_MOMENT_AGAIN = 0.2;
 
 const COMPACTION: CrashTrigger = { on: ['compaction'], patienceMs: 1500 };
@@ -194,9 +202,9 @@ const KINDS = {
     words: 'at which no node has died before, and restarts at once',
     async steps(chain) {
       const { random, usedMoments: except } = chain;
-      const trigger = { on: EVERY_MOMENT, patienceMs: 10_000, meanMs: 0, except };
-      const death = await chain.death(await chain.candidates(false), trigger);
-      // The next crash there may meet another role, or another state.
+      const nodes = await chain.awaitCandidates();
+      const on = [random.pick(NEW_MOMENTS[chain.isTorn ? 'torn' : 'killed'])];
+      const death = await chain.death(nodes, { on, patienceMs: NEW_MOMENT_MS, meanMs: 0, except });
       if (death !== undefined && !random.chance(SAME_MOMENT_AGAIN)) except.push(death.moment);
     },
   },

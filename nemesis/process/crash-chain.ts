@@ -26,6 +26,7 @@ const MEAN_MS = [10, 30, 100, 300];
 const STARTED_MS = 30;
 /** Time in which a runtime reports a death. */
 const REPORTED_MS = 2000;
+const POLL_MS: Range = [10, 20];
 const STEPS_SHOWN = 12;
 export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
 
@@ -51,13 +52,12 @@ export interface ChainPlan {
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
-const usedMomentsOfRun = perRun((): Record<'killed' | 'torn', string[]> => ({ killed: [], torn: [] }));
+const usedMomentsOfRun = perRun(() => new Map<string, string[]>());
 
 /** The steps that chains are made of, and their record. */
 export class CrashChain extends RepeatingFault<ChainPlan> {
   readonly random = createRandom(this.plan.seed);
-  /** The moments at which this run's chains have used up their crashes, by kill or by power failure. */
-  readonly usedMoments = usedMomentsOfRun(this.ledger)[this.plan.torn ? 'torn' : 'killed'];
+  readonly isTorn = this.plan.torn;
   readonly #outage = createOutage(this.ledger);
   readonly #down = new Set<NodeId>();
   readonly #struck = new Set<NodeId>();
@@ -72,6 +72,19 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     const leader = leads ? await this.ledger.leader() : undefined;
     const { nodes } = this.plan;
     return leader !== undefined && nodes.includes(leader) ? [leader] : nodes;
+  }
+
+  /** The same nodes, as soon as one of them can crash. So a chain can wait for a node that another fault holds. */
+  async awaitCandidates(): Promise<readonly NodeId[]> {
+    const { nodes } = this.plan;
+    while (!this.#isOver && !this.ledger.healthy().some((node) => nodes.includes(node)))
+      await this.pause(POLL_MS);
+    return nodes;
+  }
+
+  /** A list that the run's chains share. A single node gets another list, since it is often a node that catches up. */
+  get usedMoments(): string[] {
+    return usedMomentsOfRun(this.ledger).getOrInsert(`${this.isTorn} ${this.plan.nodes.length === 1}`, []);
   }
 
   get members(): readonly NodeId[] {

@@ -34,6 +34,7 @@ const FAILOVERS: Theme = {
     restart: [0],
     unsynced: [0],
     newMoment: [0],
+    catchUp: [0],
     crash: [0],
   },
   uneven: { chances: [0], longChance: 0 },
@@ -44,7 +45,7 @@ const FAILOVERS: Theme = {
     overlapShare: [0, 0, 0.2],
     bulkShare: [0.05],
     rejoinShare: [0.1, 0.3],
-    lagShare: [0.15],
+    lagShare: [0.1],
   },
 };
 
@@ -52,11 +53,13 @@ const FAILOVERS: Theme = {
 const RESTARTS: Theme = {
   ...FAILOVERS,
   syncMs: [0, 10, 25],
+  latencyMs: [0, 10, 25],
   mainFaults: [['kill', 'power'], ['isolate', 'kill', 'power'], ['isolate'], ['isolate', 'pause']],
   extraChances: {
     ...FAILOVERS.extraChances,
     restart: [0, 0.3, 0.6],
     unsynced: [0, 0, 0.5],
+    catchUp: [0, 0.6],
     crash: [0, 0, 0.3],
   },
   uneven: { chances: [0.15, 0.4], longChance: 0.3 },
@@ -74,9 +77,9 @@ const MOMENTS: Theme = {
   ...FAILOVERS,
   syncMs: [0, 3, 10],
   latencyMs: [0],
-  mainFaults: [['moment'], ['moment', 'moment', 'isolate'], ['moment', 'isolate', 'pause']],
-  extraChances: { ...FAILOVERS.extraChances, delay: [0], freeze: [0], lateLink: [0] },
-  settings: { ...FAILOVERS.settings, earlyShare: [0], bulkShare: [0.8], rejoinShare: [0.3], lagShare: [0] },
+  mainFaults: [['moment'], ['moment', 'isolate'], ['isolate', 'pause']],
+  extraChances: { ...FAILOVERS.extraChances, delay: [0], freeze: [0], lateLink: [0], catchUp: [0, 0.8, 0.8] },
+  settings: { ...FAILOVERS.settings, earlyShare: [0], bulkShare: [0.8], rejoinShare: [0], lagShare: [0] },
 };
 
 export const GUEST_WEIGHTS = {

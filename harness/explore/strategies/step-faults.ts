@@ -19,8 +19,12 @@ import { type ExtraFault, type MainFault, WEIGHTS } from './weights.ts';
 const LATE_LINK_STEPS = { least: 2, extra: 2 };
 /** Maintenance outlasts its own step, so that the next main fault can interrupt an action. */
 const MAINTENANCE_STEPS = 2;
-/** Most moments come only during some part of a step. */
-const NEW_MOMENT_STEPS = 2;
+/** Each list is in the order of preference. Kills have more moments that matter. */
+const MOMENT_FAMILIES = [
+  ['kill', 'power'],
+  ['kill', 'power'],
+  ['power', 'kill'],
+];
 /** The least duration of a fault on real nodes that is healed within its step. */
 export const REAL_FAULT_MS = 1000;
 
@@ -123,10 +127,10 @@ function restart(
 }
 
 /** Crashes nodes at moments that the run has not tried yet. A search that may crash all nodes gets this kind too. */
-function crashAtNewMoment(step: Step, lastsSteps: number): StepFault[] {
-  const families = step.hasCrashPoints ? step.random.shuffle(['kill', 'power']) : [];
+function crashAtNewMoment(step: Step, aim = 'all'): StepFault[] {
+  const families = step.hasCrashPoints ? step.random.pick(MOMENT_FAMILIES) : [];
   return families
-    .flatMap((family) => request(step, family, 'all', { exactKind: 'at-new-moment', lastsSteps }))
+    .flatMap((family) => request(step, family, 'all', { exactKind: 'at-new-moment', aim }))
     .slice(0, 1);
 }
 
@@ -155,7 +159,7 @@ export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
   kill: (step) => hitVictim(step, 'kill'),
   power: (step) => hitVictim(step, 'power'),
   pause: (step) => hitVictim(step, 'pause'),
-  moment: (step) => crashAtNewMoment(step, 1),
+  moment: (step) => crashAtNewMoment(step),
 };
 
 /** The extra faults, in the order of their injection. A restart is last, since most faults skip a node that is down. */
@@ -186,7 +190,9 @@ export const EXTRA_FAULTS: Readonly<Record<ExtraFault, PlanFaults>> = {
   // Cuts a node's power when it sends a message while one of its writes is not yet synced to disk. A search that allows
   // `power:then-recovery` gets this kind too.
   unsynced: (step) => request(step, 'power', 'then-recovery', { exactKind: 'before-sync' }),
-  newMoment: (step) => crashAtNewMoment(step, NEW_MOMENT_STEPS),
+  newMoment: (step) => crashAtNewMoment(step),
+  // Crashes the node that was away last, while it catches up.
+  catchUp: (step) => crashAtNewMoment(step, step.nodes[1]),
   // Crashes a node in the middle of its work.
   crash(step) {
     const { family, kind } = step.random.pick(WEIGHTS.steps.crashes);

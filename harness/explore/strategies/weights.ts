@@ -106,6 +106,7 @@ const STEPS = {
     restart: [0, 0, 0.15, 0.5, 0.9],
     unsynced: [0, 0, 0.6],
     newMoment: [0, 0, 0, 0, 0, 0.5],
+    catchUp: [0, 0, 0, 0, 0, 0.5],
     crash: [0, 0, 0, 0.3],
     disk: [0, 0, 0, 0.15],
     clock: [0, 0, 0.15],

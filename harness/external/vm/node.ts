@@ -44,6 +44,8 @@ interface Life {
   readonly ended: Bell;
   /** Whether the harness has asked for the end. */
   isDoomed: boolean;
+  /** Whether it has met its crash point. It then counts as down, so that no other fault begins to act on it. */
+  hasCrashed?: boolean;
 }
 
 export class GuestNode implements GroupMember {
@@ -67,6 +69,7 @@ export class GuestNode implements GroupMember {
     this.#root = this.#createRoot();
     this.moments = new NodeMoments(plan, plan.simulation, this.disk.data, {
       freeze: () => this.#freeze(),
+      isPaused: () => this.#isPaused,
       die: (byPowerFailure) => this.#dieNow(byPowerFailure),
     });
   }
@@ -81,7 +84,7 @@ export class GuestNode implements GroupMember {
   }
 
   state(): NodeState {
-    if (this.#life === undefined) return 'down';
+    if (this.#life === undefined || this.#life.hasCrashed === true) return 'down';
     return this.#isPaused ? 'paused' : 'running';
   }
 
@@ -174,8 +177,13 @@ export class GuestNode implements GroupMember {
 
   /** The program runs no further instruction, but the kernel finishes the call that it is in. */
   #dieNow(byPowerFailure: boolean): Promise<void> {
-    if (!byPowerFailure) return this.#plan.kill();
     const life = this.#life;
+    if (life === undefined) return Promise.resolve();
+    life.hasCrashed = true;
+    if (!byPowerFailure) {
+      const dying = this.#plan.kill();
+      return this.inTurn(() => dying);
+    }
     this.#freeze();
     return this.inTurn(async () => {
       await this.#awaitFrozen(() => this.#life !== life);

@@ -64,7 +64,7 @@ const EMULATED: Pacing = {
   // Storage engines sync several times for one vote.
   syncPolls: { max: 12, delayMs: { low: 0.5, high: 20 } },
   // Concurrent writes share their syncs and messages. The period leaves time for snapshots that a timer begins.
-  series: { writers: 4, periodMs: 40 },
+  series: { writers: 7, periodMs: 70 },
 };
 
 const REAL: Pacing = {

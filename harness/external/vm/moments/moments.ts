@@ -19,6 +19,7 @@ import { type SentMessage, SentMessages } from './sent-messages.ts';
 import type { HeldSync } from './syncs.ts';
 
 interface Victim extends Pick<CallRulesPlan, 'freeze'> {
+  isPaused(): boolean;
   /** Resolves when the node can be restarted. */
   die(byPowerFailure: boolean): Promise<void>;
 }
@@ -27,6 +28,7 @@ export class NodeMoments {
   readonly rules: CallRules;
   /** Whether the program has been seen to listen since its start. */
   isUp = false;
+  readonly #victim: Victim;
   readonly #points: CrashPoints;
   readonly #fileEvents: FileEvents;
   readonly #messages: SentMessages;
@@ -42,6 +44,7 @@ export class NodeMoments {
     victim: Victim,
   ) {
     const { world, time, settings } = simulation;
+    this.#victim = victim;
     const random = world.random(`syncs/${id}`);
     this.rules = new CallRules({ ...victim, time, drawSyncMs: () => drawMs(settings.syncMs, random) });
     this.#points = new CrashPoints(simulation, {
@@ -80,7 +83,8 @@ export class NodeMoments {
   async sync(sync: HeldSync, file: string): Promise<void> {
     if (!(await this.rules.performSync(sync, file))) return;
     this.#unsynced.delete(file);
-    this.#points.passFile('disk', 'synced', file);
+    // A crash would end the pause before its probe has seen it.
+    if (!this.#victim.isPaused()) this.#points.passFile('disk', 'synced', file);
   }
 
   async arm(crash: CrashPoint | undefined): Promise<void> {

@@ -10,10 +10,11 @@ import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load/load.ts';
 
 /**
- * The first `baseline` writes of a series show what the nodes normally do to their files. A series ends after `max`
+ * Each client's first `baseline` writes of a series show what the nodes normally do to their files. A series ends after `max`
  * writes, or after `limitMs`, so that a system with slow writes does not spend its whole run on one step.
  */
-const WRITES = { baseline: 5, max: 300, limitMs: 10_000 };
+const WRITES = { baseline: 3, max: 300, limitMs: 10_000 };
+const WITNESS_CHANCE = 0.75;
 /** A series that leaves a node behind spreads over this many keys. */
 const LAG_KEYS = 12;
 
@@ -46,9 +47,10 @@ export function watchFailover({ cluster, ledger }: LiveRun, load: Load, wait: Wa
   cluster.watchActivity?.(({ node, what }) => {
     if (what === 'died') {
       watch.deadNode = node;
-      // Only the nodes that got the dead node's last message know what it has forgotten, so attack such a node.
+      // Only the nodes that got the dead node's last message know what it has forgotten, so mostly attack such a node.
+      // Otherwise keep the dead node away, so that the others must finish what it has begun.
       const witnesses = ledger.members().filter((member) => member !== node && !victims.includes(member));
-      if (witnesses.length > 0) watch.busyNode = random.pick(witnesses);
+      watch.busyNode = witnesses.length > 0 && random.chance(WITNESS_CHANCE) ? random.pick(witnesses) : node;
       ended.ring();
     }
     if (what !== 'synced' || victims.includes(node)) return;
@@ -60,8 +62,8 @@ export function watchFailover({ cluster, ledger }: LiveRun, load: Load, wait: Wa
   return watch;
 }
 
-/** The loads whose series of writes has reached `WRITES.max`. Their later series would be wasted too. */
-const fruitless = new WeakSet<Load>();
+/** Whether a load's series of writes have led to anything new. If the first that ran to its end has not, none will. */
+const isFruitful = new WeakMap<Load, boolean>();
 
 /**
  * Writes at the serving node until some node does something new to its files, such as a compaction or a snapshot, and
@@ -78,33 +80,36 @@ export async function provokeNewActivity(
   if (load.addData === undefined) return undefined;
   const { writers, periodMs } = pacing.series;
   const keyCount = writesMin > 0 ? LAG_KEYS : writers;
-  const writesMax = writesMin + (fruitless.has(load) ? 0 : WRITES.max);
-  const baseline = new Set<string>();
+  const writesMax = writesMin + (isFruitful.get(load) === false ? 0 : WRITES.max);
+  const baseline = new Map<string, number>();
   let deadlineNs = Infinity;
   let activeNode: NodeId | undefined;
-  let hasSeenNewActivity = false;
-  let isServing = true;
   let begun = 0;
   let writes = 0;
   cluster.watchActivity?.(({ node, what, file }) => {
-    const activity = `${what} ${file}`;
-    if (writes < WRITES.baseline) baseline.add(activity);
-    else if (baseline.has(activity)) return;
-    else if (writes >= writesMin) activeNode ??= node;
-    else hasSeenNewActivity = true;
+    const activity = `${node} ${what} ${file}`;
+    const count = baseline.get(activity) ?? 0;
+    if (writes < WRITES.baseline * writers) baseline.set(activity, count + 1);
+    // A checkpoint may happen to fall among the first writes, but only once.
+    else if (count < 2 && what !== 'died') {
+      isFruitful.set(load, true);
+      if (writes >= writesMin) activeNode ??= node;
+    }
   });
-  const write = async (): Promise<void> => {
-    while (isServing && activeNode === undefined && time.now() < deadlineNs && begun < writesMax) {
+  /** Returns false if a write has not succeeded. */
+  const write = async (): Promise<boolean> => {
+    while (activeNode === undefined && time.now() < deadlineNs && begun < writesMax) {
       if (begun === writesMin) deadlineNs = time.now() + WRITES.limitMs * NANOS_PER_MS;
       const period = periodMs > 0 ? time.sleep(periodMs) : undefined;
-      if ((await load.addData?.(servingNode, begun++ % keyCount)) === true) writes++;
-      else isServing = false;
+      if ((await load.addData?.(servingNode, begun++ % keyCount)) !== true) return false;
+      writes++;
       await period;
     }
+    return true;
   };
-  await Promise.all(Array.from({ length: writers }, write));
+  const outcomes = await Promise.all(Array.from({ length: writers }, write));
   cluster.watchActivity?.(undefined);
-  if (writes === writesMax && !hasSeenNewActivity) fruitless.add(load);
+  if (outcomes.includes(true)) isFruitful.getOrInsert(load, false);
   return activeNode;
 }
 
