@@ -467,7 +467,7 @@ export interface Runtime {
   readonly simulates?: boolean;
   /**
    * Whether the nodes of a simulation run on a machine of their own. The simulator then sees none of their events, so
-   * it cannot trace or debug them, and its settings do not apply.
+   * it cannot trace or debug them, and most of its settings do not apply.
    */
   readonly isOpaque?: boolean;
   /** For a simulated external system: the same system on real processes. Rejects if it cannot run there. */

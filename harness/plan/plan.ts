@@ -23,6 +23,7 @@ import { canProveProgress, defaultRecoveryMs, planAudit } from '../run/drive/clo
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target } from '../run/target/target.ts';
 import type { Devices, Workload } from '../run/target/workload.ts';
+import { GUEST_SETTINGS } from '../simulator/options.ts';
 import { changesFromText } from '../simulator/settings-text.ts';
 import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
@@ -106,7 +107,6 @@ export function createPlan<In extends Mode>(
   const workloads = hasClients ? selectWorkloads(target, workload, mode) : [];
   for (const one of workloads) assertClientHasOperations(target, one, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
-  if (sim !== undefined) assertSeesNodes('--sim:', runtime);
   const kind = findKind(target, runtime);
   const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
   const ofDevices = planDeviceFaults(devices, runtime);
@@ -186,6 +186,8 @@ function planSettings(
   { runtime, kind }: Pick<Plan, 'runtime' | 'kind'>,
 ): JsonObject {
   const changes = text === undefined ? {} : changesFromText('--sim', text);
+  if (Object.keys(changes).some((name) => !GUEST_SETTINGS.includes(name)))
+    assertSeesNodes('--sim: a setting other than latency and sync', runtime);
   if (runtime.simulates !== true || kind.simulator === undefined) return changes;
   const { changeable, settings } = kind.simulator;
   if (Object.keys(changes).some((name) => !changeable.names.includes(name)))

@@ -82,6 +82,9 @@ export function parseSettings(changes: Json | undefined, name = 'simulator setti
   throw new UsageError(`${name}: ${field}${issue.message}`);
 }
 
+/** The settings that also apply to the nodes of a guest (external/vm). */
+export const GUEST_SETTINGS: readonly string[] = ['latencyMs', 'syncMs'];
+
 export const DEFAULT_SETTINGS: SimSettings = parseSettings({});
 
 export function drawMs(from: Distribution, random: Random): number {

@@ -59,7 +59,7 @@ const RESTARTS: Theme = {
     ...FAILOVERS.extraChances,
     restart: [0, 0.3, 0.6],
     unsynced: [0, 0, 0.5],
-    catchUp: [0, 0.6],
+    catchUp: [0.2, 0.7],
     crash: [0, 0, 0.3],
   },
   uneven: { chances: [0.15, 0.4], longChance: 0.3 },

@@ -4,10 +4,12 @@
  */
 import type { NodeId } from '../../node/program.ts';
 import { countLargestMinority } from './covering.ts';
-import { type Step, type StepFault, cut, drawMs, hitVictim, request } from './step-faults.ts';
+import { EXTRA_FAULTS, type Step, type StepFault, cut, drawMs, hitVictim, request } from './step-faults.ts';
 
 /** From a restart at once to a time in which the nodes that are back have tried to elect a leader. */
 const RETURN_MS = { low: 10, high: 1500 };
+/** The chance that the node that is back first crashes once more, in the election or while it catches up. */
+const CRASH_AGAIN_CHANCE = 0.5;
 /** The number of steps that a node misses, apart from the step that takes it away. */
 const MISSED_STEPS = { least: 1, extra: 1 };
 
@@ -32,7 +34,10 @@ function planLaggardFirst(step: Step, crash: Crash): StepFault[] {
   const { nodes, random } = step;
   const others = random.shuffle(nodes.filter((node) => node !== nodes[1]));
   const stayingDown = countLargestMinority(nodes);
-  return others.flatMap((node, at) => crash(node, at < stayingDown ? undefined : drawMs(step, RETURN_MS)));
+  return [
+    ...others.flatMap((node, at) => crash(node, at < stayingDown ? undefined : drawMs(step, RETURN_MS))),
+    ...(random.chance(CRASH_AGAIN_CHANCE) ? EXTRA_FAULTS.catchUp(step) : []),
+  ];
 }
 
 /** The leader stays down for several steps, in each of which its successor restarts. */

@@ -62,7 +62,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
   readonly power: Parts['power'] = {
-    cut: (node, isOff) => this.member(node).cutPower(isOff),
+    cut: (node, isOff) => this.member(node).cutPower(() => this.#site.kill(node).then(isOff)),
   };
   readonly crashes: Parts['crashes'] = {
     arm: (node, crash) => this.member(node).moments.arm(crash),
@@ -119,7 +119,6 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
         slot,
         log: this.#site.log(id),
         simulation,
-        kill: () => this.#site.kill(id),
         hosts: `127.0.0.1 localhost\n::1 localhost\n${hosts.join('')}`,
         mountWindow: (window: number) => this.#mountWindow(window),
       };

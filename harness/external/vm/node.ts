@@ -33,8 +33,6 @@ export interface Installation extends Pick<RootPlan, 'image' | 'data'> {
 export interface NodePlan extends Surroundings, Pick<RootPlan, 'mountWindow' | 'hosts'> {
   readonly log: OutputLog;
   readonly simulation: Simulation;
-  /** Kills the node, and tells the cluster. */
-  readonly kill: () => Promise<void>;
 }
 
 /** One start of the program. */
@@ -156,18 +154,19 @@ export class GuestNode implements GroupMember {
     this.disk.copyOut(to, given);
   }
 
-  cutPower(isOff?: () => void): Promise<void> {
+  /** @param kill kills the node, and tells the cluster */
+  cutPower(kill: () => Promise<void>): Promise<void> {
     return this.inTurn(async () => {
       this.moments.end();
       this.disk.holdWrites();
       await this.#plan.simulation.time.sleep(HOLD_MS);
-      await this.#dropDisk(isOff);
+      await this.#dropDisk(kill);
     });
   }
 
-  async #dropDisk(isOff?: () => void): Promise<void> {
+  async #dropDisk(kill: () => Promise<void>): Promise<void> {
     // A process that is being killed cannot act on the errors of its writes.
-    const dying = this.#plan.kill().then(isOff);
+    const dying = kill();
     this.disk.dropWrites();
     await dying;
     this.#root.detachDisk();
@@ -181,7 +180,7 @@ export class GuestNode implements GroupMember {
     if (life === undefined) return Promise.resolve();
     life.hasCrashed = true;
     if (!byPowerFailure) {
-      const dying = this.#plan.kill();
+      const dying = this.kill();
       return this.inTurn(() => dying);
     }
     this.#freeze();
@@ -190,7 +189,7 @@ export class GuestNode implements GroupMember {
       if (this.#life !== life) return;
       this.moments.end();
       this.disk.holdWrites();
-      await this.#dropDisk();
+      await this.#dropDisk(() => this.kill());
     });
   }
 

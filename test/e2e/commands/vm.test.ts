@@ -235,7 +235,7 @@ describe('--runtime vm', () => {
   it('should refuse by name, before the start, what a guest cannot do @full', async () => {
     for (const [flags, words] of [
       [['--nemesis', 'bit-flip'], /bit-flip.*a guest does not have it/],
-      [['--sim', 'latency=5ms'], /--sim: does not work with --runtime vm/],
+      [['--sim', 'loss=0.1'], /--sim: a setting other than latency and sync does not work with --runtime vm/],
       [['--nodes', '16'], /at most 15 nodes in a guest/],
     ] as const)
       assert.match((await cli(EXIT.usage, ...TEST, ...flags)).output, words);

@@ -29,7 +29,7 @@ describe('a guest', () => {
     );
     return loadSubject(file, { runtime: 'vm' });
   };
-  const start = async (fields = '', nodes = ['n1']): Promise<void> => {
+  const start = async (fields = '', nodes = ['n1'], settings = {}): Promise<void> => {
     const { runtime } = await load(fields);
     const progress = (): void => undefined;
     await runtime.prepare({ progress });
@@ -38,6 +38,7 @@ describe('a guest', () => {
       nodes,
       options: {},
       seed: '1',
+      settings,
       directory: project.path,
       progress,
     });
@@ -142,6 +143,113 @@ describe('a guest', () => {
     await cluster.enter(() => cluster.power.cut('n1').then(() => cluster.restart('n1')));
     assert.equal(await ask('/read/key'), null);
     assert.deepEqual((await cluster.call('n1', '_/power', {}, TIMEOUT_MS))['body'].isLost, true);
+  });
+
+  describe('at the moments of a node', () => {
+    const restart = () => cluster.enter(() => cluster.restart('n1'));
+    const readPublished = () =>
+      Promise.all(['first', 'second'].map((name) => ask('/file', `snapshot-7/${name}`)));
+    /** Returns the moment at which n1 has died during the work. */
+    const ambush = async (fields, work): Promise<string | undefined> => {
+      const laid = { meanMs: 0, later: 0, torn: false, seed: '1', ...fields };
+      let moment;
+      await cluster.enter(() => cluster.crashes.ambush('n1', laid, (name) => (moment = name)));
+      await work().catch(() => undefined);
+      await cluster.enter(() => cluster.crashes.callOff('n1', laid));
+      return moment;
+    };
+    const timeMs = async (path: string): Promise<number> => {
+      const begun = cluster.time.now();
+      await ask(path);
+      return (cluster.time.now() - begun) / 1e6;
+    };
+
+    it('should kill it between two renames, and spare it once the ambush is called off', async () => {
+      await start();
+      assert.equal(await ambush({ on: ['compaction'] }, () => ask('/write/key', '5')), undefined);
+      assert.equal(await ambush({ on: ['compaction'] }, () => ask('/publish')), 'renamed snapshot-*/first');
+      await restart();
+      assert.deepEqual(await readPublished(), [1, 'missing']);
+      await ask('/publish');
+      assert.deepEqual(await readPublished(), [1, 2]);
+    });
+
+    it('should cut its power just after a write, and just after the sync of that write', async () => {
+      await start();
+      await ask('/write/key', '1');
+      const cutAt = async (value: string, except: string[]) => {
+        const moment = await ambush({ on: ['disk'], torn: true, except }, () => ask('/write/key', value));
+        await restart();
+        return [moment, Number(await ask('/read/key'))];
+      };
+      assert.deepEqual(await cutAt('2', []), ['wrote key', 1]);
+      assert.deepEqual(await cutAt('3', ['wrote key']), ['synced key', 3]);
+    });
+
+    it('should cut its power when a response has left before a write was synced, and only then', async () => {
+      for (const syncs of [true, false]) {
+        await cluster?.stop();
+        buildRegister(project.path, { syncs });
+        await start();
+        const write = () => ask('/write/key', '5').then(() => ask('/uid'));
+        const moment = await ambush({ on: ['unsynced'], torn: true }, write);
+        assert.equal(moment, syncs ? undefined : 'sent a response');
+      }
+    });
+
+    it('should kill it just after a datagram to a peer', async () => {
+      await start('', ['n1', 'n2']);
+      assert.equal(
+        await ambush({ on: ['send'] }, () => cluster.time.sleep(GOSSIP_MS)),
+        'sent up to 16 bytes',
+      );
+      assert.deepEqual([await cluster.state('n1'), await cluster.state('n2')], ['down', 'running']);
+    });
+
+    it('should kill it at the nth pass of a named point, and stop it in the nth rename', async () => {
+      await start();
+      await cluster.enter(() => cluster.crashes.arm('n1', { name: 'synced-key', passes: 2 }));
+      await ask('/write/key', '1');
+      await assert.rejects(ask('/write/key', '2'));
+      await restart();
+      const trap = await cluster.fileCalls.intercept('n1', {
+        effect: 'trap',
+        call: 'rename',
+        nth: 2,
+        except: [],
+      });
+      await assert.rejects(ask('/publish'), /no answer within/);
+      assert.deepEqual(await trap.met(), { count: 1, file: 'snapshot-7/second' });
+      await trap.end();
+      assert.deepEqual(await readPublished(), [1, 2]);
+    });
+
+    it('should delay, hold and fail its syncs, and pause it while one is held', async () => {
+      await start('', ['n1'], { syncMs: { constant: 100 } });
+      assert.deepEqual(
+        [await timeMs('/uid'), await timeMs('/sync')].map((ms) => Math.floor(ms / 100)),
+        [0, 1],
+      );
+      const slow = await cluster.fileCalls.intercept('n1', { effect: 'delay', delayMs: 300 });
+      assert.equal(Math.floor((await timeMs('/sync')) / 100), 4);
+      await slow.end();
+      const failing = await cluster.fileCalls.intercept('n1', { effect: 'fail' });
+      assert.equal(await ask('/sync'), -1);
+      await failing.end();
+      const stuck = await cluster.fileCalls.intercept('n1', { effect: 'hold' });
+      await assert.rejects(ask('/sync'), /no answer within/);
+      await cluster.enter(() => cluster.pause('n1').then(() => cluster.resume('n1')));
+      assert.equal((await stuck.met()).count, 1);
+      await stuck.end();
+      assert.equal(await ask('/sync'), 0);
+    });
+  });
+
+  it('should give each link the latency of the settings', async () => {
+    await start('', ['n1', 'n2'], { latencyMs: { constant: 3 * GOSSIP_MS } });
+    assert.equal(await countHeard('n2'), 0);
+    await cluster.time.sleep(2 * GOSSIP_MS);
+    assert.ok((await countHeard('n2')) >= 9);
   });
 
   it('should restart a node with its upgrade, on its old data', async () => {

@@ -124,7 +124,7 @@ export async function explore(project: Project, request: Request, runtime?: stri
     ...(param === undefined ? [] : [`--param=${param}`]),
   ];
   // On real clusters, no reruns turn a failure into a finding.
-  const pattern = runtime === 'sim' ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed (\d+)/;
+  const pattern = runtime !== undefined ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed (\d+)/;
   const listed: Finding[] = [];
   const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
     const [, name, seed] = pattern.exec(line) ?? [];

@@ -16,6 +16,9 @@ export interface BugResult {
 export const BUG_RESULTS = new ResultFile<BugResult>(new URL('./results.json', import.meta.url));
 
 const withRuntime = (name: string, runtime?: string): string => (runtime ? `${name} on ${runtime}` : name);
+/** The manual shows the searches in a guest beside the others. */
+export const nameResult = ({ name }: Bug, { runtime }: Pick<Subject, 'runtime'>): string =>
+  runtime === 'vm' ? withRuntime(name, runtime) : name;
 const toSeconds = (ms: number): number => Math.round(ms / 100) / 10;
 
 export function describeRound({ subject, tookMs, cpuMs, words, findings }: Round): string {

@@ -8,7 +8,15 @@ import { parseDuration } from '../../../harness/base/time.ts';
 import { formatTable } from '../../../harness/base/words.ts';
 import { explore } from './explore.ts';
 import { type Project, install } from './install.ts';
-import { BUG_RESULTS, describeRound, isSettled, listSeconds, listSurprises, summarize } from './results.ts';
+import {
+  BUG_RESULTS,
+  describeRound,
+  isSettled,
+  listSeconds,
+  listSurprises,
+  nameResult,
+  summarize,
+} from './results.ts';
 import { type Round, searchRound } from './round.ts';
 import { CHOICES, type Place, type Side, type Subject, placeSubjects, selectSubjects } from './subjects.ts';
 
@@ -49,7 +57,11 @@ async function main(names: readonly string[], options: Options): Promise<void> {
       done.push(round);
       const method = { runtime: subject.runtime ?? 'process', budgetMs: limits.budgetMs };
       for (const bug of options.record ? subject.buggy : [])
-        await BUG_RESULTS.keep({ name: bug.name, ...method, seconds: listSeconds(bug, listOwn()) });
+        await BUG_RESULTS.keep({
+          name: nameResult(bug, subject),
+          ...method,
+          seconds: listSeconds(bug, listOwn()),
+        });
     }
   };
   await Promise.all(Array.from({ length: options.jobs }, lane));
@@ -85,7 +97,7 @@ const command = new Command('npm run tool -- track-record')
   )
   .option('--jobs <number>', 'searches at the same time', parseCount, 1)
   .addOption(new Option('--only <side>', 'search only these versions').choices(['buggy', 'good']))
-  .addOption(new Option('--runtime <name>', 'search only there').choices(['process', 'sim']))
+  .addOption(new Option('--runtime <name>', 'search only there').choices(['process', 'sim', 'vm']))
   .option('--until-found', 'stop searching a buggy version once it is certain what most searches find')
   .addOption(new Option('--record', 'keep the results for the manual').conflicts('jobs'))
   .option('--install-only', 'install the versions, and search nothing')

@@ -3,7 +3,7 @@ import { UsageError } from '../../../harness/base/errors.ts';
 import { BUGS, type Bug, RECENT, type Version } from './bugs.ts';
 
 export type Side = 'buggy' | 'good';
-export type Place = 'process' | 'sim';
+export type Place = 'process' | 'sim' | 'vm';
 
 /** A target with one version of its library or server. */
 export interface Subject extends Version {
@@ -11,7 +11,7 @@ export interface Subject extends Version {
   readonly target: string;
   readonly packages: NonNullable<Version['packages']>;
   /** Default: real processes. */
-  readonly runtime?: 'sim';
+  readonly runtime?: Exclude<Place, 'process'>;
   readonly rounds: number;
   readonly budgetMs: number;
   /** All its published bugs, whether chosen or not. */
@@ -38,14 +38,21 @@ function nameVersion(target: string, { program, packages = {}, param }: Version)
   return [...what, param].filter(Boolean).join(' ');
 }
 
-/** Each subject on processes and, if it is a library on PostgreSQL or Redis, in the simulator. */
+/** Each subject on processes and, if it is a library on PostgreSQL or Redis, in the simulator. Only on request in a guest. */
 export function placeSubjects(subjects: readonly Subject[], only?: Place): Subject[] {
+  if (only === 'vm') return placeInGuest(subjects);
   const simulated = subjects
     .filter(({ program, buggy, good }) => !program && ![...buggy, ...good].some((bug) => bug.needsProcesses))
     .map((subject): Subject => ({ ...subject, runtime: 'sim' }));
   if (only === 'sim' && simulated.length === 0)
     throw new UsageError('only libraries on PostgreSQL or Redis can be simulated; omit --runtime');
   return [...(only === 'sim' ? [] : subjects), ...(only === 'process' ? [] : simulated)];
+}
+
+function placeInGuest(subjects: readonly Subject[]): Subject[] {
+  const servers = subjects.filter(({ program }) => program !== undefined);
+  if (servers.length === 0) throw new UsageError('only servers run in a guest; omit --runtime');
+  return servers.map((subject) => ({ ...subject, runtime: 'vm' }));
 }
 
 /** @param names of bugs, recent servers or groups. None means all bugs. */

@@ -18,6 +18,8 @@ import { FileEvents, type FileVerb } from './file-events.ts';
 import { type SentMessage, SentMessages } from './sent-messages.ts';
 import type { HeldSync } from './syncs.ts';
 
+const SIZE_CLASS_MIN = 16;
+
 interface Victim extends Pick<CallRulesPlan, 'freeze'> {
   isPaused(): boolean;
   /** Resolves when the node can be restarted. */
@@ -134,5 +136,7 @@ export class NodeMoments {
 /** In a binary protocol, only its size tells a vote from a heartbeat. */
 function describeMessage(content: Buffer): string {
   const name = nameMessage(content);
-  return name === 'data' ? `up to ${2 ** Math.ceil(Math.log2(content.length))} bytes` : name;
+  return name === 'data'
+    ? `up to ${Math.max(SIZE_CLASS_MIN, 2 ** Math.ceil(Math.log2(content.length)))} bytes`
+    : name;
 }

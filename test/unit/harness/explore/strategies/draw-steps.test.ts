@@ -46,6 +46,18 @@ describe('the faults of a run in steps', () => {
     for (const faults of drawRuns(ALL)) assert.equal(groupSteps(faults).length, 10);
   });
 
+  it('should crash nodes at moments under a claim about kills, if the runtime can', () => {
+    const listKinds = (hasCrashPoints) =>
+      Array.from({ length: 50 }, (_, seed) => {
+        const space = { parts: only('kill'), hasCrashPoints, fixed: { timeLimitMs: 4000 } };
+        return drawSimulatedSteps(space, ['n1', 'n2', 'n3'], createRandom(seed)).faults;
+      }).flatMap((faults) => faults.map(({ plan }) => plan.kind));
+    assert.deepEqual(
+      [true, false].map((can) => listKinds(can).includes('at-new-moment')),
+      [true, false],
+    );
+  });
+
   it('should delay single links by about 10 ms as well as by hundreds', () => {
     const delays = listPlans(ALL).flatMap(({ parameters: { to, nodes, delayMs } }) =>
       to && nodes.length === 1 ? delayMs : [],

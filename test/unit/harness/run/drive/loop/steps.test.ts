@@ -33,6 +33,27 @@ describe('the steps', () => {
     assert.equal(unhealed, 0);
   });
 
+  it('should heal the predecessor first, if the steps are to meet a node that catches up', async () => {
+    const plan = { steps: { ...STEPS, rejoinShare: 1 }, timeLimitMs: 20_000 };
+    const { history } = await driveSteps(new FakeCluster(NODES), { failsOver: true, plan });
+    assert.equal(listRequests(history).join(', '), 'start 0, stop 0, start 1, stop 1, start 2, stop 2');
+  });
+
+  it('should keep a node away while later steps restart others, and then aim at it as the second node', async () => {
+    const at = (node) => ({ parameters: { nodes: [node] } });
+    const schedule = [
+      toyFault(0, 0, 2, at('n1')),
+      toyFault(1, 1, 1, { ...at('n3'), keepsLength: true }),
+      toyFault(2, 2, 3, at('n2')),
+    ];
+    const { faults, history } = await driveSteps(new FakeCluster(NODES), { failsOver: true, schedule });
+    assert.equal(listRequests(history).join(', '), 'start 0, start 1, stop 1, start 2, stop 0, stop 2');
+    assert.deepEqual(
+      faults.flatMap(({ nodes }) => nodes),
+      ['n1', 'n3', 'n1'],
+    );
+  });
+
   it('should leave no wait behind if they are interrupted while they await a failover', async () => {
     const cluster = new FakeCluster(NODES);
     const { time } = cluster;
