@@ -1,4 +1,4 @@
-/** What `npm run tool -- real-search` searches: two servers in Go with selectable bugs, and two stock targets. */
+/** What `npm run tool -- real-search` searches: three servers with selectable bugs, and two stock targets. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +9,8 @@ import { PROJECT } from '../../command.ts';
 const GO_SERVERS = ['hashicorp-raft', 'etcd-raft'];
 const GO_PACKAGES =
   'golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev golang-etcd-server-dev';
+const CPP_SERVER = 'viewstamped';
+const CPP_BUILD = ['-std=c++20', '-O1', '-pthread', '-static', '-o', 'server', 'main.cpp'];
 
 export interface Subject {
   /** A folder beside this file, or a file in targets/external. */
@@ -43,6 +45,17 @@ export function nameRow({ server, name }: Subject, isBaseline: boolean): string 
   return `${isBaseline ? 'baseline ' : ''}${server}/${name}`;
 }
 
+function listCppSubjects(): Subject[] {
+  const server = CPP_SERVER;
+  const [, ...lines] = readFileSync(join(import.meta.dirname, server, 'bugs.tsv'), 'utf8')
+    .trim()
+    .split('\n');
+  return [
+    ...lines.map((line) => line.split('\t')).map(([name]) => ({ server, name, param: `bug=${name}` })),
+    { server, name: 'correct', param: 'bug=none', isCorrect: true },
+  ];
+}
+
 export function listSubjects(): Subject[] {
   const inGo = GO_SERVERS.flatMap((server): Subject[] => [
     ...JSON.parse(readFileSync(join(import.meta.dirname, server, 'bugs.json'), 'utf8')).map((bug) => ({
@@ -53,6 +66,7 @@ export function listSubjects(): Subject[] {
   ]);
   return [
     ...inGo,
+    ...listCppSubjects(),
     { server: 'redis-cluster', name: 'with-leads', param: 'leads=yes' },
     { server: 'redis-cluster', name: 'without-leads', param: 'leads=no' },
     { server: 'patroni', name: 'async', param: 'mode=async' },
@@ -60,17 +74,20 @@ export function listSubjects(): Subject[] {
   ];
 }
 
-/** Returns the server's target. A server in Go is first built in a copy below `out`. */
+/** Returns the server's target. A server in Go or C++ is first built in a copy below `out`. */
 export function prepareTarget(server: string, out: string): string {
-  if (!GO_SERVERS.includes(server)) return join(PROJECT, 'targets/external', `${server}.ts`);
+  const isGo = GO_SERVERS.includes(server);
+  if (!isGo && server !== CPP_SERVER) return join(PROJECT, 'targets/external', `${server}.ts`);
   const cwd = join(out, 'build', server);
   cpSync(join(import.meta.dirname, server), cwd, { recursive: true });
   writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }\n');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode', CGO_ENABLED: '0' };
   try {
-    execFileSync('go', ['build', '-o', 'server', '.'], { cwd, env, stdio: 'pipe' });
+    if (isGo) execFileSync('go', ['build', '-o', 'server', '.'], { cwd, env, stdio: 'pipe' });
+    else execFileSync('g++', CPP_BUILD, { cwd, stdio: 'pipe' });
   } catch (error) {
-    throw new UsageError(`${server} could not be built; install ${GO_PACKAGES}: ${messageOf(error)}`, {
+    const packages = isGo ? GO_PACKAGES : 'g++';
+    throw new UsageError(`${server} could not be built; install ${packages}: ${messageOf(error)}`, {
       cause: error,
     });
   }
