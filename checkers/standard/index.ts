@@ -5,6 +5,7 @@ import type { Checker } from '../../harness/history/checker.ts';
 import { assertions } from './assertions.ts';
 import { errors } from './errors.ts';
 import { invariants } from './invariants.ts';
+import { leaderTerms } from './leader-terms.ts';
 import { logPatterns } from './log-patterns.ts';
 import { recovery } from './recovery.ts';
 import { startup } from './startup.ts';
@@ -22,4 +23,5 @@ export const standardCheckers: readonly Checker[] = [
   logPatterns(),
   recovery,
   startup,
+  leaderTerms,
 ];

@@ -210,6 +210,8 @@ export interface RoleProbe {
   readonly epoch: number;
   /** Present if `leads` of an external system names the shards that the node leads. */
   readonly shards?: readonly string[];
+  /** Present if `leads` has returned a term: the role that has this function, or empty for the system's function. */
+  readonly group?: string;
 }
 
 /** Undefined if the node does not answer. */
@@ -219,8 +221,14 @@ export async function probeRole(
   timeoutMs: number,
 ): Promise<RoleProbe | undefined> {
   const body = bodyOf(await ask(cluster, node, 'status', {}, timeoutMs));
-  const shards = cluster.system && body?.['shards'];
-  return body && { ...readRole(body), ...(Array.isArray(shards) && { shards: shards.map(String) }) };
+  const { shards, group } = (cluster.system && body) ?? {};
+  return (
+    body && {
+      ...readRole(body),
+      ...(Array.isArray(shards) && { shards: shards.map(String) }),
+      ...(typeof group === 'string' && { group }),
+    }
+  );
 }
 
 export function readRole({ role, epoch }: { readonly role?: unknown; readonly epoch?: unknown }): RoleProbe {

@@ -73,11 +73,15 @@ export class Probes {
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
     if (this.#cluster.nodes.every((each) => this.#findFunction('leads', each) === undefined)) return {};
-    const leads = await this.#parts.access.ask(this.#findFunction('leads', node), node, timeoutMs);
+    const ask = this.#findFunction('leads', node);
+    const leads = await this.#parts.access.ask(ask, node, timeoutMs);
     if (Array.isArray(leads))
       return { role: leads.length > 0 ? 'leader' : 'follower', shards: leads.map(String) };
-    if (typeof leads === 'number') return { role: 'leader', epoch: leads };
-    return { role: leads ? 'leader' : 'follower' };
+    if (typeof leads !== 'number') return { role: leads ? 'leader' : 'follower' };
+    // A role with a function of its own may be another program, with other terms.
+    const group = this.#parts.spec.roles.find(({ spec }) => spec.leads === ask)?.name ?? '';
+    // Two larger numbers may be equal only because they were rounded.
+    return { role: 'leader', epoch: leads, ...(Number.isSafeInteger(leads) && { group }) };
   }
 
   #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {

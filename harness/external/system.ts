@@ -41,8 +41,9 @@ export interface Protocol<Port extends string = string> {
   setup?(this: void, node: Access<Port>): unknown;
   /**
    * Returns whether the node is the leader. A leader may return its term instead of true. If several nodes return a
-   * term, the node with the highest term counts as the leader. In a sharded system, return the names or numbers of the
-   * shards that the node leads. A failover is then over when each shard of its victim has another leader.
+   * term, the node with the highest term counts as the leader. The check `leader-terms` requires a higher term for each
+   * new leader. In a sharded system, return the names or numbers of the shards that the node leads. A failover is then
+   * over when each shard of its victim has another leader.
    */
   leads?(
     this: void,

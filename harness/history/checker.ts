@@ -165,6 +165,8 @@ export interface CheckContext {
   readonly misreports?: readonly Misreport[] | undefined;
   /** Whether the target is an external system, which was not written for splitbrain. */
   readonly isExternal?: boolean | undefined;
+  /** Whether one of the target's claims names this checker. */
+  readonly hasClaim?: boolean | undefined;
   /** The nodes whose role serves no clients. */
   readonly nodesWithoutClients?: readonly string[] | undefined;
   /** The share of calls that may end in an error while no fault is active. This is the target's `allowedErrors`. */
@@ -250,5 +252,5 @@ export function leadLines(problem: Problem): string[] {
 /** The checkers that run with every workload. A test compares the list with their registry. */
 // prettier-ignore
 export const STANDARD_CHECKER_NAMES = [
-  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup',
+  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup', 'leader-terms',
 ] as const;

@@ -14,6 +14,7 @@ import { ASSERTIONS } from '../history/assertions.ts';
 import type { StartTrouble } from '../history/external/startup.ts';
 import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
+import { LEADER_TERMS } from '../history/terms.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import {
@@ -190,14 +191,15 @@ export interface ClaimResult {
 
 /**
  * The claims that say under which faults this check counts. A recovery check without claims uses the claims of
- * progress, or all claims if there are none. Assertions without claims use all claims.
+ * progress, or all claims if there are none. Assertions and terms without claims use all claims.
  */
 export function listClaimsOn<Claim extends Pick<ClaimResult, 'checker'>>(
   checker: string,
   claims: readonly Claim[],
 ): readonly Claim[] {
   const on = (name: string): typeof claims => claims.filter((claim) => claim.checker === name);
-  const others = checker === RECOVERY ? [on(PROGRESS), claims] : checker === ASSERTIONS ? [claims] : [];
+  const isPartOfAllClaims = checker === ASSERTIONS || checker === LEADER_TERMS;
+  const others = checker === RECOVERY ? [on(PROGRESS), claims] : isPartOfAllClaims ? [claims] : [];
   return [on(checker), ...others].find(({ length }) => length > 0) ?? [];
 }
 

@@ -9,6 +9,7 @@ import { AUDIT } from '../recovery.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
 import { SEARCH_NAMES } from './run-traits.ts';
+import { LEADER_TERMS } from '../terms.ts';
 import { CUT } from '../time-up.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
@@ -128,7 +129,7 @@ export function isApplicationRun(history: History): boolean {
 // prettier-ignore
 const OBSERVATIONS = [
   RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RESTARTED,
-  CUT, NEW_PROCESS, AUDIT, ...SEARCH_NAMES,
+  CUT, NEW_PROCESS, AUDIT, LEADER_TERMS, ...SEARCH_NAMES,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -60,6 +60,7 @@ export function applyChecker(
     watched,
     misreports,
     isExternal: target.system !== undefined,
+    hasClaim: target.claims.some((claim) => claim.checker === checker.name),
     allowedErrors: target.allowedErrors,
     nodesWithoutClients: listNodesWithoutClients(target, variant),
   };

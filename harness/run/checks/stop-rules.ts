@@ -11,6 +11,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker } from '../../history/checker.ts';
 import { EXITED, UNCAUGHT } from '../../history/external/background.ts';
 import { findCrashChecker } from '../../history/external/crashes.ts';
+import { LEADER_TERMS } from '../../history/terms.ts';
 import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
 import { listFamilyNames } from '../script/nemesis-spec.ts';
@@ -19,10 +20,10 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 
 /**
- * The checkers that may stop a run even if no claim names them. A program's assertions are part of all its claims.
+ * The checkers that may stop a run even if no claim names them. Assertions and terms are part of all claims.
  * After a crash, a node is missing from the rest of the run, which then tests little.
  */
-const URGENT_CHECKERS = [ASSERTIONS, findCrashChecker(UNCAUGHT), findCrashChecker(EXITED)];
+const URGENT_CHECKERS = [ASSERTIONS, LEADER_TERMS, findCrashChecker(UNCAUGHT), findCrashChecker(EXITED)];
 
 type ClaimsPlan = Pick<TestPlan, 'nemesis' | 'claims'>;
 

@@ -2,13 +2,14 @@
  * Stops the clients when a violation is found while the run is still under way, because more operations would only cost
  * time. No more operations begin then, and the operations in flight still complete. Only the first violation counts.
  *
- * Violations come from the checkers that follow the history, from invariants, and from crashes of nodes. live-run.ts
- * owns the `EarlyStopper`, and its clients obey `signal`.
+ * Violations come from the checkers that follow the history, from invariants, from the leaders' terms, and from
+ * crashes of nodes. live-run.ts owns the `EarlyStopper`, and its clients obey `signal`.
  */
 import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
 import { EXITED, RESTARTED } from '../../history/external/background.ts';
 import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
+import { LEADER_TERMS, findExcuse, findTermConflict, isTermEntry } from '../../history/terms.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop } from '../../store/results.ts';
 import { stopsAtFailure } from '../checks/stop-rules.ts';
@@ -38,6 +39,8 @@ export class EarlyStopper {
   readonly #crashedTooOften = new AbortController();
   /** The history's entries about crashes. They are collected only with `--keep-going`. */
   readonly #crashes: Operation[] = [];
+  /** The entries of the nemesis. They are collected only with `--fail-fast`. */
+  readonly #events: Operation[] = [];
   #restarts = 0;
   /** The index of the latest entry of the history. */
   #lastIndex = 0;
@@ -67,9 +70,22 @@ export class EarlyStopper {
   /** Takes each entry of the history. With `--keep-going`, it stops the run after too many restarts. */
   add(entry: Operation): void {
     this.#lastIndex = entry.index;
-    if (this.#request.plan.keepsGoing !== true || isClient(entry)) return;
+    if (isClient(entry)) return;
+    if (this.#request.plan.failFast === true) this.#checkTerms(entry);
+    if (this.#request.plan.keepsGoing !== true) return;
     if (isCrash(entry)) this.#crashes.push(entry);
     if (entry.f === RESTARTED) this.#countRestart(entry.time);
+  }
+
+  #checkTerms(entry: Operation): void {
+    this.#events.push(entry);
+    const conflict = isTermEntry(entry) && findTermConflict(entry, this.#events.filter(isTermEntry));
+    if (!conflict) return;
+    const hasClaim = this.#request.target.claims.some(({ checker }) => checker === LEADER_TERMS);
+    if (!hasClaim && findExcuse(conflict, this.#events) !== undefined) return;
+    const { earlier, later } = conflict;
+    const why = `${later.node} leads term ${later.value.term}, after ${earlier.node} led term ${earlier.value.term}`;
+    this.#stopAtFailure(LEADER_TERMS, entry.index, why);
   }
 
   #countRestart(time: number): void {

@@ -17,6 +17,7 @@ import { SERVICES } from '../../history/external/background.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { ServiceRecord } from '../../history/service/record.ts';
+import { LEADER_TERMS, type LeaderTerm } from '../../history/terms.ts';
 import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Leadership } from '../../store/results.ts';
@@ -147,6 +148,7 @@ export class LiveRun {
       source: kind.reportsRoles || kind.followsLeader ? rolesOrOutcomes : 'none',
       timeoutMs: plan.operationTimeoutMs,
       entriesPerSurvey: this.pacing.entriesPerSurvey,
+      recordTerm: (node, term) => this.#recordTerm(node, term),
     });
     this.nemesis = this.#createNemesis();
     const record = this.record.bind(this);
@@ -227,6 +229,17 @@ export class LiveRun {
   /** Records an entry that is neither a client's operation nor a fault, such as the outcome of the audit. */
   recordMarker(f: string, value: Json, time = this.time.now()): Operation {
     return this.record({ process: 'nemesis', type: 'info', f, time, value });
+  }
+
+  #recordTerm(node: NodeId, term: LeaderTerm): void {
+    const isSupervised = (this.cluster.system?.supervised?.length ?? 0) > 0;
+    const value = { ...term, ...(isSupervised && { isSupervised }) };
+    try {
+      this.record({ process: 'nemesis', type: 'info', f: LEADER_TERMS, time: this.time.now(), value, node });
+    } catch (error) {
+      // Nobody awaits a survey, so a full disk would otherwise end the process.
+      this.fail(error);
+    }
   }
 
   /** Performs the generator's operations until the generator ends or the clients are stopped. */

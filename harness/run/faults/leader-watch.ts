@@ -14,11 +14,14 @@
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultLedger, Leader } from '../../cluster/ledger.ts';
 import { type RoleProbe, probeRole, readRole } from '../../cluster/probe.ts';
+import { isNemesisAction } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { ServiceRecord } from '../../history/service/record.ts';
+import { LEADER_TERMS, type LeaderTerm } from '../../history/terms.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Leadership } from '../../store/results.ts';
 import { InferredLeader } from './inferred-leader.ts';
+import { TermWatch } from './term-watch.ts';
 
 /**
  * The time between two surveys. A `peek` at a simulated node is cheap, and a `request` costs as much as an operation.
@@ -46,6 +49,8 @@ export interface LeaderWatchOptions {
    * surveys would otherwise be most of the requests.
    */
   readonly entriesPerSurvey: number;
+  /** Adds an entry to the history. */
+  readonly recordTerm: (node: NodeId, value: LeaderTerm) => void;
 }
 
 export class LeaderWatch {
@@ -66,6 +71,8 @@ export class LeaderWatch {
   readonly #openRequests = new Map<NodeId, Promise<void>>();
   /** Present if the source is `outcomes`. */
   readonly #inferred: InferredLeader | undefined;
+  /** Undefined once terms are no longer recorded. */
+  #terms: TermWatch | undefined;
   readonly #surveyIntervalNs: number;
   /** When the latest survey began. */
   #surveyedNs = -Infinity;
@@ -79,6 +86,7 @@ export class LeaderWatch {
     const { source, ledger, service } = options;
     this.#surveyIntervalNs =
       (ledger.cluster.peek === undefined ? SURVEY_MS.request : SURVEY_MS.peek) * NANOS_PER_MS;
+    this.#terms = new TermWatch(options.time, options.recordTerm);
     if (source !== 'outcomes') return;
     this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], service, {
       onRole: (node, leads) => this.#addRole(node, { leads, epoch: NO_EPOCH }),
@@ -114,15 +122,20 @@ export class LeaderWatch {
 
   /** Takes each entry of the history, and starts a survey if one is due. */
   add(entry: Operation): void {
-    if (this.#isOver) return;
+    if (this.#isOver || entry.f === LEADER_TERMS) return;
     this.#inferred?.add(entry);
+    if (this.#terms?.add(entry) === true && entry.node !== undefined) this.#request(entry.node);
     const { ledger, entriesPerSurvey } = this.#options;
     const isCheap = ledger.cluster.peek !== undefined || ++this.#entriesSinceSurvey >= entriesPerSurvey;
     // A success at the known leader suggests that this node still leads.
     const suggestsChange =
       this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0);
     if (entry.process === 'nemesis' || suggestsChange) this.#mayHaveChanged = !suggestsChange;
-    if (suggestsChange || (isCheap && entry.time - this.#surveyedNs >= this.#surveyIntervalNs)) this.survey();
+    const isDue = isCheap && entry.time - this.#surveyedNs >= this.#surveyIntervalNs;
+    // Steps cut a leader off as soon as it is elected, so no success may ever point to it, or to its term.
+    const isFaultOutcome = isNemesisAction(entry) && typeof entry.value === 'string';
+    const mayMissTerm = isFaultOutcome && this.#terms?.hasSeenTerm === true;
+    if (suggestsChange || isDue || mayMissTerm) this.survey();
   }
 
   /** Asks each node for its role, unless an earlier request is still open. Does not wait for the responses. */
@@ -136,10 +149,7 @@ export class LeaderWatch {
       cluster.peek((node, status) => this.#addRole(node, readRole(status ?? {})));
       return;
     }
-    for (const node of ledger.members().filter((member) => !this.#openRequests.has(member))) {
-      const asked = this.#ask(node).then(() => void this.#openRequests.delete(node));
-      this.#openRequests.set(node, asked);
-    }
+    for (const node of ledger.members()) this.#request(node);
   }
 
   async awaitSurvey(): Promise<void> {
@@ -161,10 +171,25 @@ export class LeaderWatch {
       .at(0);
   }
 
+  stopRecordingTerms(): void {
+    this.#terms = undefined;
+  }
+
   /** Ends the watch. Resolves when no request is open. */
   async stop(): Promise<void> {
     this.#isOver = true;
+    this.stopRecordingTerms();
     await Promise.all(this.#openRequests.values());
+  }
+
+  /** Asks a node for its role, unless an earlier request is still open. */
+  #request(node: NodeId): void {
+    if (this.#openRequests.has(node)) return;
+    const asked = this.#ask(node).then((leads) => {
+      this.#openRequests.delete(node);
+      if (leads && this.#terms?.needsResponse(node) === true) this.#request(node);
+    });
+    this.#openRequests.set(node, asked);
   }
 
   /**
@@ -177,6 +202,7 @@ export class LeaderWatch {
     const allResponded = new Bell();
     const responses = nodes.map(async (node) => {
       if (!(await this.#ask(node))) return;
+      if (this.#terms?.needsResponse(node) === true) this.#request(node);
       leaders.push(node);
       firstLeader.resolve(undefined);
     });
@@ -187,14 +213,20 @@ export class LeaderWatch {
 
   /** Asks one node for its role, and records the role. Returns whether the node says that it leads. Never rejects. */
   async #ask(node: NodeId): Promise<boolean> {
-    const { ledger, timeoutMs } = this.#options;
+    const { ledger, timeoutMs, time } = this.#options;
+    const askedNs = time.now();
     const isHealthy = ledger.healthy().includes(node);
     const role = isHealthy ? await probeRole(ledger.cluster, node, timeoutMs) : undefined;
-    if (role !== undefined) this.#addRole(node, role);
-    else if (this.#leading.has(node)) {
+    if (role !== undefined) {
+      this.#addRole(node, role);
+      this.#terms?.addResponse(node, role, askedNs);
+    } else if (this.#leading.has(node)) {
       // A leader that does not respond may only be paused or cut off. A leader that is down leads no longer.
       const state = await ledger.cluster.state(node).catch(() => undefined);
-      if (state === 'down') this.#leading.delete(node);
+      if (state === 'down') {
+        this.#leading.delete(node);
+        this.#terms?.addResponse(node, readRole({}), askedNs);
+      }
     }
     return role?.leads === true;
   }

@@ -15,6 +15,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { STARTUP } from '../../history/external/startup.ts';
+import { LEADER_TERMS } from '../../history/terms.ts';
 import { type Requirement, listRequirementsMetByPlan } from '../../run/checks/requirements.ts';
 import { Checklist } from '../../run/checks/checklist.ts';
 import { describeMissing } from '../../run/checks/missing-requirements.ts';
@@ -49,7 +50,7 @@ const NOT_AS_RECORDED =
   'The regression test could not run as recorded, so it does not show whether the bug is fixed.';
 
 /** These checks may be missing from the results of a run that passes, so a regression cannot require them. */
-const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP];
+const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP, LEADER_TERMS];
 /**
  * Captures the name in a summary such as `The invariant "no negative stock" is violated`. The summary is the only place
  * where all released versions of `repro.json` name the invariant.

@@ -26,6 +26,8 @@ export async function close(run: LiveRun, watcher: Watcher): Promise<void> {
   if (mayContinue()) await testProgress(run);
   if (mayContinue()) await watcher.drain?.(run.clientsStopped);
 
+  // A user's checker may take all that follows the last entry of the nemesis for the final operations.
+  run.leaders.stopRecordingTerms();
   run.activity = 'it made its final operations and checks of the data';
   if (mayContinue() && hasFinal) await readDevices(run);
   const final = mayContinue() && hasFinal ? new FinalOperations(run) : undefined;

@@ -231,7 +231,17 @@ describe('standard checkers', () => {
   it('should have names of their own', () => {
     assert.deepEqual(
       standardCheckers.map(({ name }) => name),
-      ['assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup'],
+      [
+        'assertions',
+        'uncaught',
+        'invariants',
+        'stats',
+        'errors',
+        'log-patterns',
+        'recovery',
+        'startup',
+        'leader-terms',
+      ],
     );
   });
 });

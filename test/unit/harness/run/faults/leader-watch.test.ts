@@ -11,7 +11,11 @@ function createWatch(source) {
   const ledger = createLedger(cluster);
   const service = new ServiceRecord();
   const options = { ledger, time: cluster.time, source, timeoutMs: 3000, service, entriesPerSurvey: 1 };
-  const watch = new LeaderWatch(options);
+  const terms = [];
+  const watch = new LeaderWatch({
+    ...options,
+    recordTerm: (node, { term }) => terms.push(`${node} ${term}`),
+  });
   const add = (entry) => {
     for (const follower of [service, watch]) follower.add({ process: 0, time: 0, value: null, ...entry });
   };
@@ -19,6 +23,7 @@ function createWatch(source) {
     cluster,
     ledger,
     watch,
+    terms,
     beginFault: () =>
       service.add({ process: 'nemesis', type: 'info', f: 'start-kill', time: 0, value: { id: 0 } }),
     /** Each step is a node, and `+` for a success or `-` for a refusal. */
@@ -43,6 +48,17 @@ describe('LeaderWatch', () => {
       cluster.statuses.set('n2', { role: 'leader' });
       for (let times = 0; times < 3; times++) assert.equal((await watch.find()).node, 'n2');
       assert.deepEqual(listLeaders(), ['n1', 'n2']);
+    });
+
+    it('should ask for terms after each fault, and ask a new leader twice', async () => {
+      const { cluster, watch, terms } = createWatch('roles');
+      const event = { process: 'nemesis', type: 'info', f: 'start-partition', time: 0, value: 'n1 | n2 n3' };
+      for (const epoch of [1, 2]) {
+        cluster.statuses.set(`n${epoch}`, { role: 'leader', epoch, group: '' });
+        watch.add(event);
+        await cluster.time.sleep(1);
+      }
+      assert.deepEqual(terms, ['n1 1', 'n2 2']);
     });
 
     it('should not count the same node in a later epoch, or the first leaders of several groups', async () => {
