@@ -56,7 +56,7 @@ describe('LeaderWatch', () => {
       for (const epoch of [1, 2]) {
         cluster.statuses.set(`n${epoch}`, { role: 'leader', epoch, group: '' });
         watch.add(event);
-        await cluster.time.sleep(1);
+        await cluster.time.sleep(50);
       }
       assert.deepEqual(terms, ['n1 1', 'n2 2']);
     });
@@ -77,7 +77,7 @@ describe('LeaderWatch', () => {
       const { cluster, watch, listLeaders } = createWatch('roles');
       const lead = async (node, shards) => {
         cluster.statuses.set(node, { role: 'leader', shards });
-        await cluster.time.sleep(1);
+        await cluster.time.sleep(50);
         await watch.find();
         return watch.findSuccessor(['n1'], 1);
       };
