@@ -30,6 +30,8 @@ export interface Pacing {
   readonly pollsPerFailover: number;
   /** In one wait, a node gets at most this many extra polls, each after a sync, and with such a delay. */
   readonly syncPolls: { readonly max: number; readonly delayMs: LogRange };
+  /** The alternatives for the number of updates that a step sends to its victim after the fault. */
+  readonly strandedUpdates: readonly number[];
   /** A series of writes has this many clients, each of which begins at most one write in `periodMs`. */
   readonly series: { readonly writers: number; readonly periodMs: number };
   /** The number of entries of the history between two routine surveys of the nodes' roles. */
@@ -51,6 +53,7 @@ const SIMULATED: Pacing = {
   pollMs: 20,
   pollsPerFailover: 2.5,
   syncPolls: { max: 2, delayMs: { low: 0.5, high: 40 } },
+  strandedUpdates: [0],
   series: { writers: 1, periodMs: 0 },
   entriesPerSurvey: 100,
   countingMs: 600_000,
@@ -63,6 +66,8 @@ const EMULATED: Pacing = {
   pollsPerFailover: 6,
   // Storage engines sync several times for one vote.
   syncPolls: { max: 12, delayMs: { low: 0.5, high: 20 } },
+  // An update that is sent just before a cut gets through, because a node forwards it at once.
+  strandedUpdates: [0, 0, 1, 1, 2, 4],
   // Concurrent writes share their syncs and messages. The period leaves time for snapshots that a timer begins.
   series: { writers: 7, periodMs: 70 },
 };

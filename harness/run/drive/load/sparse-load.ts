@@ -109,6 +109,13 @@ export class SparseLoad implements Load {
 
   seekService(wait: ServiceWait): void {
     this.#poller.begin(wait);
+    // A leader that is cut off adds these to its log, which then differs from its successor's.
+    const random = wait.random.fork('stranded');
+    for (const victim of wait.victims.filter((node) => this.#run.listClientNodes().includes(node)))
+      for (let left = random.pick(this.#run.pacing.strandedUpdates); left > 0; left--)
+        this.#run.spawn(
+          this.#keys.update(victim, this.#keys.pickToUpdate(victim, this.#settings.newKeyShare, random)),
+        );
   }
 
   isPoll(invoke: Operation): boolean {
