@@ -31,6 +31,8 @@ const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> =
   killed: ['compaction', 'compaction', 'disk', 'disk', 'disk', 'send'],
   torn: ['compaction', 'disk', 'send', 'send', 'answer'],
 };
+/** About as many as a node needs to save a term, a snapshot and a log. */
+const CATCH_UP_MOMENTS = 16;
 const NEW_MOMENT_MS = 3000;
 /** The chance that a moment stays new after a crash. The next crash there may meet another role, or another state. */
 const SAME_MOMENT_AGAIN = 0.2;
@@ -202,10 +204,24 @@ const KINDS = {
     words: 'at which no node has died before, and restarts at once',
     async steps(chain) {
       const { random, usedMoments: except } = chain;
-      const nodes = await chain.awaitCandidates();
+      const nodes = await chain.candidates(false);
       const on = [random.pick(NEW_MOMENTS[chain.isTorn ? 'torn' : 'killed'])];
       const death = await chain.death(nodes, { on, patienceMs: NEW_MOMENT_MS, meanMs: 0, except });
       if (death !== undefined && !random.chance(SAME_MOMENT_AGAIN)) except.push(death.moment);
+    },
+  },
+  // A node that catches up does what it also does at other times, but in another order and on other data.
+  'catching-up': {
+    summary:
+      'restarts it immediately; waits until the node runs, and crashes it soon after it changes a file',
+    words: 'soon after it has begun to change its files, and restarts at once',
+    async steps(chain) {
+      const later = chain.random.int(CATCH_UP_MOMENTS);
+      const trigger = { on: ['disk', 'compaction'], patienceMs: 10_000, meanMs: 0, later } as const;
+      await chain.death(await chain.awaitCandidates(), trigger);
+      await chain.restart(chain.down);
+      // A second crash would mostly meet a node that has caught up.
+      await chain.pause(ALONE_MS);
     },
   },
   'before-sync': {
@@ -224,6 +240,9 @@ const KINDS = {
 } satisfies Record<string, Kind>;
 
 type KindName = keyof typeof KINDS;
+
+/** The kinds that a search in steps asks for. In other runs, they would mostly wait. */
+export const STEP_KINDS = ['at-new-moment', 'catching-up'] as const;
 
 /** Adds chains to a family: all, or the named ones. With `torn`, nodes die as by a power failure. */
 export function withChains(

@@ -52,7 +52,7 @@ export interface ChainPlan {
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
-const usedMomentsOfRun = perRun(() => new Map<string, string[]>());
+const usedMomentsOfRun = perRun(() => new Map<boolean, string[]>());
 
 /** The steps that chains are made of, and their record. */
 export class CrashChain extends RepeatingFault<ChainPlan> {
@@ -82,9 +82,9 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     return nodes;
   }
 
-  /** A list that the run's chains share. A single node gets another list, since it is often a node that catches up. */
+  /** The moments at which nodes of this run have died in the same way. The run's chains share the list. */
   get usedMoments(): string[] {
-    return usedMomentsOfRun(this.ledger).getOrInsert(`${this.isTorn} ${this.plan.nodes.length === 1}`, []);
+    return usedMomentsOfRun(this.ledger).getOrInsert(this.isTorn, []);
   }
 
   get members(): readonly NodeId[] {

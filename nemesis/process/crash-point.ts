@@ -13,7 +13,7 @@ import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
 import { confirmAnswering, confirmEach, eventually, isDown, type Observation } from '../common/confirm.ts';
 import { defineFamily, namedPlan, perRun, withKinds } from '../common/family.ts';
 import { blowsAt, createOutage, type Outage } from '../common/outage.ts';
-import { withChains } from './chain-kinds.ts';
+import { STEP_KINDS, withChains } from './chain-kinds.ts';
 import { crashesAtCalls } from './crash-at-call.ts';
 
 /** How long nodes have to reach their point. */
@@ -136,6 +136,6 @@ const atMarkedPoints = defineFamily({
 export const crashPoint: FaultFamily = {
   ...withKinds(withChains(atMarkedPoints), crashesAtCalls),
   favourites: [ANY, 'then-others', 'then-every-moment', 'at-sync'],
-  onRequest: () => ['at-new-moment'],
+  onRequest: () => STEP_KINDS,
   takesMs: { 'then-all-in-turn': 6000 },
 };

@@ -4,7 +4,7 @@
  * system are in the kernel's page cache, and survive.
  */
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
-import { withChains } from './chain-kinds.ts';
+import { STEP_KINDS, withChains } from './chain-kinds.ts';
 import { crashFamily } from './crash-family.ts';
 import { ALIVE } from '../common/outage.ts';
 
@@ -21,9 +21,9 @@ const kills = crashFamily({
 });
 
 export const kill: FaultFamily = {
-  // A claim about kills covers a kill at any moment, so a search in steps asks for this kind.
-  ...withChains(kills, { only: ['at-new-moment'] }),
-  onRequest: () => ['at-new-moment'],
+  // A claim about kills covers a kill at any moment, so a search in steps asks for these kinds.
+  ...withChains(kills, { only: STEP_KINDS }),
+  onRequest: () => STEP_KINDS,
 
   takeAway(nodes) {
     return { family: 'kill', kind: 'minority', parameters: nodes };

@@ -10,7 +10,7 @@ import { listFew, plural } from '../../harness/base/words.ts';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { withChains } from './chain-kinds.ts';
+import { STEP_KINDS, withChains } from './chain-kinds.ts';
 import { crashFamily } from './crash-family.ts';
 import { joint, maskedBecause } from '../common/confirm.ts';
 import { ALIVE } from '../common/outage.ts';
@@ -56,8 +56,8 @@ const cuts = withChains(
     die: (node, cluster, isDead) => cluster.power.cut(node, isDead),
     aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),
   }),
-  { torn: true, only: ['then-others', 'then-recovery', 'at-new-moment', 'before-sync'] },
+  { torn: true, only: ['then-others', 'then-recovery', ...STEP_KINDS, 'before-sync'] },
 );
 
 // Many systems never come to the moments of these kinds, and a test would then have fewer power failures.
-export const power: FaultFamily = { ...cuts, onRequest: () => ['at-new-moment', 'before-sync'] };
+export const power: FaultFamily = { ...cuts, onRequest: () => [...STEP_KINDS, 'before-sync'] };

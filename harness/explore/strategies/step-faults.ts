@@ -126,12 +126,10 @@ function restart(
   return families.flatMap((family) => hitGroup(step, family, group, 0)).slice(0, 1);
 }
 
-/** Crashes nodes at moments that the run has not tried yet. A search that may crash all nodes gets this kind too. */
-function crashAtNewMoment(step: Step, aim = 'all'): StepFault[] {
+/** A search that may crash all nodes gets these kinds too. */
+function crashAtMoment(step: Step, exactKind: 'at-new-moment' | 'catching-up', aim = 'all'): StepFault[] {
   const families = step.hasCrashPoints ? step.random.pick(MOMENT_FAMILIES) : [];
-  return families
-    .flatMap((family) => request(step, family, 'all', { exactKind: 'at-new-moment', aim }))
-    .slice(0, 1);
+  return families.flatMap((family) => request(step, family, 'all', { exactKind, aim })).slice(0, 1);
 }
 
 export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
@@ -159,7 +157,7 @@ export const MAIN_FAULTS: Readonly<Record<MainFault, PlanFaults>> = {
   kill: (step) => hitVictim(step, 'kill'),
   power: (step) => hitVictim(step, 'power'),
   pause: (step) => hitVictim(step, 'pause'),
-  moment: (step) => crashAtNewMoment(step),
+  moment: (step) => crashAtMoment(step, 'at-new-moment'),
 };
 
 /** The extra faults, in the order of their injection. A restart is last, since most faults skip a node that is down. */
@@ -190,9 +188,9 @@ export const EXTRA_FAULTS: Readonly<Record<ExtraFault, PlanFaults>> = {
   // Cuts a node's power when it sends a message while one of its writes is not yet synced to disk. A search that allows
   // `power:then-recovery` gets this kind too.
   unsynced: (step) => request(step, 'power', 'then-recovery', { exactKind: 'before-sync' }),
-  newMoment: (step) => crashAtNewMoment(step),
+  newMoment: (step) => crashAtMoment(step, 'at-new-moment'),
   // Crashes the node that was away last, while it catches up.
-  catchUp: (step) => crashAtNewMoment(step, step.nodes[1]),
+  catchUp: (step) => crashAtMoment(step, 'catching-up', step.nodes[1]),
   // Crashes a node in the middle of its work.
   crash(step) {
     const { family, kind } = step.random.pick(WEIGHTS.steps.crashes);
