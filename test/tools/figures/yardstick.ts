@@ -83,9 +83,9 @@ function tabulateContainers(): string {
   const rows = REAL_RESULTS.read();
   const subjects = listSubjects().map((subject) => ({
     ...subject,
-    label: `\`${nameRow(subject, false)}\``,
-    columns: [false, true].map(
-      (isBaseline) => rows.find(({ name }) => name === nameRow(subject, isBaseline))?.searches ?? [],
+    label: `\`${nameRow(subject)}\``,
+    columns: ([undefined, 'vm', 'baseline'] as const).map(
+      (column) => rows.find(({ name }) => name === nameRow(subject, column))?.searches ?? [],
     ),
   }));
   const tabulate = (
@@ -94,7 +94,7 @@ function tabulateContainers(): string {
     describe: (searches: readonly RealSearch[]) => string,
   ): string =>
     formatTable(
-      [title, 'current', 'baseline, 0.4.0'],
+      [title, 'in containers', 'in a guest', 'in containers, 0.4.0'],
       listed.map(({ label, columns }) => [
         label,
         ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
@@ -116,10 +116,10 @@ function tabulateContainers(): string {
     tabulate('changes of leader in a minute', correct, (searches) =>
       (60 * sumPerSecond(searches, 'leaderChanges')).toFixed(1),
     ),
-    tabulate(
-      'time in a fault or a failover',
-      correct,
-      (searches) => `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
+    tabulate('time in a fault or a failover', correct, (searches) =>
+      searches[0].faultSeconds === undefined
+        ? 'not measured'
+        : `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
     ),
     ...(shrunkRows.length === 0
       ? []

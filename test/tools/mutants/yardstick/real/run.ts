@@ -14,6 +14,7 @@ import { REAL_RESULTS, type Search, type Subject, listSubjects, nameRow, prepare
 interface Options {
   readonly searches: string;
   readonly checkout?: string;
+  readonly vm?: boolean;
   readonly shrink?: boolean;
   readonly witnesses?: boolean;
   readonly record?: boolean;
@@ -46,7 +47,15 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
   };
   const target = prepareTarget(subject.server, out);
   const store = mkdtempSync(join(out, `${subject.server}-${subject.name}-`));
-  const common = [target, '--param', subject.param, '--runtime', 'docker', '--out', store];
+  const common = [
+    target,
+    '--param',
+    subject.param,
+    '--runtime',
+    options.vm ? 'vm' : 'docker',
+    '--out',
+    store,
+  ];
   if (options.witnesses) {
     const flags = (subject.witness ?? []).map((word) =>
       word.endsWith('.json') ? join(dirname(target), word) : word,
@@ -62,7 +71,7 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
   } = await run('explore', ...common, '--budget', '3m', '--no-shrink');
   const { directory, summary, sentence, clientHint } = found.at(0) ?? {};
   if (clientHint !== undefined) throw new HarnessError(`a correct client was blamed: ${clientHint}`);
-  const faultSeconds = subject.isCorrect ? await measureFaultSeconds(store) : undefined;
+  const faultSeconds = subject.isCorrect && !options.vm ? await measureFaultSeconds(store) : undefined;
   const result = { valid, seconds, leaderChanges, faultSeconds, failure: sentence ?? summary };
   if (!options.shrink || directory === undefined) return result;
   const { faults, fails } = await run('shrink', directory);
@@ -73,10 +82,10 @@ function selectSubjects(names: readonly string[]): Subject[] {
   const all = listSubjects();
   if (names.length === 0) return all;
   return names.flatMap((name) => {
-    const named = all.filter((subject) => [subject.server, nameRow(subject, false)].includes(name));
+    const named = all.filter((subject) => [subject.server, nameRow(subject)].includes(name));
     if (named.length > 0) return named;
     throw new UsageError(
-      `there is no "${name}"; name a server, or one of ${all.map((subject) => nameRow(subject, false)).join(', ')}`,
+      `there is no "${name}"; name a server, or one of ${all.map((subject) => nameRow(subject)).join(', ')}`,
     );
   });
 }
@@ -85,7 +94,7 @@ async function measure(names: readonly string[], options: Options, signal: Abort
   const count = wholeNumber('--searches', options.searches, 1);
   let isAsExpected = true;
   for (const subject of selectSubjects(names).filter(({ witness }) => !options.witnesses || witness)) {
-    const name = nameRow(subject, options.checkout !== undefined);
+    const name = nameRow(subject, options.vm ? 'vm' : options.checkout ? 'baseline' : undefined);
     const earlier = options.add ? REAL_RESULTS.read().find((row) => row.name === name) : undefined;
     const searches = [...(earlier?.searches ?? [])];
     for (let number = 1; number <= count; number++) {
@@ -106,6 +115,7 @@ const command = new Command('npm run tool -- real-search')
   .argument('[subjects...]', 'such as etcd-raft or hashicorp-raft/no-sync (default: all)')
   .option('--searches <number>', 'searches of each subject', '3')
   .option('--checkout <directory>', 'measure the search of this checkout as the baseline')
+  .option('--vm', 'search in a guest, and not in containers')
   .option('--shrink', 'shrink each failure, for five minutes at most')
   .option('--record', 'keep the results for the manual')
   .option('--add', 'add the searches to the recorded searches')

@@ -41,8 +41,9 @@ export const REAL_RESULTS = new ResultFile<{ name: string; searches: readonly Se
   new URL('./results.json', import.meta.url),
 );
 
-export function nameRow({ server, name }: Subject, isBaseline: boolean): string {
-  return `${isBaseline ? 'baseline ' : ''}${server}/${name}`;
+/** @param column without it, the row is that of today's search in containers */
+export function nameRow({ server, name }: Subject, column?: 'baseline' | 'vm'): string {
+  return `${column === undefined ? '' : `${column} `}${server}/${name}`;
 }
 
 function listCppSubjects(): Subject[] {
