@@ -18,7 +18,7 @@ const SHARED: Readonly<Record<string, readonly string[]>> = {
   'Shrinking options:': ['--shrink', '--no-shrink', '--shrink-budget'],
   'Coverage options:': ['--coverage', '--require-sometimes'],
   'Parallelism options:': ['--jobs', '--shard', '--durations'],
-  'Debugging options:': ['--debug', '--break-at', '--debug-port'],
+  'Debugging options:': ['--debug', '--break-at', '--debug-port', '--node', '--pcap'],
   [OUTPUT]: ['--out', '--json', '--verbose', '--help'],
 };
 

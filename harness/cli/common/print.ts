@@ -8,8 +8,13 @@ export function print(result: string | object): void {
 /** Columns of a label, as in the summary of a run. */
 const LABEL_WIDTH = 12;
 
-export function printLabelled(label: string, lines: readonly string[]): void {
-  for (const [index, line] of lines.entries()) print((index === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
+export function printLabelled(
+  label: string,
+  lines: readonly string[],
+  stream: NodeJS.WritableStream = process.stdout,
+): void {
+  for (const [index, line] of lines.entries())
+    stream.write(`${(index === 0 ? label : '').padEnd(LABEL_WIDTH)}${line}\n`);
 }
 
 export function printNote(text: string): void {

@@ -15,6 +15,7 @@ Examples:
   splitbrain replay store/latest --debug            wait for Chrome or VS Code, and stop at the report's event
   splitbrain replay store/latest --break-at 17      stop where a node handles the operation with the index 17
   splitbrain replay repro.json --break-at n3@1.25s  stop at the first thing that n3 does from this time on
+  splitbrain replay store/latest --node n2          for a run on vm: stop at the violation, and open a shell in n2
   splitbrain replay repro.json --runs 100           count how often it fails: in the simulator always, or never
   splitbrain replay repro.json --runtime docker     the same operations and faults in containers, five times
 
@@ -63,7 +64,11 @@ export function replayCommand(): Command {
       'first simulate the run twice. If the two runs differ, print the first difference and exit with 254',
     )
     .addOption(
-      debugOption('--debug', "wait for a debugger, and stop in the node's code; writes no run directory"),
+      debugOption(
+        '--debug',
+        "wait for a debugger, and stop in the node's code. For a run on vm, stop at the violation, and open a shell " +
+          'in a node. Writes no run directory',
+      ),
     )
     .addOption(
       debugOption(
@@ -76,6 +81,13 @@ export function replayCommand(): Command {
       debugOption(
         '--debug-port <port>',
         'like --debug, but listen on this port of 127.0.0.1; 0 picks a free port (default: 9229)',
+      ),
+    )
+    .addOption(debugOption('--node <name>', 'for a run on vm: like --debug, but open the shell in this node'))
+    .addOption(
+      debugOption(
+        '--pcap <file>',
+        'for a run on vm: like --debug, and write the packets before the stop to this file',
       ),
     )
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')

@@ -5,6 +5,7 @@ import { describeRecipe } from '../../../reports/recipe.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
+import { VM } from '../../base/simulators.ts';
 import { plural, printable } from '../../base/words.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
@@ -44,10 +45,11 @@ import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
 import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
+import type { GuestDebugOptions } from './debug-guest.ts';
 import { InexactReplay } from '../../run/repro/exactness.ts';
 import { assertSeesNodes } from '../../plan/plan.ts';
 
-export interface ReplayOptions extends DebugOptions, RunsOptions {
+export interface ReplayOptions extends DebugOptions, GuestDebugOptions, RunsOptions {
   readonly runtime?: string;
   readonly finding?: string;
   readonly trace?: boolean;
@@ -70,8 +72,11 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   runKind.assertReplayable?.(testbed, stored.scenario, flags);
   const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
   const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
+  for (const name of ['node', 'pcap'] as const)
+    if (options[name] !== undefined && !runtime.isOpaque)
+      throw new UsageError(`${toFlag(name)} works only for a run with --runtime ${VM}; omit it`);
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  for (const name of ['trace', 'breakAt', 'debug'] as const)
+  for (const name of ['trace', 'debugPort'] as const)
     if (options[name] !== undefined) assertSeesNodes(`${toFlag(name)}:`, runtime);
   // The simulator can do all that a node program has met on any runtime.
   if (!runtime.simulates || !findKind(testbed.target).prefersSimulator)
@@ -87,6 +92,10 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   if (options.debug !== true) {
     const run = runtime.simulates ? runSimulated : runOnClusters;
     return withWatch(watchOptions, (watch) => run({ ...request, watch }, options));
+  }
+  if (runtime.isOpaque) {
+    const { debugGuest } = await import('./debug-guest.ts');
+    return withWatch(watchOptions, (watch) => debugGuest({ ...request, watch }, options));
   }
   if (!stored.isOutdated) return debug(stored, testbed, options);
   const found = await withWatch(watchOptions, (watch) => searchOutdated(stored, { ...request, watch }));

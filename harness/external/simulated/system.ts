@@ -16,6 +16,7 @@ export interface SimulatedOptions {
 
 export class SimulatedSystem extends OutsideCluster implements SimulatedCluster {
   readonly world: World;
+  readonly deployment: Deployment | undefined;
   readonly #simulation: Simulation;
   readonly #copy: TargetCopy;
 
@@ -28,7 +29,9 @@ export class SimulatedSystem extends OutsideCluster implements SimulatedCluster 
       ...plan,
       nodes: [...plan.nodes, ...listNodes(copy.roles, isBystander)],
     });
-    super(plan, copy, (site) => deploy({ simulation, copy, plan }, site));
+    let deployment: Deployment | undefined;
+    super(plan, copy, (site) => (deployment = deploy({ simulation, copy, plan }, site)));
+    this.deployment = deployment;
     this.world = simulation.world;
     this.#simulation = simulation;
     this.#copy = copy;

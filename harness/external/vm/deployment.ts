@@ -2,6 +2,7 @@
 import assert from 'node:assert';
 import { join } from 'node:path';
 import { getOrInsert } from '../../base/collections.ts';
+import { MachineFailure } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, settleAll } from '../../base/settle.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
@@ -24,8 +25,10 @@ import { OPEN, packTime } from './guest/linux.ts';
 import { restoreSnapshot } from './guest/snapshot.ts';
 import type { Machine } from './images/machine.ts';
 import { PATH } from './images/program.ts';
+import { PacketRing } from './inspect/packet-ring.ts';
+import type { GuestParts } from './inspect/stopped-guest.ts';
 import { findAddresses, findSlot, planLaunch, requireRole } from './launch.ts';
-import { holdSyncs } from './moments/syncs.ts';
+import { GuestSyncs } from './moments/syncs.ts';
 import { GuestNetwork } from './network.ts';
 import { GuestNode, type Installation } from './node.ts';
 import { GuestSocket } from './sockets.ts';
@@ -46,6 +49,8 @@ interface Running {
   readonly guest: Guest;
   readonly files: GuestFiles;
   readonly network: GuestNetwork;
+  readonly syncs: GuestSyncs;
+  readonly packets: PacketRing;
 }
 
 export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment {
@@ -79,6 +84,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   readonly #site: Site;
   readonly #windows = new Map<number, string>();
   #started: Running | undefined;
+  #isHandedOver = false;
   #hideProgress = (): void => undefined;
 
   constructor(options: GuestOptions, site: Site) {
@@ -113,6 +119,7 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const hosts = slots.map(({ id, slot }) => `${slot.address} ${id}\n`);
     for (const { id, slot } of slots) {
       running.network.add(id, slot);
+      running.packets.add(id, slot, running.network);
       const plan = {
         ...running,
         id,
@@ -124,9 +131,6 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
       };
       this.members.set(id, new GuestNode(plan, this.#planInstallation(id, FIRST_STAGE)));
     }
-    holdSyncs(running.guest, running.files, (sync) => {
-      if (!this.members.values().some((node) => node.takeSync(sync))) sync.release();
-    });
     await settleAll([...this.members.keys()].map((id) => this.#site.launch(id, () => this.restart(id))));
   }
 
@@ -201,8 +205,19 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const failure = this.#findFailure();
     this.#hideProgress();
     world.peer = undefined;
-    await harness.awaitReal(async () => this.#started?.guest.close());
+    if (!this.#isHandedOver) await harness.awaitReal(async () => this.#started?.guest.close());
     if (failure !== undefined) throw failure;
+  }
+
+  /**
+   * Takes the guest away from the run, even in the middle of an event. The run's later calls fail, so it ends without
+   * another instruction of the guest. The caller must close the guest.
+   */
+  handOver(): GuestParts {
+    this.#assertValid();
+    this.#isHandedOver = true;
+    this.#running.guest.failure = new MachineFailure('the guest was handed over');
+    return { ...this.#running, nodes: [...this.members.values()] };
   }
 
   /** A few seconds of the guest's time can take a minute, as when three JVMs start. */
@@ -227,7 +242,10 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
     const files = new GuestFiles(guest);
     try {
       const network = new GuestNetwork(guest, files, () => drawMs(simulation.settings.latencyMs, random));
-      this.#started = { guest, files, network };
+      const syncs = new GuestSyncs(guest, files, (sync) => {
+        if (!this.members.values().some((node) => node.takeSync(sync))) sync.release();
+      });
+      this.#started = { guest, files, network, syncs, packets: new PacketRing(guest) };
     } catch (error) {
       await harness.awaitReal(() => guest.close());
       throw error;

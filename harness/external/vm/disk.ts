@@ -47,9 +47,15 @@ export class GuestDisk {
     this.flush();
   }
 
-  /** Call at the end of a run, which may have been cut short in the middle of a power loss. */
-  copyOut(to: string, except: readonly string[]): void {
+  /** Call at the end of a run. Returns whether that has come in the middle of a power loss. */
+  reconnect(): boolean {
     if (!this.#isPowered) this.#switchTo('linear', `${this.#disk.ram} 0`);
+    return !this.#isPowered;
+  }
+
+  /** Call at the end of a run. */
+  copyOut(to: string, except: readonly string[]): void {
+    this.reconnect();
     this.#files.copyOut(this.data, to, except);
   }
 

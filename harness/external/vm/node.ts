@@ -11,6 +11,7 @@ import type { OutputLog } from '../output-log.ts';
 import { HOLD_MS } from '../power.ts';
 import { GuestDisk } from './disk.ts';
 import { EPOLL, SIGNALS, packInts } from './guest/linux.ts';
+import type { NodePlace } from './inspect/scripts.ts';
 import { NodeMoments } from './moments/moments.ts';
 import type { HeldSync } from './moments/syncs.ts';
 import { ProgramOutput, SDK_FILE } from './output.ts';
@@ -152,6 +153,13 @@ export class GuestNode implements GroupMember {
     const given = Object.keys(files).map((path) => posix.join(this.disk.data, posix.relative(data, path)));
     this.#writeControl('freeze', 1);
     this.disk.copyOut(to, given);
+  }
+
+  /** What a shell needs to enter the node (inspect/). */
+  get place(): NodePlace {
+    const { data, command } = this.#installation;
+    const env = { HOME: this.#root.account.home, HOSTNAME: this.#plan.id, ...command.env };
+    return { id: this.#plan.id, slot: this.#plan.slot, root: this.#root.path, data, env };
   }
 
   /** @param kill kills the node, and tells the cluster */

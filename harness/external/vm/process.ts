@@ -21,7 +21,7 @@ const NEW_UTS_NAMESPACE = 0x0400_0000;
 const TIMER_SLACK_NS = 1_000_000;
 const SET_FILE_FLAGS = 4;
 /** `posix_spawnattr_t`, with the flags for a new session, and for the default handling of all signals. */
-const ATTRIBUTES = Buffer.concat([packInts(0x8c, 0), Buffer.alloc(128, 0xff)], 336);
+export const ATTRIBUTES = Buffer.concat([packInts(0x8c, 0), Buffer.alloc(128, 0xff)], 336);
 
 export interface Command {
   readonly words: readonly string[];

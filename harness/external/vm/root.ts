@@ -59,6 +59,11 @@ export class NodeRoot {
     this.attachDisk();
   }
 
+  /** As the agent sees it. */
+  get path(): string {
+    return this.#path;
+  }
+
   /**
    * The agent's absolute paths in `work` begin at the node's root, where the image's links lead to the right places.
    * Relative paths still begin at the guest's root.

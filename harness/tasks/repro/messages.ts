@@ -59,7 +59,7 @@ export function formatDebugged(comparison: HistoryComparison, isReached: boolean
   ];
 }
 
-function formatEntry(line: string | undefined): string {
+export function formatEntry(line: string | undefined): string {
   if (line === undefined) return 'nothing, it ended before';
   return printable(line.length <= LINE_MAX ? line : `${line.slice(0, LINE_MAX - 1)}…`);
 }

@@ -102,7 +102,7 @@ function toFailingRun(stored: StoredRun, scenario: Scenario): StoredRun {
     : { path, file, versions, notes, failure, runtime, scenario, complete: true };
 }
 
-function describeChanges(changes: readonly string[]): string {
+export function describeChanges(changes: readonly string[]): string {
   const names = formatList(changes.map((name) => (name === 'qemu' ? 'QEMU' : name)));
   return `the ${names} ${changes.length === 1 ? 'has' : 'have'} changed`;
 }

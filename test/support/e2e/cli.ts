@@ -20,6 +20,8 @@ export interface CliResult {
 export interface CliOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** The standard input. */
+  readonly input?: string;
   /** Another copy of the project. */
   readonly root?: string;
   /** Called with the process once it runs. */
@@ -38,8 +40,10 @@ export function splitbrain(args: readonly string[], options: CliOptions = {}): P
   const child = spawn(process.execPath, [launcher, ...args], {
     cwd: options.cwd ?? ROOT,
     env: { ...process.env, ...options.env },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: [options.input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
   });
+  // A command that is refused reads none of it.
+  child.stdin?.on('error', () => undefined).end(options.input);
   options.started?.(child);
   let stdout = '';
   let stderr = '';

@@ -78,6 +78,11 @@ export class Guest implements SimPeer {
     return this.#nowNs - this.#originNs;
   }
 
+  /** Converts a time of the guest's monotonic clock. */
+  toWorldNs(monotonicNs: number): number {
+    return monotonicNs - this.#originNs;
+  }
+
   /** Returns a negative error number if the call fails. */
   tryCall(call: Call, ...args: Argument[]): number {
     if (this.failure !== undefined) return -ERRNO.EIO;

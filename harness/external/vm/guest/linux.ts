@@ -4,14 +4,14 @@ import { SPAWN } from './mailbox.ts';
 
 // oxfmt-ignore
 export const CALLS = {
-  read: 0, write: 1, open: 2, close: 3, lseek: 8, ioctl: 16, pread: 17, pwrite: 18, access: 21, dup2: 33,
-  socket: 41, connect: 42, sendto: 44, shutdown: 48, bind: 49, getsockname: 51, setsockopt: 54, wait4: 61,
-  kill: 62, fcntl: 72, ftruncate: 77, chdir: 80, fchdir: 81, mkdir: 83, rmdir: 84, unlink: 87, readlink: 89,
-  chmod: 90, fchown: 93, lchown: 94, setgroups: 116, setresuid: 117, setresgid: 119, sched_setscheduler: 144,
-  chroot: 161, mount: 165, umount: 166, sethostname: 170, getdents: 217, clock_settime: 227, epoll_ctl: 233,
-  inotify_add_watch: 254, unshare: 272, epoll_create: 291, pipe: 293, inotify_init: 294, syncfs: 306,
-  fanotify_init: 300, fanotify_mark: 301, open_by_handle_at: 304, setns: 308, seccomp: 317,
-  pidfd_open: 434, epoll_pwait2: 441,
+  read: 0, write: 1, open: 2, close: 3, poll: 7, lseek: 8, ioctl: 16, pread: 17, pwrite: 18, access: 21, dup2: 33,
+  socket: 41, connect: 42, sendto: 44, shutdown: 48, bind: 49, getsockname: 51, setsockopt: 54, wait4: 61, kill: 62,
+  fcntl: 72, ftruncate: 77, chdir: 80, fchdir: 81, mkdir: 83, rmdir: 84, unlink: 87, readlink: 89, chmod: 90,
+  fchown: 93, lchown: 94, setgroups: 116, setresuid: 117, setresgid: 119, sched_setscheduler: 144, chroot: 161,
+  mount: 165, umount: 166, sethostname: 170, getdents: 217, clock_settime: 227, epoll_ctl: 233,
+  inotify_add_watch: 254, unshare: 272, epoll_create: 291, pipe: 293, inotify_init: 294, fanotify_init: 300,
+  fanotify_mark: 301, open_by_handle_at: 304, syncfs: 306, setns: 308, seccomp: 317, bpf: 321, pidfd_open: 434,
+  epoll_pwait2: 441,
   posix_spawn: SPAWN,
 };
 

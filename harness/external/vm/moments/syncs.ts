@@ -24,30 +24,55 @@ export interface HeldSync {
   release(error?: number): boolean;
 }
 
-/** Call once, before the first node starts. */
-export function holdSyncs(guest: Guest, files: GuestFiles, onSync: (sync: HeldSync) => void): void {
-  const filter = packFilter([
-    [BPF.loadWord, 0],
-    ...Object.values(SYNC_CALLS).flatMap((call): Instruction[] => [
-      [BPF.ifEqual, call, 0, 1],
-      [BPF.return, ACTION.notify],
-    ]),
-    [BPF.return, ACTION.allow],
-  ]);
-  const listener = guest.call('seccomp', SET_MODE_FILTER, NEW_LISTENER_IGNORING_SIGNALS, filter);
-  guest.watch(listener, EPOLL.in, () => {
+const FILTER = packFilter([
+  [BPF.loadWord, 0],
+  ...Object.values(SYNC_CALLS).flatMap((call): Instruction[] => [
+    [BPF.ifEqual, call, 0, 1],
+    [BPF.return, ACTION.notify],
+  ]),
+  [BPF.return, ACTION.allow],
+]);
+
+export class GuestSyncs {
+  /** The file that is ready when a sync has begun. */
+  readonly listener: number;
+  readonly #guest: Guest;
+  readonly #files: GuestFiles;
+  readonly #held = new Set<HeldSync>();
+
+  /** Create one, before the first node starts. */
+  constructor(guest: Guest, files: GuestFiles, onSync: (sync: HeldSync) => void) {
+    this.#guest = guest;
+    this.#files = files;
+    this.listener = guest.call('seccomp', SET_MODE_FILTER, NEW_LISTENER_IGNORING_SIGNALS, FILTER);
+    guest.watch(this.listener, EPOLL.in, () => {
+      const sync = this.receive();
+      if (sync !== undefined) onSync(sync);
+    });
+  }
+
+  /** Call only when the listener is ready, or the agent would wait. Undefined if the thread has died meanwhile. */
+  receive(): HeldSync | undefined {
     const notification = Buffer.alloc(NOTIFICATION.bytes);
-    if (guest.tryCall('ioctl', listener, REQUEST.receive, notification) < 0) return;
-    const [thread, call, file] = [NOTIFICATION.thread, NOTIFICATION.call, NOTIFICATION.firstArgument].map(
-      (offset) => notification.readInt32LE(offset),
-    );
-    onSync({
-      path: files.readLink(`/proc/${thread}/${call === SYNC_CALLS.msync ? 'root' : `fd/${file}`}`),
-      release(error = 0) {
+    if (this.#guest.tryCall('ioctl', this.listener, REQUEST.receive, notification) < 0) return undefined;
+    const thread = notification.readInt32LE(NOTIFICATION.thread);
+    const isMapped = notification.readInt32LE(NOTIFICATION.call) === SYNC_CALLS.msync;
+    const file = notification.readInt32LE(NOTIFICATION.firstArgument);
+    const sync: HeldSync = {
+      path: this.#files.readLink(`/proc/${thread}/${isMapped ? 'root' : `fd/${file}`}`),
+      release: (error = 0) => {
         const outcome = packInts(0, 0, -error, error === 0 ? CONTINUE : 0);
         const response = Buffer.concat([notification.subarray(0, NOTIFICATION.idBytes), outcome]);
-        return guest.tryCall('ioctl', listener, REQUEST.send, response) === 0;
+        // After a handover, the call fails and the sync stays held.
+        if (this.#guest.failure === undefined) this.#held.delete(sync);
+        return this.#guest.tryCall('ioctl', this.listener, REQUEST.send, response) === 0;
       },
-    });
-  });
+    };
+    this.#held.add(sync);
+    return sync;
+  }
+
+  releaseAll(): void {
+    for (const sync of this.#held) sync.release();
+  }
 }
