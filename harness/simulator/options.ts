@@ -66,6 +66,8 @@ const settings = z.strictObject({
   splits: share.exactOptional(),
   /** The share of TCP writes that a simulated application receives in one read with later writes. Default: 0. */
   joins: share.exactOptional(),
+  /** The share of a guest's syncs of rarely synced files, such as snapshots, that take up to half a second. Default: 0. */
+  stalls: share.exactOptional(),
   /** Makes the harness send HTTP requests without Node's client. This is faster, and changes the run's events. */
   http: z.literal('direct').exactOptional(),
 });
@@ -82,7 +84,7 @@ export function parseSettings(changes: Json | undefined, name = 'simulator setti
   throw new UsageError(`${name}: ${field}${issue.message}`);
 }
 
-/** The settings that also apply to the nodes of a guest (external/vm). */
+/** What `--sim` may change for the nodes of a guest (external/vm). */
 export const GUEST_SETTINGS: readonly string[] = ['latencyMs', 'syncMs'];
 
 export const DEFAULT_SETTINGS: SimSettings = parseSettings({});

@@ -36,7 +36,7 @@ export function drawClusterSettings(
   };
 }
 
-/** A guest has only these two settings. It gives each link one delay for the whole run. */
+/** A guest has only these settings. It gives each link one delay for the whole run. */
 export function drawGuestSettings(
   { isTimely }: SearchSpace,
   theme: Theme,
@@ -45,7 +45,9 @@ export function drawGuestSettings(
   const { simulator } = WEIGHTS;
   const mean = random.pick<number>(theme.syncMs);
   const latencyMs = isTimely === true ? 0 : random.pick<number>(theme.latencyMs);
+  const stalls = isTimely === true ? 0 : random.pick(theme.stalls);
   return {
+    ...(stalls > 0 && { stalls }),
     ...(mean > 0 && { syncMs: { exponential: { least: simulator.syncMs.least, mean } } }),
     ...(latencyMs > 0 && { latencyMs: { uniform: [simulator.latencyMs.least, latencyMs] } }),
   };

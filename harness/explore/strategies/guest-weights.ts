@@ -9,12 +9,15 @@ export interface Theme extends StepWeights {
   /** The mean time of a sync, and the longest delay of a link. With 0, the setting keeps its default. */
   readonly syncMs: readonly number[];
   readonly latencyMs: readonly number[];
+  /** The values of the setting `stalls`. */
+  readonly stalls: readonly number[];
 }
 
 /** Leaders change quickly. Few nodes restart, because a restart clears a wrong state in memory. */
 const FAILOVERS: Theme = {
   syncMs: [5, 15],
   latencyMs: [0, 0, 10],
+  stalls: [0, 0.2],
   stepShare: 0.6,
   phaseSteps: 6,
   // A step that leaves no majority, or spares the leader, costs as much as one with a failover. So those are rarer.
@@ -52,7 +55,8 @@ const FAILOVERS: Theme = {
 /** Nodes restart unevenly, often in the middle of a failover or just after a snapshot. */
 const RESTARTS: Theme = {
   ...FAILOVERS,
-  syncMs: [0, 10, 25],
+  syncMs: [0, 5, 15],
+  stalls: [0, 0.3, 0.3],
   latencyMs: [0, 10, 25],
   mainFaults: [['kill', 'power'], ['isolate', 'kill', 'power'], ['isolate'], ['isolate', 'pause']],
   extraChances: {

@@ -7,7 +7,7 @@ import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
 import { type ScheduledFault, groupSteps } from './schedule.ts';
 import type { Pacing } from './pacing.ts';
-import type { Condition, Rejoin, Script, ScriptedFault, Work } from './script.ts';
+import type { Condition, Rejoin, Script, ScriptedFault, Series, Work } from './script.ts';
 
 const injected = ({ id }: ScheduledFault): Condition => ({ for: 'injected', id });
 const healed = ({ id }: ScheduledFault): Condition => ({ for: 'healed', id });
@@ -170,11 +170,15 @@ function drawWork(settings: StepSettings, pacing: Pacing, allowsBulk: boolean, r
   const isLag = lag.chance(settings.lagShare ?? 0);
   const isBulk = (random.chance(settings.bulkShare) || isLag) && allowsBulk;
   const burstMs = pacing.burstMs?.[isBulk ? 'long' : 'brief'];
+  const drawSeries = (): Series => ({
+    writesMin: isLag ? Math.round(logBetween(lag, LAG_WRITES)) : 0,
+    tailMs: lag.pick(pacing.series.tailsMs),
+    restMs: logBetween(random, AFTER_NEW_ACTIVITY_MS),
+  });
   return {
     for: 'work',
     ms: burstMs === undefined ? 0 : logBetween(random, burstMs),
     failovers: settings.dwell * logBetween(random, DWELL_SHARE),
-    afterNewActivityMs: isBulk ? logBetween(random, AFTER_NEW_ACTIVITY_MS) : undefined,
-    writesMin: isLag ? Math.round(logBetween(lag, LAG_WRITES)) : 0,
+    series: isBulk ? drawSeries() : undefined,
   };
 }

@@ -32,8 +32,15 @@ export interface Pacing {
   readonly syncPolls: { readonly max: number; readonly delayMs: LogRange };
   /** The alternatives for the number of updates that a step sends to its victim after the fault. */
   readonly strandedUpdates: readonly number[];
-  /** A series of writes has this many clients, each of which begins at most one write in `periodMs`. */
-  readonly series: { readonly writers: number; readonly periodMs: number };
+  /**
+   * A series of writes has this many clients, each of which begins at most one write in `periodMs`. `tailsMs` has
+   * the alternatives for `Series.tailMs`.
+   */
+  readonly series: {
+    readonly writers: number;
+    readonly periodMs: number;
+    readonly tailsMs: readonly number[];
+  };
   /** The number of entries of the history between two routine surveys of the nodes' roles. */
   readonly entriesPerSurvey: number;
   /** How long the audit may take to count the keys that are stuck. */
@@ -54,7 +61,7 @@ const SIMULATED: Pacing = {
   pollsPerFailover: 2.5,
   syncPolls: { max: 2, delayMs: { low: 0.5, high: 40 } },
   strandedUpdates: [0],
-  series: { writers: 1, periodMs: 0 },
+  series: { writers: 1, periodMs: 0, tailsMs: [0] },
   entriesPerSurvey: 100,
   countingMs: 600_000,
 };
@@ -69,7 +76,7 @@ const EMULATED: Pacing = {
   // An update that is sent just before a cut gets through, because a node forwards it at once.
   strandedUpdates: [0, 0, 1, 1, 2, 4],
   // Concurrent writes share their syncs and messages. The period leaves time for snapshots that a timer begins.
-  series: { writers: 7, periodMs: 70 },
+  series: { writers: 7, periodMs: 70, tailsMs: [0, 0, 400, 1000] },
 };
 
 const REAL: Pacing = {

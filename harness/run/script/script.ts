@@ -121,12 +121,19 @@ export interface Work {
   readonly for: 'work';
   readonly ms: number;
   readonly failovers: number;
-  /** If present, they first write until a node does something new to its files, and the next step hits it this late. */
-  readonly afterNewActivityMs?: number | undefined;
-  /** They write at least this often before that, which leaves the victim behind. */
-  readonly writesMin?: number;
+  readonly series?: Series | undefined;
   /** Whether they work until the victim needs a snapshot, and then visit it. */
   readonly leavesVictimBehind?: boolean;
+}
+
+/** The clients write until a node does something new to its files, such as a snapshot. The next step hits that node. */
+export interface Series {
+  /** What the nodes do during this many first writes does not count. So many writes leave the victim behind. */
+  readonly writesMin: number;
+  /** The writes go on for this long, so that they meet that work. */
+  readonly tailMs: number;
+  /** The time from the last write to the next step. */
+  readonly restMs: number;
 }
 
 export type Condition = ScriptCondition | SystemCondition;

@@ -22,7 +22,7 @@ interface ActiveRule {
 export interface CallRulesPlan {
   readonly time: ClusterTime;
   /** How long a sync takes while no fault is active. */
-  readonly drawSyncMs: () => number;
+  readonly drawSyncMs: (file: string) => number;
   /** Stops all threads of the node, and returns a function that lets them go on. */
   readonly freeze: () => () => void;
 }
@@ -63,7 +63,7 @@ export class CallRules {
       else if (rule.effect === 'delay') await time.doze(rule.delayMs, ended);
       else await new Promise<void>((resolve) => whenAborted(ended, resolve));
     }
-    const ms = drawSyncMs();
+    const ms = drawSyncMs(file);
     if (ms > 0) await time.doze(ms);
     this.waitingSyncs--;
     return sync.release(error) && error === undefined;

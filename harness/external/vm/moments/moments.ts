@@ -8,7 +8,6 @@ import type { CrashPoint } from '../../../cluster/cluster.ts';
 import type { Ambush } from '../../../node/fault-state.ts';
 import { CrashPoints } from '../../../simulator/application/crash-points.ts';
 import type { Simulation } from '../../../simulator/application/simulation.ts';
-import { drawMs } from '../../../simulator/options.ts';
 import { nameMessage } from '../../../simulator/application/message-names.ts';
 import { GATEWAY } from '../guest/layout.ts';
 import { PING_PORT } from '../network.ts';
@@ -16,6 +15,7 @@ import type { Surroundings } from '../process.ts';
 import { type CallRulesPlan, CallRules } from './call-rules.ts';
 import { FileEvents, type FileVerb } from './file-events.ts';
 import { type SentMessage, SentMessages } from './sent-messages.ts';
+import { createSyncTimes } from './sync-times.ts';
 import type { HeldSync } from './syncs.ts';
 
 const SIZE_CLASS_MIN = 16;
@@ -48,7 +48,7 @@ export class NodeMoments {
     const { world, time, settings } = simulation;
     this.#victim = victim;
     const random = world.random(`syncs/${id}`);
-    this.rules = new CallRules({ ...victim, time, drawSyncMs: () => drawMs(settings.syncMs, random) });
+    this.rules = new CallRules({ ...victim, time, drawSyncMs: createSyncTimes(settings, random) });
     this.#points = new CrashPoints(simulation, {
       id,
       isUp: () => this.isUp,

@@ -5,7 +5,7 @@
 import type { Random } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { Rejoin } from '../../script/script.ts';
+import type { Rejoin, Series } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load/load.ts';
 
@@ -68,14 +68,12 @@ const isFruitful = new WeakMap<Load, boolean>();
 /**
  * Writes at the serving node until some node does something new to its files, such as a compaction or a snapshot, and
  * returns that node. Undefined if none does.
- *
- * @param writesMin what the nodes do during this many first writes does not end the series
  */
 export async function provokeNewActivity(
   { cluster, time, pacing }: LiveRun,
   load: Load,
   servingNode: NodeId,
-  writesMin = 0,
+  { writesMin, tailMs }: Series,
 ): Promise<NodeId | undefined> {
   if (load.addData === undefined) return undefined;
   const { writers, periodMs } = pacing.series;
@@ -93,12 +91,14 @@ export async function provokeNewActivity(
     // A checkpoint may happen to fall among the first writes, but only once.
     else if (count < 2 && what !== 'died') {
       isFruitful.set(load, true);
-      if (writes >= writesMin) activeNode ??= node;
+      if (writes < writesMin || activeNode !== undefined) return;
+      activeNode = node;
+      deadlineNs = time.now() + tailMs * NANOS_PER_MS;
     }
   });
   /** Returns false if a write has not succeeded. */
   const write = async (): Promise<boolean> => {
-    while (activeNode === undefined && time.now() < deadlineNs && begun < writesMax) {
+    while (time.now() < deadlineNs && begun < writesMax) {
       if (begun === writesMin) deadlineNs = time.now() + WRITES.limitMs * NANOS_PER_MS;
       const period = periodMs > 0 ? time.sleep(periodMs) : undefined;
       if ((await load.addData?.(servingNode, begun++ % keyCount)) !== true) return false;

@@ -254,14 +254,14 @@ export class Steps {
     this.#wereNodesReady = (await cluster.awaitReady?.(limit).catch(() => undefined)) === undefined;
   }
 
-  async #work({ ms, failovers, afterNewActivityMs, writesMin, leavesVictimBehind }: Work): Promise<void> {
+  async #work({ ms, failovers, series, leavesVictimBehind }: Work): Promise<void> {
     if (this.#missesInARow > 0) return;
     this.#load.beginWork?.();
     if (leavesVictimBehind === true) return this.#leaveVictimBehind();
     if (this.#servingNode !== undefined) await this.#load.readData?.(this.#servingNode);
-    if (afterNewActivityMs !== undefined && this.#servingNode !== undefined) {
-      this.#busyNode = await provokeNewActivity(this.#run, this.#load, this.#servingNode, writesMin);
-      if (this.#busyNode !== undefined) return this.#clock.sleep(afterNewActivityMs);
+    if (series !== undefined && this.#servingNode !== undefined) {
+      this.#busyNode = await provokeNewActivity(this.#run, this.#load, this.#servingNode, series);
+      if (this.#busyNode !== undefined) return this.#clock.sleep(series.restMs);
     }
     await this.#clock.sleep(Math.max(ms, failovers * this.#holds.failovers.usualMs));
   }
