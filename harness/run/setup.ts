@@ -3,6 +3,7 @@
  * stored run (write-run.ts) and a run in memory (explore/evaluate/simulate.ts) both get them here, so that a scenario
  * gives the same run in both.
  */
+import { supportedKinds } from '../cluster/fault.ts';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { PackedHistory } from '../history/formats/packed.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
@@ -59,7 +60,7 @@ export function planCluster(run: PreparedRun): Omit<ClusterPlan, 'directory' | '
   // progress. The runtime must prepare for the faults that can do that, although they are not in the schedule.
   const removals = families
     .filter((family) => (plan.progressLimitMs ?? 0) > 0 && 'takeAway' in family)
-    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+    .map((family) => ({ family, kinds: supportedKinds(family, run.runtime.abilities) }));
   return {
     runId: plan.runId,
     seed: plan.seed,

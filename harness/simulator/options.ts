@@ -66,7 +66,9 @@ const settings = z.strictObject({
   splits: share.exactOptional(),
   /** The share of TCP writes that a simulated application receives in one read with later writes. Default: 0. */
   joins: share.exactOptional(),
-  /** The share of a guest's syncs of rarely synced files, such as snapshots, that take up to half a second. Default: 0. */
+  /**
+   * The share of a guest's syncs of rarely synced files, such as snapshots, that take up to half a second. Default: 0.
+   */
   stalls: share.exactOptional(),
   /** Makes the harness send HTTP requests without Node's client. This is faster, and changes the run's events. */
   http: z.literal('direct').exactOptional(),

@@ -33,7 +33,7 @@ const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> =
 };
 /** About as many as a node needs to save a term, a snapshot and a log. */
 const CATCH_UP_MOMENTS = 16;
-const NEW_MOMENT_MS = 3000;
+const NEW_MOMENT_MS = 2500;
 /** The chance that a moment stays new after a crash. The next crash there may meet another role, or another state. */
 const SAME_MOMENT_AGAIN = 0.2;
 
@@ -206,7 +206,10 @@ const KINDS = {
       const { random, usedMoments: except } = chain;
       const nodes = await chain.candidates(false);
       const on = [random.pick(NEW_MOMENTS[chain.isTorn ? 'torn' : 'killed'])];
-      const death = await chain.death(nodes, { on, patienceMs: NEW_MOMENT_MS, meanMs: 0, except });
+      const trigger = { patienceMs: NEW_MOMENT_MS, meanMs: 0, except };
+      const death =
+        (await chain.death(nodes, { ...trigger, on })) ??
+        (await chain.death(nodes, { ...trigger, on: EVERY_MOMENT }));
       if (death !== undefined && !random.chance(SAME_MOMENT_AGAIN)) except.push(death.moment);
     },
   },

@@ -1,7 +1,7 @@
 /**
- * The weights (weights.ts) for the nodes of a guest. An operation there costs about 20 ms of CPU time, and an idle second
- * 300 ms. So a search has only about a dozen runs, too few to leave their character to chance. Its runs in steps take
- * these *themes* in turn.
+ * The weights (weights.ts) for the nodes of a guest. An operation there costs about 20 ms of CPU time, and an idle
+ * second 300 ms. So a search has only about a dozen runs, too few to leave their character to chance. Its runs in steps
+ * take these *themes* in turn.
  */
 import { type StepWeights, WEIGHTS } from './weights.ts';
 
@@ -89,6 +89,8 @@ const MOMENTS: Theme = {
 export const GUEST_WEIGHTS = {
   /** The operations per second of all clients together, in the runs that do not go in steps. */
   rate: { low: 8, high: 30 },
-  /** The run with the seed n has the theme at n modulo 4. One in four runs is a focus run, which has only its settings. */
+  /**
+   * The run with the seed n has the theme at n modulo 4. One in four runs is a focus run, which has only its settings.
+   */
   themes: [RESTARTS, MOMENTS, FAILOVERS, RESTARTS],
 } as const;

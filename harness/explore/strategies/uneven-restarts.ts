@@ -1,6 +1,7 @@
 /**
  * *Uneven restarts*: sequences of steps (step-faults.ts) in which nodes come back in another order than they left, so
- * that the cluster must go on with a node that has missed much. Each is empty if the search allows no crash of one node.
+ * that the cluster must go on with a node that has missed much. Each is empty if the search allows no crash of one
+ * node.
  */
 import type { NodeId } from '../../node/program.ts';
 import { countLargestMinority } from './covering.ts';

@@ -78,7 +78,9 @@ export class GuestNode implements GroupMember {
     const path = this.#root.findInside(sync.path);
     if (path === undefined) return false;
     const file = posix.relative(this.#installation.data, path);
-    this.moments.sync(sync, file.startsWith('..') ? path : file).catch((error) => this.#plan.log.fail(error));
+    this.moments
+      .sync(sync, file.startsWith('..') ? path : file)
+      .catch((error: unknown) => this.#plan.log.fail(error));
     return true;
   }
 

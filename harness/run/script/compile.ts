@@ -71,7 +71,8 @@ const STEP_DOWN_FAILOVERS = 0.5;
 /**
  * A fault with `keepsLength` lasts `end - start` milliseconds. Any other fault is healed by the first step whose
  * `start` is at or after its `end`, once that step's faults are injected, so that the cluster has no moment to recover.
- * A step with such a fault, or one that such a fault outlasts, is an *attack*, and waits for the other nodes to take over.
+ * A step with such a fault, or one that such a fault outlasts, is an *attack*, and waits for the other nodes to take
+ * over.
  */
 export function compileSteps(
   schedule: readonly ScheduledFault[],

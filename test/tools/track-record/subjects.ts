@@ -38,7 +38,10 @@ function nameVersion(target: string, { program, packages = {}, param }: Version)
   return [...what, param].filter(Boolean).join(' ');
 }
 
-/** Each subject on processes and, if it is a library on PostgreSQL or Redis, in the simulator. Only on request in a guest. */
+/**
+ * Each subject on processes and, if it is a library on PostgreSQL or Redis, in the simulator. Only on request in a
+ * guest.
+ */
 export function placeSubjects(subjects: readonly Subject[], only?: Place): Subject[] {
   if (only === 'vm') return placeInGuest(subjects);
   const simulated = subjects

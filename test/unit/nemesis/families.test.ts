@@ -8,6 +8,7 @@ import { generateSchedule } from '../../../harness/run/script/schedule.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
+import { STEP_KINDS } from '../../../nemesis/process/chain-kinds.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
@@ -44,7 +45,7 @@ describe('fault families', () => {
   // All families are tested on simulated clusters (simulated.test.ts).
   for (const family of ['partition', 'kill', 'pause', 'slow-link'].map(familyOf)) {
     // This cluster runs in real time, and faults that come and go take seconds.
-    for (const kind of Object.keys(family.kinds).filter((name) => name !== 'flaky')) {
+    for (const kind of Object.keys(family.kinds).filter((name) => !['flaky', ...STEP_KINDS].includes(name))) {
       it(`should inject, confirm and heal ${family.name}:${kind}`, async () => {
         const cluster = clusterWithLeader();
         const fault = await inject(cluster, family.name, kind);

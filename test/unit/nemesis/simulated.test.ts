@@ -27,6 +27,7 @@ import {
   whileWriting,
 } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
+import { STEP_KINDS } from '../../../nemesis/process/chain-kinds.ts';
 import { readEffect } from '../../../harness/store/fault-record.ts';
 
 /** Faults that come and go. At the moment of healing, they may be absent anyway. */
@@ -37,6 +38,7 @@ const PASSING: readonly string[] = [
   ...familyKinds('restart-storm'),
   ...familyKinds('hunt'),
   ...[...familyKinds('crash-point'), ...familyKinds('power')].filter((name) => name.includes('then-')),
+  ...['kill', 'power', 'crash-point'].flatMap((name) => STEP_KINDS.map((kind) => `${name}:${kind}`)),
   ...[
     'rolling-restart',
     'rolling-upgrade',
@@ -63,7 +65,10 @@ describe('fault families on simulated nodes', () => {
 
   // Membership has tests of its own.
   for (const family of faults.filter(({ asks }) => asks === undefined)) {
-    for (const kind of supportedKinds(family, simRuntime.abilities)) {
+    for (const kind of [
+      ...supportedKinds(family, simRuntime.abilities),
+      ...STEP_KINDS.filter((one) => one in family.kinds),
+    ]) {
       const name = `${family.name}:${kind}`;
       const module = moduleFor(family.name, kind);
       // Among three nodes, this shape cuts nothing.

@@ -10,8 +10,8 @@ import type { LiveRun } from '../live-run.ts';
 import type { Load } from '../load/load.ts';
 
 /**
- * Each client's first `baseline` writes of a series show what the nodes normally do to their files. A series ends after `max`
- * writes, or after `limitMs`, so that a system with slow writes does not spend its whole run on one step.
+ * Each client's first `baseline` writes of a series show what the nodes normally do to their files. A series ends after
+ * `max` writes, or after `limitMs`, so that a system with slow writes does not spend its whole run on one step.
  */
 const WRITES = { baseline: 3, max: 300, limitMs: 10_000 };
 const WITNESS_CHANCE = 0.75;

@@ -22,9 +22,11 @@ describe('the workloads of a run in steps', () => {
   }))
     it(`should pass a correct server under ${workload}, and fail a server that does not sync`, async () => {
       const correct = await planSteps(DEPOT, { workload, nemesis });
+      // In about one run of 15, so many dequeues have an unknown outcome that they could hide a loss.
+      let unknownLeft = workload === 'queue' ? sized({ quick: 0, full: 2 }) : 0;
       for (const scenario of correct.scenarios.slice(0, sized({ quick: 1, full: 10 }))) {
         const run = await correct.run(scenario);
-        assertPassed(run);
+        if (run.valid !== 'unknown' || unknownLeft-- === 0) assertPassed(run);
         assert.ok(run.faults.filter(({ confirmed }) => confirmed).length >= 5);
         assert.equal(namesNodes(run), workload !== 'own');
       }

@@ -3,13 +3,17 @@ import * as fc from 'fast-check';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { type ScheduledFault, generateSchedule } from '../../../../../harness/run/script/schedule.ts';
 import { faults } from '../../../../../nemesis/index.ts';
+import { STEP_KINDS } from '../../../../../nemesis/process/chain-kinds.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
 function draw(seed: number, names: readonly string[], limitMs = 30_000): ScheduledFault[] {
   const parts = faults
     .filter((family) => names.includes(family.name))
-    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+    .map((family) => ({
+      family,
+      kinds: Object.keys(family.kinds).filter((kind) => !STEP_KINDS.includes(kind)),
+    }));
   return generateSchedule(parts, NODES, createRandom(seed), { limitMs, intervalMs: 5000 });
 }
 

@@ -10,7 +10,10 @@ import {
 } from '../../../../../harness/tasks/faults/markdown.ts';
 import { faultRows, formatFaultsText } from '../../../../../harness/tasks/faults/table.ts';
 import { faults, runtimes } from '../../../../../harness/stock/registry.ts';
-import { kill, packets, restartStorm } from '../../../../../nemesis/index.ts';
+import { kill as fullKill, packets, restartStorm } from '../../../../../nemesis/index.ts';
+
+/** All of its kinds need the same. */
+const kill = { ...fullKill, kinds: restartStorm.kinds };
 
 describe('table of faults', () => {
   const able = [
@@ -71,9 +74,9 @@ describe('table of faults', () => {
     const [, programs, servers, applications] = formatAllSystemsMarkdown(faults).split(/^## /m);
     assert.deepEqual(
       [programs, servers, applications].map((table) =>
-        ['kill', 'terminate', 'statements'].filter((name) => table.includes(`| ${name} | ${name} |`)),
+        ['pause', 'terminate', 'statements'].filter((name) => table.includes(`| ${name} | ${name} |`)),
       ),
-      [['kill'], ['kill', 'terminate'], ['kill', 'terminate', 'statements']],
+      [['pause'], ['pause', 'terminate'], ['pause', 'terminate', 'statements']],
     );
     assert.match(servers, /^\| disk: full \| disk-full \| native \| impossible \| native \|/m);
     assert.match(applications, /^\| disk: full \| disk-full \| native \| impossible \| impossible \|$/m);
