@@ -31,6 +31,8 @@ export const stepSettingsShape = z.strictObject({
   stepsMin: z.int().min(0).exactOptional(),
   /** The number of steps after which the run has ended early, because a search had no real time for more. */
   stepsMax: z.int().min(0).exactOptional(),
+  /** Steps whose `start` differs by a multiple of this make the same choices. Shrinking uses it to repeat steps. */
+  periodMs: z.number().positive().exactOptional(),
   /** On real nodes: the `start` of the step whose victim stays away until it needs a snapshot. */
   longStep: z.number().min(0).exactOptional(),
 });

@@ -88,7 +88,7 @@ export function compileSteps(
   let lasting: ScheduledFault[] = [];
   for (const [index, step] of groupSteps(schedule).entries()) {
     const [first] = step;
-    const seed = `${settings.seed}/${first.start}`;
+    const seed = `${settings.seed}/${first.start % (settings.periodMs ?? Infinity)}`;
     const random = createRandom(seed);
     const allInjected = injected(step[step.length - 1]);
     const { attacks = [], timed = [] } = Object.groupBy(step, (one) =>
