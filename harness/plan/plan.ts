@@ -192,7 +192,8 @@ function planSettings(
   const { changeable, settings } = kind.simulator;
   if (Object.keys(changes).some((name) => !changeable.names.includes(name)))
     throw new UsageError(`--sim: ${changeable.hint}, got "${text}"`);
-  return { ...settings, ...changes };
+  // The simulator's network does not reach a guest, so a report must not name its duplicates as a fault.
+  return { ...settings, ...(runtime.isOpaque && { duplicates: 0 }), ...changes };
 }
 
 export function requireVariant(target: Target, name: string | undefined): void {
