@@ -6,7 +6,8 @@
  * 3. Find the deciding event, after which nearly all reruns fail (deciding-event.ts).
  *
  * The stages share one time budget. A stage for which no time is left is skipped, and its result is never guessed.
- * A failure that crashes or hangs its process leaves nothing to observe, and gets only stage 1.
+ * A failure that crashes or hangs its process leaves nothing to observe, and gets only stage 1. A guest hides its
+ * nodes' events, and so has no stage 3.
  */
 import { HarnessError, ignoreErrors } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -41,8 +42,6 @@ const ignoreHarnessError = ignoreErrors(HarnessError);
 export interface DiagnoseOptions extends ShrinkOptions {
   /** If true, the budget limits only the shrinking, and the later stages take as long as they need. */
   readonly isThorough?: boolean;
-  /** If true, the nodes' events are hidden (`Runtime.isOpaque`), so there is no stage 3. */
-  readonly isOpaque?: boolean | undefined;
 }
 
 export interface Diagnosed extends Shrunk {
@@ -66,9 +65,12 @@ export async function diagnose(
   const evaluator = limitsRuns ? withDeadline(baseEvaluator, deadlineMs + graceMs, now) : baseEvaluator;
 
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
-  if (endsProcess || signal?.aborted === true) return shrunk;
+  const isOpaque = options.runtime?.isOpaque === true;
+  // The report already has the original run, and another run of it in a guest can take a minute.
+  const hasNoNews = isOpaque && shrunk.unchanged === true && shrunk.isProved !== true;
+  if (endsProcess || hasNoNews || signal?.aborted === true) return shrunk;
   const isTimeOver = (): boolean => signal?.aborted === true || now() > deadlineMs;
-  const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver, options.isOpaque);
+  const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver, isOpaque);
   return { ...shrunk, ...(diagnosis && { diagnosis }) };
 }
 
@@ -105,11 +107,13 @@ async function explainShrunkRun(
   { scenario, outcome, isProved }: Shrunk,
   evaluator: Evaluator,
   isTimeOver: () => boolean,
-  isOpaque = false,
+  isOpaque: boolean,
 ): Promise<Diagnosis | undefined> {
   const observed = await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError);
   // The checksums differ if the program is not deterministic, or if its `status()` throws or has side effects.
-  if (observed?.witnessed === undefined || observed.checksum !== outcome.checksum) return undefined;
+  // An outcome that was read from a stored run has none.
+  if (observed?.witnessed === undefined || !['', observed.checksum].includes(outcome.checksum))
+    return undefined;
   const description = observed.witnessed;
   // Besides its scheduled faults, the run may need settings of the simulator, such as lost messages.
   const neededSettings = listUnscheduledTroubles(scenario).map(({ words }) => ({ words }));

@@ -127,6 +127,8 @@ export interface Evidence
   extends Pick<SimulatedRun, 'history' | 'startedMs'>, Pick<CheckResult, 'checker' | 'problems'> {
   /** The kind of system: a node program, a server or an application. */
   readonly kind: Kind['name'];
+  /** The violation at which the run has stopped early. */
+  readonly stopped?: SimulatedRun['stopped'];
 }
 
 /** How to run a scenario, and what to return beside the verdict. */

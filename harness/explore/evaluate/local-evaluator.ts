@@ -85,12 +85,12 @@ export function createLocalEvaluator(
 }
 
 async function collectEvidence(
-  { scenario, history, startedMs }: SimulatedRun,
+  { scenario, history, startedMs, stopped }: SimulatedRun,
   { checker, problems }: CheckResult,
   testbed: Testbed,
 ): Promise<Evidence> {
   const { name } = findKind(testbed.target, await findSimRuntime(testbed, scenario.variant));
-  return { history, startedMs, checker, problems, kind: name };
+  return { history, startedMs, stopped, checker, problems, kind: name };
 }
 
 /** For a report: runs the scenario with a log of its events, and describes the whole run or the event of one number. */

@@ -3,6 +3,7 @@
  * too, and goes on from there. Each try carries its position. So shrinking continues from the same place in the same
  * pass, and not from the beginning.
  */
+import { createRandom } from '../../base/random.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { ShrinkRules } from './rules.ts';
 import { countPortabilityGain } from './simplify/faults.ts';
@@ -16,6 +17,7 @@ const CANDIDATE_BUDGET = { timeMs: 200_000, operations: 2000 };
 const LISTED_PER_TRY = 2;
 /** Every third try also reseeds the steps' own choices, because fewer steps may need other operations between them. */
 const RESEED_STEPS_EVERY = 3;
+const SEED_BOUND = 2 ** 30;
 
 /** One run of a candidate. */
 export interface Try {
@@ -47,6 +49,16 @@ export function reseed(scenario: Scenario, index: number): Scenario {
   const { steps } = scenario;
   const reseedsSteps = steps !== undefined && index % RESEED_STEPS_EVERY === 0;
   return { ...scenario, seed: String(index), ...(reseedsSteps && { steps: { ...steps, seed: index } }) };
+}
+
+/**
+ * For a guest: a seed that follows from the candidate, and not from the run that has suggested it. Candidates that begin
+ * alike then do not repeat each other's events, and a candidate that comes up again is not run again.
+ */
+export function withOwnSeed(scenario: Scenario, index: number): Scenario {
+  const { faults, operations, timeLimitMs } = scenario;
+  const random = createRandom(JSON.stringify([faults, operations, timeLimitMs, index]));
+  return { ...scenario, seed: String(random.int(SEED_BOUND)) };
 }
 
 /** Goes once around all passes. It ends with the pass at which it began, because it may have begun in mid-pass. */

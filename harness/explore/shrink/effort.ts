@@ -1,6 +1,6 @@
 /**
  * How much effort shrinking spends on which candidates. That depends on what a run costs: milliseconds in the
- * simulator, and seconds on a real cluster. Another runtime takes one of these tables, or gets its own.
+ * simulator, and seconds on a real cluster or in a guest.
  *
  * Each round makes finer cuts, or gives its candidates more tries, than the round before. It can afford that, because
  * the earlier rounds have made the runs short.
@@ -81,6 +81,9 @@ export const COSTLY_RUNS: Effort = {
   isJump: isMuchSmallerList,
   isSameFailure: failsSameCheck,
 };
+
+/** A guest does not measure how often its failure shows, because no rerun is needed to confirm it. */
+export const GUEST_RUNS: Effort = { ...COSTLY_RUNS, triesMin: 3 };
 
 /** Whether the candidate lists less, takes much less time, or has fewer phases or less load. */
 function isClearlySmaller(candidate: Scenario, best: Scenario): boolean {

@@ -38,7 +38,7 @@ async function offer(session: ShrinkSession, explicit: Scenario | undefined): Pr
  * the best scenario has changed.
  */
 export async function listFinalOperations(session: ShrinkSession, target: Target): Promise<boolean> {
-  if (!session.rules.isExact || session.isStopped) return false;
+  if (session.rules.isChaotic || session.isStopped) return false;
   const { scenario, outcome } = session.best;
   const hasFinalOperations =
     scenario.operations !== undefined && outcome.operations > scenario.operations.length;

@@ -12,15 +12,24 @@ import { listWithoutEachFault, listWithoutEachTrouble } from './troubles.ts';
 
 /** Removing a fault shifts the timing of the rest of a simulated run, and that alone can hide a failure. */
 const PROOF_SEEDS = 4;
+/**
+ * In a guest, each removal gives a new run, and most runs with a rare bug pass anyway. So the scenario must first fail
+ * under three of four fresh seeds. If a fault made no difference, five passes without it would then have a chance of
+ * less than 5% (Fisher's exact test). Seeds are fresh from `firstIndex` on, because no earlier stage has so many tries.
+ */
+const GUEST_PROOF = { reruns: 4, passesMax: 1, firstIndex: 1000, seeds: 5 };
 
 /** Removes each fault that the failure does not need, and returns whether all that remain are proven necessary. */
 export async function proveFaultsNeeded(session: ShrinkSession): Promise<boolean> {
   const { runner, original, rules } = session;
   if (!rules.isExact && !canProveByRepetition(session)) return false;
-  const listWithoutEach = rules.isExact ? listWithoutEachTrouble : listWithoutEachFault;
+  const removals = (rules.isExact ? listWithoutEachTrouble : listWithoutEachFault)(session.best.scenario);
+  const isInGuest = rules.isExact && rules.isChaotic;
+  if (isInGuest && removals.length > 0 && !(await failsUnderMostSeeds(session))) return false;
+  const exactTries = isInGuest ? GUEST_PROOF.seeds : PROOF_SEEDS;
   let isProved = true;
-  for (const withoutFault of listWithoutEach(session.best.scenario)) {
-    const tries = listTries(withoutFault, 'proof', rules.isExact ? PROOF_SEEDS : session.triesMin);
+  for (const withoutFault of removals) {
+    const tries = listTries(withoutFault, 'proof', rules.isExact ? exactTries : session.triesMin);
     if (await session.acceptFirst(tries)) {
       // The fault is not needed. The proofs so far were about a scenario with that fault, so all begin again.
       await session.measureResult();
@@ -30,9 +39,25 @@ export async function proveFaultsNeeded(session: ShrinkSession): Promise<boolean
     // These runs are cached. One of them may have failed, and have been passed over because it was too large.
     const runs = await Promise.all(tries.map((next) => runner.run(next)));
     const anyFails = runs.some(({ outcome }) => rules.effort.isSameFailure(outcome, original));
-    if (anyFails || !passesCheck(runs[0].outcome, original.outcome.failure?.kind)) isProved = false;
+    const mustPass = isInGuest ? runs : runs.slice(0, 1);
+    if (anyFails || !mustPass.every(({ outcome }) => passesCheck(outcome, original.outcome.failure?.kind)))
+      isProved = false;
   }
   return isProved;
+}
+
+async function failsUnderMostSeeds(session: ShrinkSession): Promise<boolean> {
+  const { runner, best, original, rules } = session;
+  const { reruns, passesMax, firstIndex } = GUEST_PROOF;
+  let passes = 0;
+  for (const next of runner.prefetch(
+    listTries(best.scenario, 'proof', firstIndex + reruns).slice(firstIndex),
+  )) {
+    if (!session.mayBegin(next)) return false;
+    const { outcome } = await runner.run(next);
+    if (!rules.effort.isSameFailure(outcome, original) && ++passes > passesMax) return false;
+  }
+  return true;
 }
 
 /** If the scenario itself does not always fail, a few passes without a fault may be chance. */

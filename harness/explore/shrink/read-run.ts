@@ -29,6 +29,7 @@ export async function readOutcome(
     kind,
     checker: check.checker,
     problems: check.problems,
+    stopped: results.stopped,
     startedMs: results.startedMs ?? Date.parse(plan.started),
     accesses: await readAccesses(directory, record),
     injectedPlans: readInjectedPlans(directory),

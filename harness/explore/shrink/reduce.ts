@@ -19,7 +19,7 @@ const EARLY_ROUNDS = 2;
  */
 const GUESS_AGAIN_SHARE = 0.6;
 /**
- * The share of the budget for the guesses of a real recipe, which all pass if the failure needs load. A cluster can
+ * The share of the budget for the guesses of a costly recipe, which all pass if the failure needs load. A cluster can
  * take ten seconds to start, so the first guesses get at least `firstMs`, up to `firstMax` of the budget.
  */
 const RECIPE_GUESSES = { first: 0.25, firstMs: 60_000, firstMax: 0.5, later: 0.1 };
@@ -31,7 +31,7 @@ export async function reduce(session: ShrinkSession, target: Target): Promise<vo
   // A failed start has no operations and no faults to remove, and each candidate may take a whole `readyTimeoutMs`.
   if (session.rules.isExact && session.original.outcome.failure?.kind === STARTUP) return;
   // The later rounds try many seeds. They gain most once the final operations can be removed too, so they wait.
-  if (session.rules.isExact) {
+  if (!session.rules.isChaotic) {
     await applyRounds(session, EARLY_ROUNDS);
     await listFinalOperations(session, target);
   }
@@ -69,7 +69,7 @@ function planGuessesMs(
   { rules, isRecipe, best, state, budgetMs }: ShrinkSession,
   roundIndex: number,
 ): number {
-  if (rules.isExact || !isRecipe) return Infinity;
+  if (!rules.isChaotic || !isRecipe) return Infinity;
   const { first, firstMs, firstMax, later } = RECIPE_GUESSES;
   const isFirst = roundIndex === 0 && (state.accepted === 0 || best.scenario.steps !== undefined);
   return isFirst ? Math.max(first * budgetMs, Math.min(firstMs, firstMax * budgetMs)) : later * budgetMs;

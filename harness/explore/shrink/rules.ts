@@ -4,7 +4,7 @@ import { findKind } from '../../run/kind.ts';
 import { hasDatabase } from '../../run/target/load-target.ts';
 import { rangesByWorkload } from '../../run/target/search-options.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { CHEAP_RUNS, COSTLY_RUNS, type Effort } from './effort.ts';
+import { CHEAP_RUNS, COSTLY_RUNS, GUEST_RUNS, type Effort } from './effort.ts';
 import type { PassRules } from './simplify/pass.ts';
 
 /**
@@ -24,15 +24,25 @@ const WITHOUT_DATABASE: CostLimits = { ...WITH_DATABASE, extraTriesMax: 6 };
 export interface ShrinkRules extends Omit<PassRules, 'partsMax'> {
   /** Whether a scenario gives the same run every time. */
   readonly isExact: boolean;
+  readonly isChaotic: boolean;
   readonly effort: Effort;
   readonly costLimits?: CostLimits;
 }
 
+/** Whether any change of a scenario alters all later events. Only the simulator keeps a similar scenario's run close. */
+export function isChaotic({ simulates, isOpaque }: Pick<Runtime, 'simulates' | 'isOpaque'>): boolean {
+  return simulates !== true || isOpaque === true;
+}
+
 export function buildShrinkRules(
   { families, target }: Pick<Testbed, 'families' | 'target'>,
-  { simulates }: Pick<Runtime, 'simulates'> = { simulates: true },
+  runtime: Pick<Runtime, 'simulates' | 'isOpaque'> = { simulates: true },
 ): ShrinkRules {
-  if (!simulates) return { isExact: false, effort: COSTLY_RUNS, families: [], nodesMin: Infinity };
+  if (isChaotic(runtime)) {
+    const isExact = runtime.simulates === true;
+    const effort = isExact ? GUEST_RUNS : COSTLY_RUNS;
+    return { isExact, isChaotic: true, effort, families: [], nodesMin: Infinity };
+  }
   const { hasInterchangeableNodes, isSlowToSimulate: startsWholePrograms } = findKind(target);
   // Unless any node can stand for any other, shrinking neither removes nodes nor picks other faults for them.
   const nodeRules = hasInterchangeableNodes
@@ -41,7 +51,7 @@ export function buildShrinkRules(
   const pollingWorkloads = target.workloads
     .filter(({ background }) => background?.devices)
     .map(({ name }) => name);
-  const rules = { isExact: true, effort: CHEAP_RUNS, ...nodeRules, pollingWorkloads };
+  const rules = { isExact: true, isChaotic: false, effort: CHEAP_RUNS, ...nodeRules, pollingWorkloads };
   if (!startsWholePrograms) return { ...rules, ranges: rangesByWorkload(target) };
   const startsDatabase = target.system !== undefined && hasDatabase(target.system);
   return { ...rules, costLimits: startsDatabase ? WITH_DATABASE : WITHOUT_DATABASE };

@@ -11,7 +11,7 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { EvaluateOptions, Outcome } from '../evaluate/evaluate.ts';
 import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
-import { type Try, reseed } from './candidates.ts';
+import { type Try, reseed, withOwnSeed } from './candidates.ts';
 import { type RunEvidence, readClues } from './guess/clues.ts';
 import { listGuesses } from './guess/guesses.ts';
 import type { Guess } from './guess/schedule.ts';
@@ -112,8 +112,8 @@ export class Runner {
 
   /** A simulated run repeats exactly, so there a further try needs another seed. Elsewhere it is a repetition. */
   run({ scenario: candidate, index }: Try): Promise<Run> {
-    const { simulates } = this.#runtime;
-    const scenario = simulates ? reseed(candidate, index) : candidate;
+    const { simulates, isOpaque } = this.#runtime;
+    const scenario = simulates && index > 0 ? (isOpaque ? withOwnSeed : reseed)(candidate, index) : candidate;
     const runs = getOrInsert(this.#runs, hashScenario(scenario), () => []);
     return (runs[simulates ? 0 : index] ??= this.#runCandidate(scenario));
   }
@@ -177,7 +177,8 @@ export class Runner {
   /** Asks for the results besides the verdict that shrinking needs if it continues from this scenario. */
   #chooseOptions(scenario: Scenario): TryOptions {
     return {
-      recorded: isImplicit(scenario),
+      // In a guest, a list of a run's operations gives another run.
+      recorded: isImplicit(scenario) && this.#runtime.isOpaque !== true,
       // A rule for late messages either lists its types of messages, or picks some of the types that occur.
       messageTypes: (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types)),
       // A short scenario shrinks quickly enough without guesses.

@@ -129,12 +129,17 @@ export class ShrinkSession {
   /** Returns the try that was accepted, if any. No try begins after `limitMs` from the start of shrinking. */
   async acceptFirst<T extends Try>(tries: Iterable<T>, limitMs = Infinity): Promise<T | undefined> {
     for (const next of this.runner.prefetch(tries)) {
-      this.isStopped ||= this.runner.hasEnded || this.elapsedMs >= this.#findLatestStartMs(next.scenario);
-      if (this.isStopped || this.elapsedMs >= limitMs) return undefined;
+      if (!this.mayBegin(next) || this.elapsedMs >= limitMs) return undefined;
       if (await this.acceptIfFailing(next)) return next;
     }
     this.isStopped ||= this.runner.hasEnded;
     return undefined;
+  }
+
+  /** Stops the session if it is too late for this try. */
+  mayBegin({ scenario }: Try): boolean {
+    this.isStopped ||= this.runner.hasEnded || this.elapsedMs >= this.#findLatestStartMs(scenario);
+    return !this.isStopped;
   }
 
   /** Makes the try even if the time is up, and returns whether it was accepted. */
@@ -232,20 +237,21 @@ export class ShrinkSession {
     // A guess saves most of the time, and so is exempt from the remaining conditions.
     if (kind === 'guess') return true;
     // A repro that leaves its check nothing to judge can never show that the bug is fixed.
-    if (this.best.outcome.hasJudged === true && outcome.hasJudged !== true) return false;
+    if (!this.rules.isExact && this.best.outcome.hasJudged === true && outcome.hasJudged !== true)
+      return false;
     return kind === 'proof' || !this.#onlyAddsOperations(run);
   }
 
   #isOversized(run: Run): boolean {
     const limit = countPerformed(this.original);
-    const operationsVary = !this.rules.isExact && run.scenario.operations === undefined;
+    const operationsVary = this.rules.isChaotic && run.scenario.operations === undefined;
     return exceedsLimit(run, operationsVary ? { ...limit, operations: Infinity } : limit);
   }
 
   /** Whether the candidate removes nothing, yet its clients do more, as when final reads must wait for an election. */
   #onlyAddsOperations({ scenario, outcome }: Run): boolean {
     const { best, rules } = this;
-    if (!rules.isExact || this.isRecipe || outcome.operations <= best.outcome.operations) return false;
+    if (rules.isChaotic || this.isRecipe || outcome.operations <= best.outcome.operations) return false;
     if (countPortabilityGain(scenario, best.scenario, rules.processes) > 0) return false;
     // If operations name their nodes, removing an operation is no gain here: a single read at the right node must not
     // give way to many final reads that search for that node.

@@ -58,7 +58,7 @@ export interface Shrunk extends ShrinkProgress {
   /** Whether shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
   /**
-   * In the simulator: whether removing any one fault or other disturbance (troubles.ts) made the failing check pass.
+   * Where runs repeat exactly: whether removing any one fault or other disturbance (troubles.ts) made the failing check pass.
    * This can be true although shrinking did not finish.
    */
   readonly isProved?: boolean;
@@ -89,9 +89,9 @@ export async function shrink(
   options: ShrinkOptions,
 ): Promise<Shrunk> {
   const session = await start(scenario, failure, evaluator, options);
-  const { isExact } = session.rules;
+  const { isExact, isChaotic } = session.rules;
   await dropSteps(session);
-  session.acceptsOversized = isExact;
+  session.acceptsOversized = !isChaotic;
   await reduce(session, options.testbed.target);
   await session.measureResult();
   const finished = !session.isStopped;
@@ -100,7 +100,8 @@ export async function shrink(
   session.acceptsOversized = false;
 
   // In the simulator, the proof of a finished result is quick, and needs no time limit.
-  if (isExact) session.extendTime(finished ? Infinity : options.budgetMs + (options.proofMs ?? 0));
+  if (isExact)
+    session.extendTime(finished && !isChaotic ? Infinity : options.budgetMs + (options.proofMs ?? 0));
   const isProved = (finished || session.hasFewFaults) && (await proveFaultsNeeded(session));
   const { state, original, best, runner } = session;
   // The counts of a real recipe vary from run to run, so they prove nothing. But only a lighter one is ever accepted.
@@ -129,7 +130,7 @@ async function start(
   const runner = new Runner(evaluator, runtime, failure.kind, options.signal);
   if (stored !== undefined) {
     const session = new ShrinkSession(stored, runner, rules, options, startMs);
-    if (!rules.isExact) return session;
+    if (rules.isChaotic) return session;
     // A simulated result must come from the evaluator, which adds what the later stages need. A run in steps first
     // loses steps, which a guess with listed operations would prevent.
     const guesses = scenario.steps === undefined ? stored.guesses : [];
@@ -148,7 +149,7 @@ async function start(
 
 /** Each run in steps that fails suggests versions with fewer steps. */
 async function dropSteps(session: ShrinkSession): Promise<void> {
-  const limitMs = session.rules.isExact ? STEPS_BUDGET_SHARE * session.budgetMs : Infinity;
+  const limitMs = session.rules.isChaotic ? Infinity : STEPS_BUDGET_SHARE * session.budgetMs;
   while (session.best.scenario.steps !== undefined) {
     const inSteps = session.best.guesses.filter(({ scenario }) => scenario.steps !== undefined);
     if (!(await session.acceptFirst(scheduleTries(inSteps), limitMs))) return;

@@ -78,7 +78,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     PLANNED_TIMES,
     ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
     '',
-    ...(shrunk.diagnosis === undefined || !isExact ? [] : formatDiagnosis(shrunk.diagnosis)),
+    ...(shrunk.diagnosis === undefined || !isExact ? [] : formatDiagnosis(shrunk.diagnosis, runtime)),
     ...(runtime === SIM
       ? [
           `Written to ${path}. The mocha test next to it fails until the bug is fixed.`,
@@ -116,7 +116,7 @@ export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: 
   ];
 }
 
-function formatDiagnosis(diagnosis: Diagnosis): string[] {
+function formatDiagnosis(diagnosis: Diagnosis, runtime: string): string[] {
   const { certain, problem } = diagnosis;
   const moment = certain && [
     describeCertain(certain),
@@ -126,7 +126,7 @@ function formatDiagnosis(diagnosis: Diagnosis): string[] {
   ];
   const lines = [
     ...(describeNeeds(diagnosis) ?? []),
-    ...(moment ?? ['No single event was found that triggers the failure.']),
+    ...(moment ?? (runtime === SIM ? ['No single event was found that triggers the failure.'] : [])),
     ...placeLines(problem.place ?? certain?.event.code.at(0)),
   ];
   return [...lines.filter((line) => line !== '').map(printable), ''];

@@ -85,12 +85,7 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
   const { stored, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = {
-    ...shrinking,
-    isOpaque: shrinking.runtime.isOpaque,
-    stored: shrinking.stored ?? stored,
-    processes,
-  };
+  const options = { ...shrinking, stored: shrinking.stored ?? stored, processes };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
     await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking).catch(noteUnstored(shrinking));
@@ -112,7 +107,8 @@ export async function prepareShrinking(
   const runtime = await findSimRuntime(testbed, found.scenario.variant);
   return {
     stored: await readFailedRun(found, testbed, runtime),
-    processes: await findProcesses(found, testbed),
+    // A guest has no tries to spare for replacing faults.
+    processes: runtime.isOpaque ? undefined : await findProcesses(found, testbed),
   };
 }
 

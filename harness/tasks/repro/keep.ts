@@ -211,7 +211,9 @@ async function shrinkIfSimulated(
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
-    if (run.shrunk?.finished === true) return noteEvidence(withoutVersions(given), outcome);
+    // In a guest, the same budget would only repeat the same tries.
+    const isExhausted = run.setup !== undefined && run.shrunk !== undefined && budget === undefined;
+    if (run.shrunk?.finished === true || isExhausted) return noteEvidence(withoutVersions(given), outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };
     const shrunk = await shrinkRepeated(run, { failure, ...outcome }, budget, context);

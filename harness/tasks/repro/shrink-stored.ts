@@ -4,15 +4,20 @@ import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { OUTDATED_REPRO, explainOtherEnvironment } from '../../run/checks/unknown-reasons.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Outcome } from '../../explore/evaluate/evaluate.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
+import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../../run/repro/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
+import { readOutcome } from '../../explore/shrink/read-run.ts';
+import { type TryOutcome, toRun } from '../../explore/shrink/runner.ts';
 import { NotRepeated } from '../../explore/shrink/shrink.ts';
 import { slowDownForRealNodes } from './slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
+import { findKind } from '../../run/kind.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import { toScenario } from '../../run/repro/stored-plan.ts';
 import { resolveRuntime, listRuntimeNames } from '../../stock/registry.ts';
@@ -24,6 +29,7 @@ import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { describeInexact, searchIfInexact } from './outdated.ts';
 import { expectFailure } from './regression.ts';
+import { GUEST_SHRINK_MS } from '../failure/follow-up.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from '../failure/messages.ts';
 import { type ShrinkContext, type ShrunkFailure, shrinkFailure } from '../failure/shrink.ts';
 import { type FailureContext, type FoundFailure, updateReports } from '../failure/store.ts';
@@ -50,6 +56,13 @@ interface Context extends Pick<FailureContext, 'testbed' | 'watch'> {
   readonly options: ShrinkStoredOptions;
   /** Present if the result goes into the directory of the run, whose reports then show it. */
   readonly runDirectory: string | undefined;
+}
+
+interface SimulatorContext extends Context {
+  readonly simulator: Runtime;
+  readonly jobs: number;
+  /** Whether nothing has changed that the stored run depends on, so that it is certain to repeat. */
+  readonly hasSameSetup: boolean;
 }
 
 export async function shrinkStored(
@@ -82,7 +95,10 @@ export async function shrinkStored(
     const message = `Nothing to shrink. The run is ${describeInexact(changes, found).join(' ')}`;
     return found.notFixed === undefined ? { valid: true, message } : unknownBecause(message);
   }
-  const simulated = isSimulated ? await trySimulator(found?.failing ?? stored, jobs, context) : undefined;
+  // Only a run in a guest has a setup.
+  const hasSameSetup = changes?.length === 0 && !testbed.changedVariables;
+  const run = found?.failing ?? (hasSameSetup ? findSmallest(stored) : stored);
+  const simulated = simulator && (await trySimulator(run, { ...context, simulator, jobs, hasSameSetup }));
   const result = simulated ?? (await tryClusters(stored, context));
   if ('message' in result)
     return stored.isOutdated && result.valid === true
@@ -93,16 +109,39 @@ export async function shrinkStored(
   return { ...result, file };
 }
 
+/** The result of an earlier shrinking, if it is as certain to fail as the run itself. */
+function findSmallest(stored: StoredRun): StoredRun {
+  const { smaller, setup } = stored;
+  return smaller && !smaller.shrunk?.unchanged && isDeepStrictEqual(smaller.setup, setup) ? smaller : stored;
+}
+
+/** A run in a guest can take a minute. So its record stands in if it can, and else it brings its evidence at once. */
+async function repeatRun(
+  stored: StoredRun,
+  evaluator: Evaluator,
+  context: SimulatorContext,
+): Promise<TryOutcome> {
+  const { testbed, simulator, hasSameSetup, watch } = context;
+  const { scenario, path, results, failure } = stored;
+  if (hasSameSetup && results !== undefined && failure !== undefined && !isFatal(failure.kind))
+    return readOutcome(
+      { directory: path, record: await loadRun(path) },
+      findKind(testbed.target, simulator).name,
+    );
+  watch.observer.phase('repeating the original run', 'routine');
+  const evidence = simulator.isOpaque ? failure?.kind : undefined;
+  return evaluator.evaluate(scenario, { ...expectFailure(stored, testbed), evidence });
+}
+
 /** Undefined if the failure needs the real clusters on which it was found. */
 function trySimulator(
   stored: StoredRun,
-  jobs: number,
-  { testbed, watch, options, runDirectory }: Context,
+  given: SimulatorContext,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
+  const { testbed, watch, options, runDirectory, jobs } = given;
   const { scenario, runtime, path, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
-    watch.observer.phase('repeating the original run', 'routine');
-    const outcome = await evaluator.evaluate(scenario, expectFailure(stored, testbed));
+    const outcome = await repeatRun(stored, evaluator, given);
     const { failure, valid, unknown } = outcome;
     const failedElsewhere = !isSimulator(runtime) && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)
@@ -126,7 +165,7 @@ function trySimulator(
  */
 export async function shrinkRepeated(
   stored: StoredRun,
-  outcome: Outcome & Pick<FoundFailure, 'failure'>,
+  outcome: TryOutcome & Pick<FoundFailure, 'failure'>,
   budget: string | undefined,
   context: Omit<ShrinkContext, 'runtime' | 'budgetMs'>,
 ): Promise<ShrunkFailure> {
@@ -143,9 +182,14 @@ export async function shrinkRepeated(
   return shrinkFailure(found, {
     ...context,
     runtime: simulator,
-    budgetMs: duration('--budget', budget ?? SHRINK_BUDGET.simulated),
+    budgetMs:
+      budget === undefined && simulator.isOpaque
+        ? GUEST_SHRINK_MS
+        : duration('--budget', budget ?? SHRINK_BUDGET.simulated),
     now: budget === undefined ? createLoadAdjustedClock(context.evaluator) : undefined,
-    stored: guesses && { scenario, outcome, guesses },
+    stored: outcome.evidence
+      ? toRun(scenario, outcome, simulator)
+      : guesses && { scenario, outcome, guesses },
   });
 }
 

@@ -16,6 +16,7 @@ import { canSimulate } from '../../stock/registry.ts';
 import { findFaultTypo } from '../../suite/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
+import { GUEST_SHRINK_MS } from '../failure/follow-up.ts';
 import type { Destination } from '../failure/store.ts';
 import type { ShrinkTimes } from '../failure/findings.ts';
 
@@ -91,7 +92,7 @@ export async function prepareExploration(
     runs,
     budgetMs: runs === undefined || flags.budget !== undefined ? budgetMs : undefined,
     jobs: isReal ? 1 : parseJobs(flags.jobs),
-    shrinking: planShrinking(flags, budgetMs, isReal),
+    shrinking: planShrinking(flags, budgetMs, subject),
     ...(await planCoverage(subject, flags)),
   };
 }
@@ -152,10 +153,15 @@ async function planCoverage(
 }
 
 /** By default, shrinking may take as long as the search's budget, so that a short search also ends soon. */
-function planShrinking({ shrinkBudget }: ExploreOptions, budgetMs: number, isReal: boolean): ShrinkTimes {
+function planShrinking(
+  { shrinkBudget }: ExploreOptions,
+  budgetMs: number,
+  { runtime }: Subject,
+): ShrinkTimes {
   if (shrinkBudget !== undefined)
     return { eachMs: duration('--shrink-budget', shrinkBudget), allMs: Infinity };
-  if (isReal) return { eachMs: Infinity, allMs: budgetMs };
+  if (!runtime.simulates) return { eachMs: Infinity, allMs: budgetMs };
+  if (runtime.isOpaque) return { eachMs: Infinity, allMs: GUEST_SHRINK_MS };
   return { eachMs: SHRINK_MS.each, allMs: Math.max(SHRINK_MS.least, budgetMs) };
 }
 

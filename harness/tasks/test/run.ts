@@ -13,12 +13,12 @@ import type { PlannedTest } from '../../plan/test.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore, verifyDeterminism, withEvaluator } from '../common/runs.ts';
-import { followUp } from '../failure/follow-up.ts';
+import { GUEST_SHRINK_MS, followUp } from '../failure/follow-up.ts';
 import { writeSuite } from '../pages/suite-page.ts';
 
 interface RunSettings {
   readonly store: string;
-  /** Real time for shrinking a failure. Default: a few seconds in the simulator, otherwise none. */
+  /** Real time for shrinking a failure. Default: seconds in the simulator, minutes in a guest, otherwise none. */
   readonly shrinkMs?: number | false | undefined;
 }
 
@@ -104,7 +104,7 @@ export async function runOnce(
   const quick = findKind(testbed.target).isSlowToSimulate ? QUICK_COSTLY : QUICK;
   const budget =
     shrinkMs === undefined && runtime.simulates
-      ? { ...quick, isPatient: true }
+      ? { ...(runtime.isOpaque ? { budgetMs: GUEST_SHRINK_MS } : quick), isPatient: true }
       : { budgetMs: shrinkMs || undefined };
   const context = { testbed, runtime, watch, ...budget };
   if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);

@@ -7,30 +7,32 @@ import type { Runtime } from '../../../cluster/cluster.ts';
 import { RECOVERY } from '../../../history/recovery.ts';
 import { hasShortOperationList } from '../../../run/repro/recipe.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
+import { isChaotic } from '../rules.ts';
 import { endedAt } from '../simplify/timeline.ts';
 import { isLong } from '../size.ts';
 import { guessForApplication } from './application.ts';
 import { type Clues, EVIDENCE_MARGIN_MS } from './clues.ts';
 import { listExcerpts } from './excerpts.ts';
+import { guessStepsInGuest } from './guest-steps.ts';
 import { listShorterRecipes } from './recipes.ts';
 import type { Guess } from './schedule.ts';
 import { guessFewerSteps } from './steps.ts';
 import { zoomIn } from './zoom.ts';
 
 export function listGuesses(clues: Clues, runtime: Runtime): Guess[] {
-  const guesses = runtime.simulates ? guessForExactRuns(clues, runtime) : guessForRealRuns(clues, runtime);
-  const all = [...guessFewerSteps(clues, runtime), ...guesses];
+  const inSteps = runtime.isOpaque ? guessStepsInGuest(clues) : guessFewerSteps(clues, runtime);
+  const all = [...inSteps, ...(isChaotic(runtime) ? guessForCostlyRuns : guessForSimulator)(clues, runtime)];
   const bySameScenario = Map.groupBy(all, ({ scenario }) => JSON.stringify(scenario));
   return [...bySameScenario.values()].map(([first]) => first);
 }
 
-function guessForExactRuns(clues: Clues, runtime: Runtime): Guess[] {
+function guessForSimulator(clues: Clues, runtime: Runtime): Guess[] {
   const requests = guessRequests(clues, runtime).map((scenario) => ({ scenario, rank: 0 }));
   return [...requests, ...zoomIn(clues, listExcerpts(clues, runtime))];
 }
 
-/** A real cluster has no time to remove operations one by one, so the guesses go from the smallest to the whole run. */
-function guessForRealRuns(clues: Clues, runtime: Runtime): Guess[] {
+/** There is no time to remove operations one by one, so the guesses go from the smallest to the whole run. */
+function guessForCostlyRuns(clues: Clues, runtime: Runtime): Guess[] {
   const { scenario, recorded, checker, calls, faults, toMs } = clues;
   // Steps attack whichever node leads, but a list names its nodes. So steps become a list only if no fault came first.
   if (checker === RECOVERY || (scenario.steps !== undefined && faults.length > 0)) return [];

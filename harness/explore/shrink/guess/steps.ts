@@ -21,7 +21,7 @@ import type { Guess } from './schedule.ts';
 /** The numbers of consecutive steps that are tried alone. Each is about half as large again, to keep the list short. */
 const WINDOW_SIZES = [1, 2, 3, 4, 6, 9, 14, 22];
 /** Single steps and faults are removed only from a run with at most this many steps. Otherwise it gains too little. */
-const FEW_STEPS_MAX = 6;
+export const FEW_STEPS_MAX = 6;
 /** Costs and efforts are counted in steps. This is the cost of the start and the end of a run. */
 const RUN_COST = 3;
 /** A guess without faults seldom fails. It waits as long as a guess with this many steps. */
@@ -30,18 +30,16 @@ const STEPS_WITHOUT_FAULTS = 4;
 const EFFORT = { least: 40, perOriginalFault: 8, most: 400 };
 const REAL_TRIES = 3;
 
-type Faults = readonly ScheduledFault[];
+export type Faults = readonly ScheduledFault[];
 
 /** Empty unless the run is in steps. */
 export function guessFewerSteps(clues: Clues, { simulates }: Runtime): Guess[] {
-  const { scenario, history, checker, fromMs, toMs, hasTime, problem } = clues;
+  const { scenario, checker, toMs, hasTime, problem } = clues;
   if (scenario.steps === undefined) return [];
-  const listStepsUntil = (ms: number): Faults[] =>
-    groupSteps(withoutFaultsAfter(ms * NANOS_PER_MS, scenario, history).faults);
   // A simulated run mostly stops at its violation. In a real run, only a culprit operation says when that was.
-  const steps = listStepsUntil((simulates ? hasTime : problem.culprit !== undefined) ? toMs : Infinity);
+  const endMs = (simulates ? hasTime : problem.culprit !== undefined) ? toMs : Infinity;
+  const { steps, evidenceIndex } = readSteps(clues, endMs);
   const faults = steps.flat();
-  const evidenceIndex = Math.max(0, listStepsUntil(fromMs).length - 1);
 
   const asRun = withStepsAsRun(clues);
   // In the simulator, only a failure to recover needs the minority that the audit takes away at the end.
@@ -57,6 +55,16 @@ export function guessFewerSteps(clues: Clues, { simulates }: Runtime): Guess[] {
     const rank = RUN_COST + (groupSteps(candidate.faults).length || STEPS_WITHOUT_FAULTS);
     return { scenario: candidate, rank, tries: simulates ? Math.ceil(effort / rank) : REAL_TRIES };
   });
+}
+
+/** The steps that began until `endMs`, and the index of the step during which the evidence begins. */
+export function readSteps(
+  { scenario, history, fromMs }: Clues,
+  endMs: number,
+): { steps: Faults[]; evidenceIndex: number } {
+  const listStepsUntil = (ms: number): Faults[] =>
+    groupSteps(withoutFaultsAfter(ms * NANOS_PER_MS, scenario, history).faults);
+  return { steps: listStepsUntil(endMs), evidenceIndex: Math.max(0, listStepsUntil(fromMs).length - 1) };
 }
 
 /**
@@ -76,7 +84,7 @@ export function withStepsAsRun({ scenario, history, problem, toMs }: Clues): Sce
  * The faults of a few consecutive steps. Damage is mostly done just before it shows, at the end of the run, or around
  * the write that it destroys. That is where the evidence begins, during the step with `evidenceIndex`.
  */
-function listWindows(steps: readonly Faults[], evidenceIndex: number): Faults[] {
+export function listWindows(steps: readonly Faults[], evidenceIndex: number): Faults[] {
   return WINDOW_SIZES.flatMap((size) => {
     const atEnd = steps.length - size;
     const afterEvidence = evidenceIndex + 1;
@@ -89,7 +97,7 @@ function listWindows(steps: readonly Faults[], evidenceIndex: number): Faults[] 
 }
 
 /** Lists of faults that lack all faults, or all of one kind. With few steps, also lists that lack one step or fault. */
-function listWithoutSomeFaults(steps: readonly Faults[]): Faults[] {
+export function listWithoutSomeFaults(steps: readonly Faults[]): Faults[] {
   const faults = steps.flat();
   // All faults of a family that have a fixed length (`keepsLength`) count as one kind.
   const byKind = Map.groupBy(faults, ({ plan, keepsLength }) => `${plan.family} ${keepsLength ?? plan.kind}`);
@@ -99,7 +107,7 @@ function listWithoutSomeFaults(steps: readonly Faults[]): Faults[] {
 }
 
 /** The same steps without one source of many operations, or without one disturbance such as lost messages. */
-function listQuieterRuns(scenario: Scenario): Scenario[] {
+export function listQuieterRuns(scenario: Scenario): Scenario[] {
   const { steps } = scenario;
   const quieter: Scenario[] = [];
   if (steps !== undefined) {
