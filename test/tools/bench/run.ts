@@ -22,6 +22,7 @@ import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
 import { guest } from './vm/guest.ts';
+import { guestShrinking } from './vm/shrinking.ts';
 
 const benchmarks = [
   files,
@@ -35,6 +36,7 @@ const benchmarks = [
   shrinking,
   ...steps,
   ...guest,
+  guestShrinking,
   ...races,
   racesInTests,
   faults,
