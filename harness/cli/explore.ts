@@ -41,7 +41,8 @@ that type rarely. If no claim covers a fault type, the search skips that type, u
 Each failure gets a run directory, as in "splitbrain test". The search shrinks the failure, and saves the smallest
 failing run as repro.json, which "splitbrain replay" repeats. It also writes a mocha test that fails until the bug is
 fixed. Shrinking takes at most a minute for each failure. The total time for shrinking all failures is as long as
---budget, but at least 10s. Without --budget, that total is the default budget.
+--budget, but at least 10s. Without --budget, that total is the default budget. With --runtime vm, shrinking takes
+at most five minutes, which all failures share.
 
 With --keep-going, the search ends with a list of findings. Two failures are separate findings if they fail different
 checks, occur at different places in the code, or need different kinds of fault. To learn which faults a failure needs,
@@ -110,7 +111,7 @@ export function exploreCommand(): Command {
     .option('--no-shrink', 'do not reduce failing runs to minimal ones')
     .option(
       '--shrink-budget <duration>',
-      'time limit for shrinking each failure (default: all failures share a limit equal to --budget)',
+      'time limit for shrinking each failure (default: all failures share a limit equal to --budget, or 5m with --runtime vm)',
     )
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .option('--json', 'print one JSON object instead of a summary')
