@@ -3,9 +3,12 @@
  * a new run in which the bug shows only by chance. So the guesses go straight to a few steps, and a try spends as
  * little as it can on its start and its end. ../README.md has the measurements.
  */
+import { isDeepStrictEqual } from 'node:util';
+import { sum } from '../../../base/collections.ts';
 import { waitsIn } from '../../../history/recovery.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { groupSteps } from '../../../run/script/schedule.ts';
+import { parseSettings } from '../../../simulator/options.ts';
 import { withOwnSeed } from '../candidates.ts';
 import { withFaults } from '../simplify/faults.ts';
 import { withoutParts } from '../simplify/pass.ts';
@@ -23,59 +26,75 @@ import {
 
 /** The cost of the start and the end of a run, in steps. */
 const RUN_COST = 4;
-/** A guess with fewer steps repeats them, up to this number. More would make a late failure too large. */
-const STEPS_PER_TRY = 6;
+/** A guess repeats its steps within these limits. More would make a late failure too large, and a try too slow. */
+const PER_TRY_MAX = { steps: 6, operations: 600 };
 /** A repro with this many faults is easy to read, so its guesses get fewer tries, and shrinking ends early. */
 const FEW_FAULTS_MAX = 6;
 const TRIES = { usual: 12, withFewFaults: 4 };
-/** How many steps a guess keeps at the beginning of the evidence, and as many at its end. */
+/** How many steps a guess keeps where the damage may have been done, and as many where it has shown. */
 const JOINED_SIZES = [2, 3];
+/** A step with this many operations has had a series of writes, which may have led to a snapshot. */
+const SERIES_OPERATIONS_MIN = 100;
 /** Halves and quarters of the steps are removed. Smaller parts gain too little for the cost of such a long run. */
 const PARTS_MAX = 4;
 
+type OperationCounter = (step: Faults) => number;
+
 /** Empty unless the run is in steps. */
 export function guessStepsInGuest(clues: Clues): Guess[] {
-  const { scenario, hasTime, toMs, citedCalls } = clues;
+  const { scenario, hasTime, toMs } = clues;
   if (scenario.steps === undefined) return [];
   const { steps, evidenceIndex } = readSteps(clues, hasTime ? toMs : Infinity);
   const faults = steps.flat();
+  const hasFewFaults = faults.length <= FEW_FAULTS_MAX;
+  const countOperations = createOperationCounter(clues, steps);
   const build = createBuilder(clues, steps);
 
-  const selections = [
-    ...listWindows(steps, evidenceIndex),
-    // The damage may show much later, as when a node leads long after it has installed a bad snapshot.
-    ...JOINED_SIZES.map((size) =>
-      steps
-        .slice(0, -size)
-        .slice(evidenceIndex, evidenceIndex + size)
-        .concat(steps.slice(-size))
-        .flat(),
-    ),
-    pickLastOfEachKind(steps.slice(citedCalls.length > 0 ? evidenceIndex : 0)),
-    // Under the same seed, this run does the same damage, and its final operations may show that.
-    steps.slice(0, evidenceIndex + 2).flat(),
-    steps.map(([mainFault]) => mainFault),
-    ...[...withoutParts(steps, [], PARTS_MAX)].map(({ kept }) => kept.flat()),
-    ...listWithoutSomeFaults(steps),
-  ];
-  const tries = faults.length > FEW_FAULTS_MAX ? TRIES.usual : TRIES.withFewFaults;
-  const smaller = selections
-    // The proof tries the run without its last fault.
+  const smaller = listSelections(steps, evidenceIndex, countOperations)
+    // The proof tries the run without any fault.
     .filter(({ length }) => length > 0 && length < faults.length)
     .map((kept): Guess => {
       const keptSteps = groupSteps(kept);
       // A guess that removes more gains more, but is less likely to fail.
       const rank = (RUN_COST + keptSteps.length) / Math.sqrt(1 - kept.length / faults.length);
-      return { scenario: build(repeatSteps(keptSteps, faults.length - 1)), rank, tries };
+      const repeated = repeatSteps(keptSteps, faults.length - 1, countOperations);
+      return { scenario: build(repeated), rank, tries: hasFewFaults ? TRIES.withFewFaults : TRIES.usual };
     });
 
   const untilViolation = build(steps);
-  const quieter = steps.length <= FEW_STEPS_MAX ? listQuieterRuns(untilViolation) : [];
+  const quieter = [
+    ...(steps.length <= FEW_STEPS_MAX ? listQuieterRuns(untilViolation) : []),
+    ...(hasFewFaults ? listCalmerRuns(untilViolation) : []),
+  ];
   return [
     ...quieter.map((guess) => ({ scenario: guess, rank: 0 })),
     ...smaller,
     // This only drops the faults that the run has not reached.
     ...(faults.length < scenario.faults.length ? [{ scenario: untilViolation, rank: Infinity }] : []),
+  ];
+}
+
+/** The lists of faults that may be enough for the failure. */
+function listSelections(
+  steps: readonly Faults[],
+  evidenceIndex: number,
+  countOperations: OperationCounter,
+): Faults[] {
+  // The damage may show much later, as when a node leads long after it has installed a bad snapshot.
+  const seriesIndex = steps.findLastIndex((step) => countOperations(step) >= SERIES_OPERATIONS_MIN);
+  const joined = [evidenceIndex, ...(seriesIndex < 0 ? [] : [seriesIndex])].flatMap((start) =>
+    JOINED_SIZES.map((size) => [...steps.slice(0, -size).slice(start, start + size), ...steps.slice(-size)]),
+  );
+  return [
+    ...listWindows(steps, evidenceIndex),
+    ...joined.map((kept) => kept.flat()),
+    pickLastOfEachKind(steps.slice(evidenceIndex)),
+    pickLastOfEachKind(steps),
+    // Under the same seed, this run does the same damage, and its final operations may show that.
+    steps.slice(0, evidenceIndex + 2).flat(),
+    steps.map(([mainFault]) => mainFault),
+    ...[...withoutParts(steps, [], PARTS_MAX)].map(({ kept }) => kept.flat()),
+    ...listWithoutSomeFaults(steps),
   ];
 }
 
@@ -88,13 +107,38 @@ function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   return steps.filter((step) => picked.has(step)).flat();
 }
 
+/** The same steps with the default times of links and syncs, unless the scenario has those already. */
+function listCalmerRuns(scenario: Scenario): Scenario[] {
+  const { latencyMs, syncMs } = parseSettings({});
+  const settings = { ...scenario.settings, latencyMs, syncMs };
+  return isDeepStrictEqual(settings, scenario.settings) ? [] : [{ ...scenario, settings }];
+}
+
+/** Returns a function that tells how many operations have followed a step's faults, until the next step. */
+function createOperationCounter({ faults, calls }: Clues, steps: readonly Faults[]): OperationCounter {
+  const begunMs = steps.map(([first]) => faults.find(({ id }) => id === first.id)?.start ?? Infinity);
+  const callsByStart = Map.groupBy(
+    calls,
+    ({ at }) => steps.findLast((_, index) => begunMs[index] <= at)?.[0].start,
+  );
+  return ([first]) => callsByStart.get(first.start)?.length ?? 0;
+}
+
 /**
  * Each repetition gives the bug another chance without another start of the cluster. A run from a search stops at its
  * violation, so the later repetitions add nothing to the repro.
  */
-function repeatSteps(steps: readonly Faults[], faultsMax: number): Faults[] {
-  const count = Math.floor(Math.min(STEPS_PER_TRY / steps.length, faultsMax / steps.flat().length));
-  return Array.from({ length: Math.max(1, count) }, () => steps).flat();
+function repeatSteps(
+  steps: readonly Faults[],
+  faultsMax: number,
+  countOperations: OperationCounter,
+): Faults[] {
+  const count = Math.min(
+    PER_TRY_MAX.steps / steps.length,
+    PER_TRY_MAX.operations / sum(steps.map(countOperations)),
+    faultsMax / steps.flat().length,
+  );
+  return Array.from({ length: Math.max(1, Math.floor(count)) }, () => steps).flat();
 }
 
 /** Returns a function that makes a scenario of some of the run's steps. Each step keeps its random choices. */

@@ -14,6 +14,8 @@ const BUDGET_MS = 300_000;
 const COST_MS = { start: 1500, step: 400, final: 800 };
 const STEP_MS = 400;
 const STEP_NS = 1e9;
+/** The step with these random choices has a series of writes. */
+const SERIES_CHOICES = 12 * STEP_MS;
 const SEEDS = ['1', '2', '3', '4', '5', '6', '7', '8'];
 
 /** Forty steps, each with a partition or a pause, and half of them with a delay. `special` adds faults by step. */
@@ -42,17 +44,18 @@ function planSteps(seed: string, special: Record<number, string>) {
 /**
  * Takes the steps until `bug` returns the index of the step in which the evidence begins.
  *
- * @param bug gets the steps so far, each as a list of fault types, and a random source that depends on all of them
+ * @param bug gets the steps so far, each as a list of fault types, a random source that depends on all of them, and
+ *   what seeds the random choices of each
  */
 function runSteps(scenario, bug) {
   const steps = groupSteps(scenario.faults);
+  const findChoices = ([{ start }]) => start % (scenario.steps.periodMs ?? Infinity);
   const taken = [];
   let fromStep;
   while (fromStep === undefined && taken.length < steps.length) {
     taken.push(steps[taken.length]);
-    const choices = taken.at(-1)[0].start % (scenario.steps.periodMs ?? Infinity);
     const families = taken.map((step) => step.map(({ plan }) => plan.family));
-    fromStep = bug(families, createRandom(JSON.stringify([scenario.seed, taken])), choices);
+    fromStep = bug(families, createRandom(JSON.stringify([scenario.seed, taken])), taken.map(findChoices));
   }
   const { recorded: _recorded, ...outcome } = outcomeOf(
     { ...scenario, faults: taken.flat() },
@@ -61,9 +64,16 @@ function runSteps(scenario, bug) {
   const closingMs = fromStep === undefined && scenario.final ? COST_MS.final : 0;
   const tookMs = COST_MS.start + COST_MS.step * taken.length + closingMs;
   if (fromStep === undefined) return { ...outcome, tookMs };
-  const history = taken.flatMap((step, index) =>
-    step.map(({ id }) => ({ process: 'nemesis', f: 'start-fault', time: index * STEP_NS, value: { id } })),
-  );
+  const history = taken
+    .flatMap((step, at) => {
+      const time = at * STEP_NS;
+      const writes = Array.from({ length: findChoices(step) === SERIES_CHOICES ? 150 : 5 }, (_, value) =>
+        ['invoke', 'ok'].map((type) => ({ process: 0, type, f: 'write', value, time: time + 1 })),
+      );
+      const starts = step.map(({ id }) => ({ process: 'nemesis', f: 'start-fault', time, value: { id } }));
+      return [...starts, ...writes.flat()];
+    })
+    .map((entry, index) => ({ ...entry, index }));
   const problems = [{ title: 'made up', window: [fromStep * STEP_NS, (taken.length - 0.5) * STEP_NS] }];
   const evidence = {
     history,
@@ -143,7 +153,7 @@ describe('shrinking in a guest', () => {
     [
       'needs the random choices of its step',
       (steps, random, choices) =>
-        choices === 30 * STEP_MS && random.chance(0.1) ? steps.length - 1 : undefined,
+        choices.at(-1) === 30 * STEP_MS && random.chance(0.1) ? steps.length - 1 : undefined,
       {},
     ],
   ])
@@ -154,6 +164,14 @@ describe('shrinking in a guest', () => {
       for (const { scenario, unchanged } of results)
         assert.ok(unchanged || runSteps(scenario, bug).valid === false, 'the result fails as it is');
     });
+
+  it('should soon try an earlier series of writes together with the step that showed the damage', async () => {
+    const afterSeries = (steps, random, choices) =>
+      choices.includes(SERIES_CHOICES) ? atPowerLoss(1)(steps, random) : undefined;
+    const { runs, families } = await shrinkSteps(afterSeries, { 30: 'power' });
+    assert.equal(families.length, 2);
+    assert.ok(runs.every(({ faults }) => groupSteps(faults).length <= 6));
+  });
 
   it('should make no run twice, and not repeat the original run', async () => {
     const { runs, original } = await shrinkSteps(atPowerLoss(0.3), { 30: 'power' });
