@@ -63,9 +63,10 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
 
   const untilViolation = build(steps);
   const quieter = [
-    ...(steps.length <= FEW_STEPS_MAX ? listQuieterRuns(untilViolation) : []),
-    ...(hasFewFaults ? listCalmerRuns(untilViolation) : []),
-  ];
+    steps.length <= FEW_STEPS_MAX ? withLeastLoad(untilViolation) : untilViolation,
+    // Slow links and syncs widen a bug's window, so they stay until few faults are left.
+    hasFewFaults ? withDefaultTimes(untilViolation) : untilViolation,
+  ].filter((guess) => !isDeepStrictEqual(guess, untilViolation));
   return [
     ...quieter.map((guess) => ({ scenario: guess, rank: 0 })),
     ...smaller,
@@ -107,11 +108,15 @@ function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   return steps.filter((step) => picked.has(step)).flat();
 }
 
-/** The same steps with the default times of links and syncs, unless the scenario has those already. */
-function listCalmerRuns(scenario: Scenario): Scenario[] {
+/** A guest has no tries to spare for each source of operations alone. */
+function withLeastLoad(scenario: Scenario): Scenario {
+  const quieter = listQuieterRuns(scenario).at(0);
+  return quieter === undefined ? scenario : withLeastLoad(quieter);
+}
+
+function withDefaultTimes(scenario: Scenario): Scenario {
   const { latencyMs, syncMs } = parseSettings({});
-  const settings = { ...scenario.settings, latencyMs, syncMs };
-  return isDeepStrictEqual(settings, scenario.settings) ? [] : [{ ...scenario, settings }];
+  return { ...scenario, settings: { ...scenario.settings, latencyMs, syncMs } };
 }
 
 /** Returns a function that tells how many operations have followed a step's faults, until the next step. */

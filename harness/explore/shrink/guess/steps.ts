@@ -113,6 +113,7 @@ export function listQuieterRuns(scenario: Scenario): Scenario[] {
   if (steps !== undefined) {
     if (steps.bulkShare > 0) quieter.push({ ...scenario, steps: { ...steps, bulkShare: 0 } });
     if (steps.burstShare > 0) quieter.push({ ...scenario, steps: { ...steps, burstShare: 0 } });
+    if ((steps.lagShare ?? 0) > 0) quieter.push({ ...scenario, steps: { ...steps, lagShare: 0 } });
     if (steps.isSteady) quieter.push({ ...scenario, steps: { ...steps, isSteady: false } });
   }
   return [...quieter, ...listUnscheduledTroubles(scenario).map(({ without }) => without)];
