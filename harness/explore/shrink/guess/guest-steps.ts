@@ -26,6 +26,8 @@ import {
 
 /** The cost of the start and the end of a run, in steps. */
 const RUN_COST = 4;
+/** A guess that removes more gains more, but is less likely to fail. So its gain raises its priority only a little. */
+const GAIN_EXPONENT = 0.25;
 /** A guess repeats its steps within these limits. More would make a late failure too large, and a try too slow. */
 const PER_TRY_MAX = { steps: 6, operations: 600 };
 /** A repro with this many faults is easy to read, so its guesses get fewer tries, and shrinking ends early. */
@@ -55,8 +57,8 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
     .filter(({ length }) => length > 0 && length < faults.length)
     .map((kept): Guess => {
       const keptSteps = groupSteps(kept);
-      // A guess that removes more gains more, but is less likely to fail.
-      const rank = (RUN_COST + keptSteps.length) / Math.sqrt(1 - kept.length / faults.length);
+      const cost = RUN_COST + Math.max(keptSteps.length, PER_TRY_MAX.steps);
+      const rank = cost / (1 - kept.length / faults.length) ** GAIN_EXPONENT;
       const repeated = repeatSteps(keptSteps, faults.length - 1, countOperations);
       return { scenario: build(repeated), rank, tries: hasFewFaults ? TRIES.withFewFaults : TRIES.usual };
     });
