@@ -111,7 +111,7 @@ export function exploreCommand(): Command {
     .option('--no-shrink', 'do not reduce failing runs to minimal ones')
     .option(
       '--shrink-budget <duration>',
-      'time limit for shrinking each failure (default: all failures share a limit equal to --budget, or 5m with --runtime vm)',
+      'time limit for shrinking each failure (default: all failures share a limit equal to --budget, or 5m on vm)',
     )
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .option('--json', 'print one JSON object instead of a summary')

@@ -36,7 +36,7 @@ export function shrinkCommand(): Command {
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
     .option(
       '--budget <duration>',
-      `time limit for shrinking (default: ${SHRINK_BUDGET.simulated}, or ${SHRINK_BUDGET.real} on real clusters and with --runtime vm)`,
+      `time limit for shrinking (default: ${SHRINK_BUDGET.simulated} on sim, otherwise ${SHRINK_BUDGET.real})`,
     )
     .option(
       '--runtime <name>',

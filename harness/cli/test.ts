@@ -65,7 +65,7 @@ export function testCommand(): Command {
     .addOption(
       new Option(
         '--shrink [budget]',
-        'time for reducing a failing run to a minimal one (default: a few seconds in the simulator, 5m with --runtime vm, otherwise off)',
+        'time for reducing a failing run to a minimal one (default: seconds in the simulator, 5m on vm, otherwise off)',
       ).preset('60s'),
     )
     .addOption(

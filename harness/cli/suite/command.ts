@@ -186,7 +186,7 @@ export function keepCommand(): Command {
     .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--budget <duration>',
-      'time limit for shrinking the failed run, unless it is already fully shrunk (default: 60s)',
+      'time limit for shrinking the failed run, unless it is already fully shrunk (default: 60s, or 5m on vm)',
     )
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string | undefined, options: KeepOptions & { config?: string; renew?: boolean }) => {

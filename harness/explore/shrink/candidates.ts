@@ -52,8 +52,8 @@ export function reseed(scenario: Scenario, index: number): Scenario {
 }
 
 /**
- * For a guest: a seed that follows from the candidate, and not from the run that has suggested it. Candidates that begin
- * alike then do not repeat each other's events, and a candidate that comes up again is not run again.
+ * For a guest: a seed that follows from the candidate, and not from the run that has suggested it. Candidates that
+ * begin alike then do not repeat each other's events, and a candidate that comes up again is not run again.
  */
 export function withOwnSeed(scenario: Scenario, index: number): Scenario {
   const { faults, operations, timeLimitMs } = scenario;

@@ -29,7 +29,7 @@ export interface ShrinkRules extends Omit<PassRules, 'partsMax'> {
   readonly costLimits?: CostLimits;
 }
 
-/** Whether any change of a scenario alters all later events. Only the simulator keeps a similar scenario's run close. */
+/** Whether any change of a scenario alters all later events. Only the simulator keeps similar runs close. */
 export function isChaotic({ simulates, isOpaque }: Pick<Runtime, 'simulates' | 'isOpaque'>): boolean {
   return simulates !== true || isOpaque === true;
 }

@@ -58,8 +58,8 @@ export interface Shrunk extends ShrinkProgress {
   /** Whether shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
   /**
-   * Where runs repeat exactly: whether removing any one fault or other disturbance (troubles.ts) made the failing check pass.
-   * This can be true although shrinking did not finish.
+   * Where runs repeat exactly: whether removing any one fault or other disturbance (troubles.ts) made the failing
+   * check pass. This can be true although shrinking did not finish.
    */
   readonly isProved?: boolean;
   /** On real clusters: in how many reruns the result failed. Absent if there was no time to measure that. */
