@@ -36,20 +36,17 @@ export function drawClusterSettings(
   };
 }
 
-/** A guest has only these settings. It gives each link one delay for the whole run. */
+/** Only a guest's syncs vary. harness/external/vm/README.md says what else was tried. */
 export function drawGuestSettings(
   { isTimely }: SearchSpace,
   theme: Theme,
   random: Random,
 ): Partial<SimSettings> {
-  const { simulator } = WEIGHTS;
-  const mean = random.pick<number>(theme.syncMs);
-  const latencyMs = isTimely === true ? 0 : random.pick<number>(theme.latencyMs);
+  const mean = random.pick(theme.syncMs);
   const stalls = isTimely === true ? 0 : random.pick(theme.stalls);
   return {
+    ...(mean > 0 && { syncMs: { exponential: { least: WEIGHTS.simulator.syncMs.least, mean } } }),
     ...(stalls > 0 && { stalls }),
-    ...(mean > 0 && { syncMs: { exponential: { least: simulator.syncMs.least, mean } } }),
-    ...(latencyMs > 0 && { latencyMs: { uniform: [simulator.latencyMs.least, latencyMs] } }),
   };
 }
 

@@ -6,9 +6,8 @@
 import { type StepWeights, WEIGHTS } from './weights.ts';
 
 export interface Theme extends StepWeights {
-  /** The mean time of a sync, and the longest delay of a link. With 0, the setting keeps its default. */
+  /** The mean time of a sync. With 0, the setting keeps its default. */
   readonly syncMs: readonly number[];
-  readonly latencyMs: readonly number[];
   /** The values of the setting `stalls`. */
   readonly stalls: readonly number[];
 }
@@ -16,7 +15,6 @@ export interface Theme extends StepWeights {
 /** Leaders change quickly. Few nodes restart, because a restart clears a wrong state in memory. */
 const FAILOVERS: Theme = {
   syncMs: [5, 15],
-  latencyMs: [0, 0, 10],
   stalls: [0, 0.2],
   stepShare: 0.6,
   phaseSteps: 6,
@@ -57,7 +55,6 @@ const RESTARTS: Theme = {
   ...FAILOVERS,
   syncMs: [0, 5, 15],
   stalls: [0, 0.3, 0.3],
-  latencyMs: [0, 10, 25],
   mainFaults: [['kill', 'power'], ['isolate', 'kill', 'power'], ['isolate'], ['isolate', 'pause']],
   extraChances: {
     ...FAILOVERS.extraChances,
@@ -80,7 +77,6 @@ const RESTARTS: Theme = {
 const MOMENTS: Theme = {
   ...FAILOVERS,
   syncMs: [0, 3, 10],
-  latencyMs: [0],
   mainFaults: [['moment'], ['moment', 'isolate'], ['isolate', 'pause']],
   extraChances: { ...FAILOVERS.extraChances, delay: [0], freeze: [0], lateLink: [0], catchUp: [0, 0.8, 0.8] },
   settings: { ...FAILOVERS.settings, earlyShare: [0], bulkShare: [0.8], rejoinShare: [0], lagShare: [0] },

@@ -118,7 +118,8 @@ function withLeastLoad(scenario: Scenario): Scenario {
 
 function withDefaultTimes(scenario: Scenario): Scenario {
   const { latencyMs, syncMs } = parseSettings({});
-  return { ...scenario, settings: { ...scenario.settings, latencyMs, syncMs } };
+  const { stalls: _stalls, ...settings } = scenario.settings;
+  return { ...scenario, settings: { ...settings, latencyMs, syncMs } };
 }
 
 /** Returns a function that tells how many operations have followed a step's faults, until the next step. */
