@@ -28,7 +28,7 @@ import { PATH } from './images/program.ts';
 import { PacketRing } from './inspect/packet-ring.ts';
 import type { GuestParts } from './inspect/stopped-guest.ts';
 import { findAddresses, findSlot, planLaunch, requireRole } from './launch.ts';
-import { GuestSyncs } from './moments/syncs.ts';
+import { GuestSyncs } from './guest/syncs.ts';
 import { GuestNetwork } from './network.ts';
 import { GuestNode, type Installation } from './node.ts';
 import { GuestSocket } from './sockets.ts';

@@ -13,7 +13,7 @@ import { GuestDisk } from './disk.ts';
 import { EPOLL, SIGNALS, packInts } from './guest/linux.ts';
 import type { NodePlace } from './inspect/scripts.ts';
 import { NodeMoments } from './moments/moments.ts';
-import type { HeldSync } from './moments/syncs.ts';
+import type { HeldSync } from './guest/syncs.ts';
 import { ProgramOutput, SDK_FILE } from './output.ts';
 import { type Command, type Surroundings, startProcess } from './process.ts';
 import { NodeRoot, type RootPlan } from './root.ts';

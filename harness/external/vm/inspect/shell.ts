@@ -11,7 +11,7 @@ import type { NodeId } from '../../../node/program.ts';
 import type { GuestFiles } from '../guest/files.ts';
 import type { Guest } from '../guest/guest.ts';
 import { EPOLL, OPEN, packInts } from '../guest/linux.ts';
-import type { GuestSyncs } from '../moments/syncs.ts';
+import type { GuestSyncs } from '../guest/syncs.ts';
 import { ATTRIBUTES } from '../process.ts';
 import { REQUESTS, SETUP, enterNode, locateResponse } from './scripts.ts';
 

@@ -11,7 +11,7 @@ import type { NodeState } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { GuestFiles } from '../guest/files.ts';
 import type { Guest } from '../guest/guest.ts';
-import type { GuestSyncs } from '../moments/syncs.ts';
+import type { GuestSyncs } from '../guest/syncs.ts';
 import type { GuestNode } from '../node.ts';
 import type { PacketRing } from './packet-ring.ts';
 import { CLIENTS, type Packet, formatPackets, isBareAcknowledgement, listPackets } from './packets.ts';

@@ -9,7 +9,7 @@ import {
   filePattern,
 } from '../../../cluster/file-calls.ts';
 import { ERRNO } from '../guest/linux.ts';
-import type { HeldSync } from './syncs.ts';
+import type { HeldSync } from '../guest/syncs.ts';
 
 interface ActiveRule {
   readonly rule: CallRule;

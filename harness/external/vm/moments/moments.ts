@@ -16,7 +16,7 @@ import { type CallRulesPlan, CallRules } from './call-rules.ts';
 import { FileEvents, type FileVerb } from './file-events.ts';
 import { type SentMessage, SentMessages } from './sent-messages.ts';
 import { createSyncTimes } from './sync-times.ts';
-import type { HeldSync } from './syncs.ts';
+import type { HeldSync } from '../guest/syncs.ts';
 
 const SIZE_CLASS_MIN = 16;
 

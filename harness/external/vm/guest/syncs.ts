@@ -2,10 +2,10 @@
  * Stops each sync of a node before it begins, until the host lets it go on (seccomp_unotify(2)). The nodes inherit the
  * filter from the agent, which makes none of these calls itself.
  */
-import { BPF, type Instruction, packFilter } from '../guest/filter.ts';
-import type { GuestFiles } from '../guest/files.ts';
-import type { Guest } from '../guest/guest.ts';
-import { EPOLL, packInts } from '../guest/linux.ts';
+import { BPF, type Instruction, packFilter } from './filter.ts';
+import type { GuestFiles } from './files.ts';
+import type { Guest } from './guest.ts';
+import { EPOLL, packInts } from './linux.ts';
 
 const SYNC_CALLS = { msync: 26, fsync: 74, fdatasync: 75 };
 const ACTION = { allow: 0x7fff_0000, notify: 0x7fc0_0000 };
