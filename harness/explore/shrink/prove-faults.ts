@@ -15,7 +15,8 @@ const PROOF_SEEDS = 4;
 /**
  * In a guest, each removal gives a new run, and most runs with a rare bug pass anyway. So the scenario must first fail
  * under three of four fresh seeds. If a fault made no difference, five passes without it would then have a chance of
- * less than 5% (Fisher's exact test). Seeds are fresh from `firstIndex` on, because no earlier stage has so many tries.
+ * less than 5% (Fisher's exact test). The four reruns take the seeds from number `firstIndex` on, which shrinking has
+ * not used, because a seed that is known to fail would bias the count.
  */
 const GUEST_PROOF = { reruns: 4, passesMax: 1, firstIndex: 1000, seeds: 5 };
 

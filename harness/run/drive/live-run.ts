@@ -237,7 +237,8 @@ export class LiveRun {
     try {
       this.record({ process: 'nemesis', type: 'info', f: LEADER_TERMS, time: this.time.now(), value, node });
     } catch (error) {
-      // Nobody awaits a survey, so a full disk would otherwise end the process.
+      // Writing the history can fail, as on a full disk. No caller awaits the request that has returned the term, so
+      // the error would be an unhandled rejection, which ends the process.
       this.fail(error);
     }
   }

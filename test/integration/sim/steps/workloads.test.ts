@@ -22,7 +22,8 @@ describe('the workloads of a run in steps', () => {
   }))
     it(`should pass a correct server under ${workload}, and fail a server that does not sync`, async () => {
       const correct = await planSteps(DEPOT, { workload, nemesis });
-      // In about one run of 15, so many dequeues have an unknown outcome that they could hide a loss.
+      // The queue's checker cannot rule out lost messages if many dequeues have an unknown outcome. About one correct
+      // run in 15 gets the verdict unknown for that reason.
       let unknownLeft = workload === 'queue' ? sized({ quick: 0, full: 2 }) : 0;
       for (const scenario of correct.scenarios.slice(0, sized({ quick: 1, full: 10 }))) {
         const run = await correct.run(scenario);
