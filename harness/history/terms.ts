@@ -23,6 +23,8 @@ export type LeaderTerm = {
   readonly afterNs?: number;
   /** The invocation of a write that the node has acknowledged between the two responses. */
   readonly write?: { readonly index: number; readonly time: number };
+  /** Present if another node has said in its latest response that it leads too. */
+  readonly hasRival?: true;
   /** Present if some nodes restart on their own, which the history does not show. */
   readonly isSupervised?: true;
 };
@@ -69,7 +71,8 @@ export function findTermConflict(later: TermEntry, entries: readonly TermEntry[]
  * Says why a correct system may have this conflict, unless its target claims otherwise: `leads` need not return a term
  * that survives a restart, or that all nodes share.
  *
- * - `groups`: several nodes have led from the start, so each may lead a shard, or the number may be a constant.
+ * - `groups`: several nodes have led at once without a fault, or have served in the first term. So each may lead a
+ *   shard, or the number may be a constant.
  * - `restart`: a node may have forgotten the term.
  *
  * @param events the history, or only its entries of the nemesis
@@ -81,10 +84,14 @@ export function findExcuse(
   const known = listUpTo(later, events.filter(isTermEntry));
   const faults = faultSpans(events).filter(({ start }) => start <= later.time);
   const firstFaultNs = faults.at(0)?.start ?? Infinity;
-  const initial = known.filter(
-    ({ value }) => value.seenNs <= firstFaultNs || value.term === known[0].value.term,
-  );
-  if (initial.some(({ node }) => node !== known[0].node)) return 'groups';
+  const [first] = known;
+  const leadsAnotherGroup = ({
+    node,
+    value: { term, write, hasRival, afterNs = -Infinity },
+  }: TermEntry): boolean =>
+    (hasRival === true && afterNs < firstFaultNs) ||
+    (node !== first.node && term === first.value.term && write !== undefined);
+  if (known.some(leadsAnotherGroup)) return 'groups';
 
   // The votes for a term precede its leader, so a restart matters from the previous term on.
   const lower = known.filter(({ value }) => value.term < later.value.term);

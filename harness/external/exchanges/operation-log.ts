@@ -22,13 +22,16 @@ export class OperationLog {
   readonly context: LogContext;
   /** The history's index of the invocation. Undefined if the history does not get this operation. */
   readonly operation: number | undefined;
+  /** The node that the operation is meant for. */
+  readonly node: string | undefined;
   readonly exchanges: OpenExchange[] = [];
   omitted = 0;
   /** Each brings an exchange up to date whose changes no event announces. */
   readonly #updates: (() => void)[] = [];
 
-  constructor(context: LogContext, operation?: number) {
+  constructor(context: LogContext, operation?: number, node?: string) {
     this.context = context;
+    this.node = node;
     this.operation = operation;
   }
 

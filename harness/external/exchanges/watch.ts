@@ -52,6 +52,8 @@ export class ExchangeWatch implements LogContext {
   /** The nodes that operations were meant for. With fewer clients than nodes, those may not be all. */
   readonly #assigned = new Set<NodeId>();
   readonly #reached = new Set<NodeId>();
+  /** The successes with a request to another node than their own, by the index of the invocation. */
+  readonly #rerouted = new Set<number | undefined>();
   /** The addresses that got a request and belong to no node. */
   readonly #foreign = new Set<string>();
   readonly #unseen: UnseenSuccesses = { operations: [], instant: 0, amongDead: 0 };
@@ -78,7 +80,7 @@ export class ExchangeWatch implements LogContext {
 
   /** @param operation the history's index of the invocation, if the history has it */
   begin(operation: number | undefined, node: NodeId): OperationLog {
-    const log = new OperationLog(this, operation);
+    const log = new OperationLog(this, operation, node);
     this.#assigned.add(node);
     this.#operations++;
     if (this.#sink !== undefined && operation !== undefined) this.#running.add(log);
@@ -93,8 +95,14 @@ export class ExchangeWatch implements LogContext {
     if (completion !== undefined) this.#detector.add(invocation, completion, log, code);
     if (completion?.type !== 'ok') this.#hasFailure = true;
     else if (this.#reached.size === 0) this.#addUnseen(log);
+    else if (log.exchanges.some(({ node }) => node !== log.node)) this.#rerouted.add(log.operation);
     if (this.#running.delete(log) && this.#held.push(log) >= 2 * LOGS_HELD)
       this.#store(this.#held.splice(0, LOGS_HELD));
+  }
+
+  /** @param operation the history's index of an invocation that has succeeded */
+  wasRerouted(operation: number): boolean {
+    return this.#rerouted.has(operation);
   }
 
   /** Call each time that a driver has sent this operation's request again by itself. */

@@ -149,6 +149,7 @@ export class LiveRun {
       timeoutMs: plan.operationTimeoutMs,
       entriesPerSurvey: this.pacing.entriesPerSurvey,
       recordTerm: (node, term) => this.#recordTerm(node, term),
+      wasRerouted: ({ index }) => this.clients.exchanges?.wasRerouted(index) === true,
     });
     this.nemesis = this.#createNemesis();
     const record = this.record.bind(this);

@@ -11,17 +11,17 @@
  * Entries of the history prompt the surveys, and no timer does. A simulated node program is read without a request
  * (`Cluster.peek`), so its runs are the same with and without this watch.
  */
-import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
+import { Bell, NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultLedger, Leader } from '../../cluster/ledger.ts';
 import { type RoleProbe, probeRole, readRole } from '../../cluster/probe.ts';
 import { isNemesisAction } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { ServiceRecord } from '../../history/service/record.ts';
-import { LEADER_TERMS, type LeaderTerm } from '../../history/terms.ts';
+import { LEADER_TERMS } from '../../history/terms.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Leadership } from '../../store/results.ts';
 import { InferredLeader } from './inferred-leader.ts';
-import { TermWatch } from './term-watch.ts';
+import { TermWatch, type TermWatchOptions } from './term-watch.ts';
 
 /**
  * The time between two surveys. A `peek` at a simulated node is cheap, and a `request` costs as much as an operation.
@@ -33,10 +33,8 @@ const SLOW_RESPONSE_MS = 500;
 const START_OF_TEST_NS = 0;
 const NO_EPOCH = 0;
 
-export interface LeaderWatchOptions {
+export interface LeaderWatchOptions extends TermWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
-  /** The test's clock. */
-  readonly time: Time;
   /**
    * `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: nothing is watched.
    */
@@ -49,8 +47,6 @@ export interface LeaderWatchOptions {
    * surveys would otherwise be most of the requests.
    */
   readonly entriesPerSurvey: number;
-  /** Adds an entry to the history. */
-  readonly recordTerm: (node: NodeId, value: LeaderTerm) => void;
 }
 
 export class LeaderWatch {
@@ -86,7 +82,7 @@ export class LeaderWatch {
     const { source, ledger, service } = options;
     this.#surveyIntervalNs =
       (ledger.cluster.peek === undefined ? SURVEY_MS.request : SURVEY_MS.peek) * NANOS_PER_MS;
-    this.#terms = new TermWatch(options.time, options.recordTerm);
+    this.#terms = new TermWatch(options);
     if (source !== 'outcomes') return;
     this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], service, {
       onRole: (node, leads) => this.#addRole(node, { leads, epoch: NO_EPOCH }),

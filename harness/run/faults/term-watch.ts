@@ -38,18 +38,25 @@ interface RoleResponse {
   readonly tenure: Tenure | undefined;
 }
 
+export interface TermWatchOptions {
+  /** The test's clock. */
+  readonly time: Time;
+  /** Adds an entry to the history. */
+  readonly recordTerm: (node: NodeId, value: LeaderTerm) => void;
+  /** Whether the client has sent this invocation to another node than its own, which may then have served it. */
+  readonly wasRerouted: (invocation: Operation) => boolean;
+}
+
 export class TermWatch {
-  readonly #time: Time;
-  readonly #record: (node: NodeId, value: LeaderTerm) => void;
+  readonly #options: TermWatchOptions;
   /** Each node's latest response. */
   readonly #responses = new Map<NodeId, RoleResponse>();
   /** The open writes. */
   readonly #invocations = new Map<ProcessId, Operation>();
   #hasSeenTerm = false;
 
-  constructor(time: Time, record: (node: NodeId, value: LeaderTerm) => void) {
-    this.#time = time;
-    this.#record = record;
+  constructor(options: TermWatchOptions) {
+    this.#options = options;
   }
 
   get hasSeenTerm(): boolean {
@@ -76,7 +83,8 @@ export class TermWatch {
     if (invoke === undefined || type !== 'ok' || value === false || node === undefined) return false;
     const tenure = this.#responses.get(node)?.tenure;
     if (tenure === undefined || invoke.time < tenure.wantsWriteFromNs) return false;
-    tenure.write ??= { invoke, acknowledgedNs: this.#time.now() };
+    if (this.#options.wasRerouted(invoke)) return false;
+    tenure.write ??= { invoke, acknowledgedNs: this.#options.time.now() };
     return true;
   }
 
@@ -84,7 +92,7 @@ export class TermWatch {
     const previous = this.#responses.get(node);
     // The node may have handled two overlapping requests in either order.
     if (previous !== undefined && askedNs < previous.respondedNs) return;
-    const respondedNs = this.#time.now();
+    const respondedNs = this.#options.time.now();
     let tenure = group === undefined ? undefined : previous?.tenure;
     if (tenure?.value.term === term) this.#confirm(node, tenure, askedNs);
     else if (group !== undefined) {
@@ -96,19 +104,23 @@ export class TermWatch {
   }
 
   #confirm(node: NodeId, tenure: Tenure, askedNs: number): void {
-    const { value, write, isRecorded } = tenure;
+    const { time: clock, recordTerm } = this.#options;
+    const { write, isRecorded } = tenure;
+    const rivals = [...this.#responses.values()].flatMap(({ tenure: other }) =>
+      other !== tenure && other?.value.group === tenure.value.group ? other : [],
+    );
+    const value: LeaderTerm = { ...tenure.value, ...(rivals.length > 0 && { hasRival: true }) };
     if (write !== undefined && write.acknowledgedNs <= askedNs) {
       const { index, time } = write.invoke;
       tenure.write = undefined;
       // Another leader may have appeared since the write began, and then a later write is still wanted.
       if (time >= tenure.wantsWriteFromNs) tenure.wantsWriteFromNs = Infinity;
-      this.#record(node, { ...value, write: { index, time } });
+      recordTerm(node, { ...value, write: { index, time } });
     } else if (isRecorded || tenure.needsWrite) return;
-    else this.#record(node, value);
+    else recordTerm(node, value);
     tenure.isRecorded = true;
     if (isRecorded) return;
     // From now on, a write at another leader of this term contradicts this entry.
-    for (const { tenure: other } of this.#responses.values())
-      if (other !== tenure && other?.value.term === value.term) other.wantsWriteFromNs = this.#time.now();
+    for (const rival of rivals) if (rival.value.term === value.term) rival.wantsWriteFromNs = clock.now();
   }
 }

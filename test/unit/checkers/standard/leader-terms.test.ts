@@ -63,7 +63,12 @@ describe('leader-terms', () => {
     'a restart between a vote and its leader': [...START, fault('power', 25, 30), SECOND_LEADER],
     'a fault of the user': [...START, fault('wipe', 45, 50), SECOND_LEADER],
     'a supervisor': [...START, led('n3', 5, 60, { wrote: 59, isSupervised: true })],
-    'two leaders before the first fault': [...START, led('n3', 2, 15), SECOND_LEADER],
+    'two leaders before the first fault': [...START, led('n3', 2, 15, { hasRival: true }), SECOND_LEADER],
+    'a second leader that is first seen after that fault': [
+      ...START,
+      led('n3', 2, 25, { hasRival: true, afterNs: 9 }),
+      SECOND_LEADER,
+    ],
     'a constant': [led('n1', 5, 10), fault('partition', 20, 90), SECOND_LEADER],
   };
   for (const [name, entries] of Object.entries(allowed))
@@ -71,6 +76,15 @@ describe('leader-terms', () => {
       assert.match(check(entries), /^The terms from `leads` contradict each other: n. led term 5 /);
       assert.equal(check(entries, { hasClaim: true }), TWO_LEADERS);
     });
+
+  it('should not take a change of leader, or a deposed leader, for a shard', () => {
+    for (const early of [
+      led('n3', 2, 15),
+      led('n3', 1, 30),
+      led('n3', 2, 30, { hasRival: true, afterNs: 21 }),
+    ])
+      assert.equal(check([...START, early, SECOND_LEADER]), TWO_LEADERS);
+  });
 
   it('should not let a restart excuse the terms long after it, or those before it', () => {
     const restarts = [fault('kill', 22, 25), fault('kill', 70, 80)];

@@ -14,6 +14,7 @@ function createWatch(source) {
   const terms = [];
   const watch = new LeaderWatch({
     ...options,
+    wasRerouted: () => false,
     recordTerm: (node, { term }) => terms.push(`${node} ${term}`),
   });
   const add = (entry) => {

@@ -2,15 +2,22 @@ import assert from 'node:assert/strict';
 import { TermWatch } from '../../../../../harness/run/faults/term-watch.ts';
 
 /** Each call of the returned functions takes one nanosecond. */
-function createWatch() {
+function createWatch({ reroutes = false } = {}) {
   let nowNs = 0;
   const entries = [];
-  const watch = new TermWatch({ now: () => nowNs }, (node, { term, write }) =>
-    entries.push(`${node} ${term}${write ? ' wrote' : ''}`),
-  );
+  const rivalled = [];
+  const watch = new TermWatch({
+    time: { now: () => nowNs },
+    recordTerm(node, { term, write, hasRival }) {
+      entries.push(`${node} ${term}${write ? ' wrote' : ''}`);
+      if (hasRival) rivalled.push(node);
+    },
+    wasRerouted: () => reroutes,
+  });
   const add = (entry) => watch.add({ process: 0, f: 'write', value: 1, time: ++nowNs, ...entry });
   return {
     entries,
+    rivalled,
     add,
     /** `false` is the response of a follower. */
     respond(node, terms, tookNs = 0) {
@@ -31,6 +38,22 @@ describe('TermWatch', () => {
     const { respond, entries } = createWatch();
     respond('n1', [false, 4, false, 0, 0, 0]);
     assert.deepEqual(entries, ['n1 0']);
+  });
+
+  it('should note a rival only while that node says that it leads', () => {
+    const { respond, rivalled } = createWatch();
+    respond('n1', [1, 1, false]);
+    respond('n2', [2, 2]);
+    respond('n3', [2, 2]);
+    assert.deepEqual(rivalled, ['n3']);
+  });
+
+  it('should not count a write that the client has sent to another node', () => {
+    for (const reroutes of [true, false]) {
+      const { respond, write } = createWatch({ reroutes });
+      respond('n1', [4, 4]);
+      assert.equal(write('n1'), !reroutes);
+    }
   });
 
   it('should not count two requests that overlap', () => {
