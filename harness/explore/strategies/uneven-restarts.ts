@@ -1,7 +1,7 @@
 /**
  * *Uneven restarts*: sequences of steps (step-faults.ts) in which nodes come back in another order than they left, so
- * that the cluster must go on with a node that has missed much. Each is empty if the search allows no crash of one
- * node.
+ * that the cluster must go on with a node that has missed much. All nodes are down for a moment, so the search must
+ * allow crashes of one node and of all.
  */
 import type { NodeId } from '../../node/program.ts';
 import { countLargestMinority } from './covering.ts';
@@ -18,7 +18,9 @@ const MISSED_STEPS = { least: 1, extra: 1 };
 type Crash = (node: NodeId, lastsMs?: number) => StepFault[];
 
 function createCrash(step: Step): Crash {
-  const families = step.random.shuffle(['kill', 'power']);
+  const families = step.random
+    .shuffle(['kill', 'power'])
+    .filter((name) => step.parts.some(({ family, kinds }) => family.name === name && kinds.includes('all')));
   return (node, lastsMs) =>
     families
       .flatMap((family) =>

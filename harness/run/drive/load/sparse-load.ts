@@ -70,7 +70,7 @@ export class SparseLoad implements Load {
     run.faults.listeners.add({
       onInjected: ({ logged: { record } }) => {
         // After a crash, a node gets its data from a snapshot and a log, which may not fit together.
-        if (record.effect?.by === undefined || record.effect.by === 'pause') return;
+        if (record.effect?.stops !== true || record.effect.by === 'pause') return;
         for (const key of this.#dataKeys) for (const node of record.nodes) key.readAt.delete(node);
       },
     });

@@ -80,7 +80,8 @@ export async function provokeNewActivity(
   const keyCount = writesMin > 0 ? LAG_KEYS : writers;
   const writesMax = writesMin + (isFruitful.get(load) === false ? 0 : WRITES.max);
   const baseline = new Map<string, number>();
-  let deadlineNs = Infinity;
+  const findDeadline = (): number => time.now() + WRITES.limitMs * NANOS_PER_MS;
+  let deadlineNs = findDeadline();
   let activeNode: NodeId | undefined;
   let begun = 0;
   let writes = 0;
@@ -99,7 +100,7 @@ export async function provokeNewActivity(
   /** Returns false if a write has not succeeded. */
   const write = async (): Promise<boolean> => {
     while (time.now() < deadlineNs && begun < writesMax) {
-      if (begun === writesMin) deadlineNs = time.now() + WRITES.limitMs * NANOS_PER_MS;
+      if (begun === writesMin) deadlineNs = findDeadline();
       const period = periodMs > 0 ? time.sleep(periodMs) : undefined;
       if ((await load.addData?.(servingNode, begun++ % keyCount)) !== true) return false;
       writes++;

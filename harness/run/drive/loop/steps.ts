@@ -107,8 +107,12 @@ export class Steps {
   }
 
   async #rejoin(rejoin: Rejoin): Promise<void> {
-    const returning = this.#away;
-    for (const id of rejoin.ids) await this.#run.faults.heal(id);
+    const { faults } = this.#run;
+    for (const id of rejoin.ids) await faults.heal(id);
+    // In a larger cluster, a newer fault may still hold its victim.
+    const held = this.#listVictims([...faults.active.keys()]);
+    const returning = this.#away.filter((node) => !held.includes(node));
+    if (returning.length === 0) return;
     await awaitCatchingUp(this.#run, returning, rejoin, this.#holds.failovers.usualMs);
     if (rejoin.isVictim) this.#busyNode = returning[0];
   }
@@ -189,7 +193,9 @@ export class Steps {
     const { faults, ledger, cluster, pacing } = this.#run;
     const records = ids.flatMap((id) => faults.active.get(id)?.logged?.record ?? []);
     // A slow node may go on serving, but only a takeover by another node is a failover.
-    const counted = pacing.takeover === 'update' ? records.filter(takesNodesAway) : records;
+    const counted = records.filter((record) =>
+      pacing.takeover === 'update' ? takesNodesAway(record) : record.effect?.links === undefined,
+    );
     // A fault of single links has no sides, but can cut the victim off too.
     const isMute =
       ledger.cutLinks().filter(({ from }) => from === this.victim).length >= cluster.nodes.length - 1;

@@ -3,11 +3,11 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { planUnevenRestart } from '../../../../../harness/explore/strategies/uneven-restarts.ts';
 import { faults as families } from '../../../../../nemesis/index.ts';
 
-function plan({ size = 3, names = ['kill', 'partition'], isLong = false, seed = 1 }) {
+function plan({ size = 3, names = ['kill', 'partition'], kinds, isLong = false, seed = 1 }) {
   const nodes = Array.from({ length: size }, (_, at) => `n${at + 1}`);
   const parts = families
     .filter(({ name }) => names.includes(name))
-    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+    .map((family) => ({ family, kinds: kinds ?? Object.keys(family.kinds) }));
   const step = { parts, nodes, victim: 'n1', peers: nodes.slice(1), random: createRandom(seed) };
   return planUnevenRestart(step, isLong);
 }
@@ -46,5 +46,10 @@ describe('an uneven restart', () => {
   it('should have no step if the search may not crash a node, or if the cluster cannot spare one', () => {
     assert.deepEqual([plan({ names: ['partition', 'pause'] }), plan({ size: 2 })], [[], []]);
     assert.equal(plan({ names: ['power'] }).length, 1);
+  });
+
+  it('should have no step if the search may crash only one node at a time', () => {
+    assert.deepEqual(plan({ kinds: ['one'] }), []);
+    assert.equal(plan({ kinds: ['one', 'all'] }).length, 2);
   });
 });
