@@ -66,7 +66,7 @@ export async function diagnose(
 
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
   const isOpaque = options.runtime?.isOpaque === true;
-  // The report already has the original run, and another run of it in a guest can take a minute.
+  // The report already has this run, and another run of it in a guest can take a minute.
   const hasNoNews = isOpaque && shrunk.unchanged === true && shrunk.isProved !== true;
   if (endsProcess || hasNoNews || signal?.aborted === true) return shrunk;
   const isTimeOver = (): boolean => signal?.aborted === true || now() > deadlineMs;

@@ -16,7 +16,7 @@ import { withProgress } from '../common/cluster-steps.ts';
 import type { ShrunkFailure } from './shrink.ts';
 import { type FailureContext, type StoredFailure, failedChecks, updateReports } from './store.ts';
 
-/** The default time for shrinking in a guest, in every command. It lasts for about a hundred tries on two cores. */
+/** The default time for shrinking in a guest, except in a suite. It lasts for about a hundred tries on two cores. */
 export const GUEST_SHRINK_MS = 300_000;
 
 interface FollowUpContext extends FailureContext {

@@ -211,8 +211,9 @@ async function shrinkIfSimulated(
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
     // The few seconds that `test` takes for shrinking are often too few to finish.
-    // In a guest, the same budget would only repeat the same tries.
-    const isExhausted = run.setup !== undefined && run.shrunk !== undefined && budget === undefined;
+    // A guest needs minutes for more tries. They are worth that only if the run is still whole, as after a suite.
+    const isSmaller = run.shrunk !== undefined && run.shrunk.unchanged !== true;
+    const isExhausted = run.setup !== undefined && budget === undefined && isSmaller;
     if (run.shrunk?.finished === true || isExhausted) return noteEvidence(withoutVersions(given), outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };

@@ -105,7 +105,12 @@ export async function shrinkStored(
       ? unknownBecause(`${result.message} But ${OUTDATED_REPRO}.`)
       : result;
   const file = writeRepro(directory, result.repro);
-  if (isInRun) await updateReports({ directory, record: await loadRun(directory) }, result.diagnosis);
+  if (isInRun) {
+    const record = await loadRun(directory);
+    const isAsBefore = isDeepStrictEqual(result.repro.scenario, stored.smaller?.scenario);
+    const diagnosis = result.diagnosis ?? (isAsBefore ? record.results.diagnosis : undefined);
+    await updateReports({ directory, record }, diagnosis);
+  }
   return { ...result, file };
 }
 
