@@ -138,9 +138,8 @@ export function hideInStream(stream: NodeJS.WritableStream): void {
   const write = stream.write.bind(stream) as (...parameters: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
     if (typeof chunk === 'string') return write(hideInLines(chunk, false), ...rest);
-    return write(
-      isUtf8(chunk) ? Buffer.from(hideInLines(Buffer.from(chunk).toString(), false)) : chunk,
-      ...rest,
-    );
+    // Latin-1 keeps all other bytes of binary output as they are.
+    const encoding = isUtf8(chunk) ? 'utf8' : 'latin1';
+    return write(Buffer.from(hideInLines(Buffer.from(chunk).toString(encoding), false), encoding), ...rest);
   };
 }

@@ -147,10 +147,11 @@ describe('hideInStream', () => {
     learnVariables({ STREAM_KEY: 's4Df7Gh2Jk' });
     const stream = new PassThrough();
     hideInStream(stream);
-    for (const chunk of ['s4Df7Gh2Jk ', Buffer.from('s4Df7Gh2Jk '), Buffer.from([0xff])]) stream.write(chunk);
+    for (const chunk of ['s4Df7Gh2Jk ', Buffer.from('s4Df7Gh2Jk '), Buffer.from('s4Df7Gh2Jk \xFF', 'latin1')])
+      stream.write(chunk);
     assert.equal(
       (await buffer(stream.end())).toString('latin1'),
-      'hidden(STREAM_KEY) hidden(STREAM_KEY) \xFF',
+      'hidden(STREAM_KEY) hidden(STREAM_KEY) hidden(STREAM_KEY) \xFF',
     );
   });
 });
