@@ -8,6 +8,7 @@
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Time } from '../../base/time.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
 import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { type Recorder, memoryRecorder } from '../../history/recorder.ts';
@@ -74,6 +75,15 @@ export interface SimulateOptions {
   readonly endMs?: number | undefined;
   /** Is called with the run's virtual clock, before the cluster starts. */
   readonly onStart?: ((time: Time) => void) | undefined;
+  /** Is called before the cluster starts, for a debugger that may stop the run. */
+  readonly lookOn?: (cluster: Cluster, recorder: Recorder) => Onlooker;
+}
+
+export interface Onlooker {
+  /** The nodes are up, and the test begins. */
+  started(): void;
+  /** The run is over, and its cluster is about to stop. */
+  ended(): void;
 }
 
 /** Rejects with a UsageError if the scenario cannot be run, and with a HarnessError if the run could not begin. */
@@ -95,6 +105,7 @@ export async function simulate(
   options.onStart?.(cluster.time);
 
   const recorder = memoryRecorder();
+  const onlooker = options.lookOn?.(cluster, recorder);
   const eventCounts: number[] = [];
   const facts: RunFacts[] = [];
   const countsEvents = timeUp !== undefined && isExternalSystem;
@@ -117,7 +128,13 @@ export async function simulate(
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
-    const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal: timeUp }) };
+    const start = {
+      runtime,
+      plan: clusterPlan,
+      recorder,
+      takeDown,
+      ...defined({ signal: timeUp ?? options.signal }),
+    };
     const cutStart = await startCluster(cluster, start).catch((error: unknown) => {
       const ranOutOfTime = timeUp?.aborted === true && error instanceof HarnessError;
       if (!ranOutOfTime) throw error;
@@ -127,10 +144,12 @@ export async function simulate(
     if (cutStart === undefined) {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
+      onlooker?.started();
       outcome = await drive(request, cluster, recorder);
     } else outcome = cutStart;
     // Read the checksum before the cluster stops, because stopping uses random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
+    onlooker?.ended();
   } finally {
     // `stop` rejects if the program is not deterministic. That error replaces any other, because it explains them.
     await cluster.stop();

@@ -1,22 +1,15 @@
 /**
  * Repeats a run in a guest up to a point, and takes the guest from it. Until then it only listens: it adds no event and
- * makes no call in the guest, so the run is that of `simulate`, whose steps it takes.
+ * makes no call in the guest, so the run stays the same.
  */
 import assert from 'node:assert';
 import { wrapMethod } from '../../base/wrap-method.ts';
+import { type SimulateOptions, simulate } from '../../explore/evaluate/simulate.ts';
 import { SimulatedSystem } from '../../external/simulated/system.ts';
 import { GuestDeployment } from '../../external/vm/deployment.ts';
 import { Guest } from '../../external/vm/guest/guest.ts';
 import type { GuestParts } from '../../external/vm/inspect/stopped-guest.ts';
 import type { History } from '../../history/operation.ts';
-import { memoryRecorder } from '../../history/recorder.ts';
-import { assertHealthy } from '../../run/cluster-health.ts';
-import { drive } from '../../run/drive/drive.ts';
-import { SILENT_OBSERVER } from '../../run/drive/request.ts';
-import { toTestPlan } from '../../run/repro/stored-plan.ts';
-import { planCluster, prepareRun, startFollower } from '../../run/setup.ts';
-import { startCluster } from '../../run/start.ts';
-import { findWorkload } from '../../run/target/load-target.ts';
 import { EVENT } from '../../simulator/world.ts';
 import type { Replay } from '../repro/replay.ts';
 import type { Point } from './points.ts';
@@ -37,56 +30,40 @@ export interface GuestStop {
  * the host, because a shorter slice would change the guest's timers. Resolves with undefined after an interruption.
  */
 export async function runToStop(
-  { stored: { scenario, versions }, testbed, runtime, watch }: Replay,
+  { stored, testbed, watch }: Replay,
   point: Point | undefined,
 ): Promise<GuestStop | undefined> {
-  const names = { runId: 'simulation', targetName: testbed.target.name, runtime: runtime.name };
-  const plan = toTestPlan(scenario, { ...names, started: '', command: '', versions });
-  const prepared = prepareRun(scenario, testbed, plan, runtime);
-  const clusterPlan = { ...planCluster(prepared), directory: '', progress: () => undefined };
-  const cluster = runtime.create(clusterPlan);
-  assert(cluster instanceof SimulatedSystem && cluster.deployment instanceof GuestDeployment);
-  const { world, deployment } = cluster;
-  const recorder = memoryRecorder();
   const stopped = new AbortController();
   const signal = AbortSignal.any([watch.signal, stopped.signal]);
-  let startedNs: number | undefined;
   let stop: GuestStop | undefined;
-  const takeGuest = (isReached: boolean): void => {
-    if (stop !== undefined || signal.aborted) return;
-    const history = [...recorder.operations];
-    stop = { parts: deployment.handOver(), history, startedNs: startedNs ?? 0, isReached };
-    // The abort cancels waits, and only an event of its own lets the run react before the world finds none left.
-    world.after(0, EVENT.wait, () => stopped.abort());
+  const lookOn: SimulateOptions['lookOn'] = (cluster, recorder) => {
+    assert(cluster instanceof SimulatedSystem && cluster.deployment instanceof GuestDeployment);
+    const { world, deployment } = cluster;
+    let startedNs: number | undefined;
+    const takeGuest = (isReached: boolean): void => {
+      if (stop !== undefined || signal.aborted) return;
+      const history = [...recorder.operations];
+      stop = { parts: deployment.handOver(), history, startedNs: startedNs ?? 0, isReached };
+      // The abort cancels waits, and only an event of its own lets the run react before the world finds none left.
+      world.after(0, EVENT.wait, () => stopped.abort());
+    };
+    if (point !== undefined && 'index' in point)
+      wrapMethod(recorder, 'record', (_self, _entry, proceed) => {
+        const recorded = proceed();
+        if (recorder.packed.length > point.index) takeGuest(true);
+        return recorded;
+      });
+    const checkTime = (timeNs: number): void => {
+      if (world.peer instanceof Guest && world.peer.nowNs >= (startedNs ?? Infinity) + timeNs)
+        takeGuest(true);
+    };
+    if (point !== undefined && 'time' in point)
+      world.journal = { event: () => undefined, settled: () => checkTime(point.time) };
+    return { started: () => void (startedNs = world.now), ended: () => takeGuest(false) };
   };
-  if (point !== undefined && 'index' in point)
-    wrapMethod(recorder, 'record', (_self, _entry, proceed) => {
-      const recorded = proceed();
-      if (recorder.packed.length > point.index) takeGuest(true);
-      return recorded;
-    });
-  const checkTime = (timeNs: number): void => {
-    if (world.peer instanceof Guest && world.peer.nowNs >= (startedNs ?? Infinity) + timeNs) takeGuest(true);
-  };
-  if (point !== undefined && 'time' in point)
-    world.journal = { event: () => undefined, settled: () => checkTime(point.time) };
-
-  const perform = async (): Promise<void> => {
-    const follower = await startFollower(prepared, recorder);
-    const start = { runtime, plan: clusterPlan, recorder, takeDown: () => cluster.stop(), signal };
-    if ((await startCluster(cluster, start)) === undefined) {
-      await assertHealthy(cluster);
-      startedNs = world.now;
-      const workload = findWorkload(testbed.target, scenario.workload);
-      await drive({ ...prepared, workload, follower, signal, observer: SILENT_OBSERVER }, cluster, recorder);
-    }
-    takeGuest(false);
-  };
-  await perform()
-    .finally(() => cluster.stop())
-    .catch((error: unknown) => {
-      // A run fails without its guest.
-      if (stop === undefined && !signal.aborted) throw error;
-    });
+  await simulate(stored.scenario, testbed, { signal, lookOn }).catch((error: unknown) => {
+    // A run fails without its guest.
+    if (stop === undefined && !signal.aborted) throw error;
+  });
   return stop;
 }
