@@ -22,7 +22,9 @@ export async function findMiss(
   nodes: readonly NodeId[],
 ): Promise<Miss | undefined> {
   if (abilities.some((ability) => OF_LINKS.includes(ability))) return deployment.findLinkMiss?.();
-  if (!abilities.some((ability) => OF_FILES.includes(ability))) return undefined;
+  // A power failure at a moment is confirmed by the node's death alone.
+  const isTornCrash = abilities.includes('power') && abilities.includes('crash-point');
+  if (!isTornCrash && !abilities.some((ability) => OF_FILES.includes(ability))) return undefined;
   for (const node of nodes) if ((await deployment.hasFiles?.(node)) !== false) return undefined;
   return {
     why: `the data directory of ${formatList(nodes)} has no file, so the fault met none; keep the data in \`data\``,

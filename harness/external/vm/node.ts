@@ -10,7 +10,7 @@ import { SDK_OUTPUT } from '../assertions/file.ts';
 import type { OutputLog } from '../output-log.ts';
 import { HOLD_MS } from '../power.ts';
 import { GuestDisk } from './disk.ts';
-import { EPOLL, SIGNALS, packInts } from './guest/linux.ts';
+import { EPOLL, NO_HANG, SIGNALS, packInts } from './guest/linux.ts';
 import type { NodePlace } from './inspect/scripts.ts';
 import { NodeMoments } from './moments/moments.ts';
 import type { HeldSync } from './guest/syncs.ts';
@@ -21,7 +21,8 @@ import { NodeRoot, type RootPlan } from './root.ts';
 const POLL_MS = 1;
 /** A process dies or freezes when it leaves the kernel, which takes a moment. */
 const SETTLE_MS = 10_000;
-const NO_HANG = 1;
+/** A sync that the host has released needs at most this long in the kernel. */
+const SYNC_MS = 5;
 
 /** What a node runs. An upgrade or a change of members replaces it. */
 export interface Installation extends Pick<RootPlan, 'image' | 'data'> {
@@ -77,7 +78,7 @@ export class GuestNode implements GroupMember {
   takeSync(sync: HeldSync): boolean {
     const path = this.#root.findInside(sync.path);
     if (path === undefined) return false;
-    const file = posix.relative(this.#installation.data, path);
+    const file = posix.relative(this.#installation.data, path) || '.';
     this.moments
       .sync(sync, file.startsWith('..') ? path : file)
       .catch((error: unknown) => this.#plan.log.fail(error));
@@ -101,7 +102,7 @@ export class GuestNode implements GroupMember {
     if (this.#life !== undefined)
       throw new HarnessError(`cannot restart ${id}: the node is ${this.state()}, and must be down`);
     const { command } = this.#installation;
-    const env = { HOME: this.#root.account.home, HOSTNAME: id, ...command.env, [SDK_OUTPUT]: SDK_FILE };
+    const env = { ...this.place.env, [SDK_OUTPUT]: SDK_FILE };
     log.started();
     this.moments.begin();
     const output = new ProgramOutput(guest, files, this.#root, log);
@@ -195,6 +196,8 @@ export class GuestNode implements GroupMember {
     }
     this.#freeze();
     return this.inTurn(async () => {
+      // While another thread waits in a sync, nothing shows when the node's last call has ended.
+      if (this.moments.rules.waitingSyncs > 0) await this.#plan.simulation.time.sleep(SYNC_MS);
       await this.#awaitFrozen(() => this.#life !== life);
       if (this.#life !== life) return;
       this.moments.end();

@@ -197,6 +197,36 @@ describe('a guest', () => {
       }
     });
 
+    it('should name a file by the new name of its directory, and the data directory by a dot', async () => {
+      await start();
+      const roll = () => ask('/roll').then(() => ask('/uid'));
+      assert.equal(await ambush({ on: ['unsynced'], torn: true }, roll), undefined);
+      assert.equal(await ambush({ on: ['disk'] }, () => ask('/sync')), 'synced .');
+    });
+
+    it('should end a trap with the life of the node, and count a failed sync only once it has failed', async () => {
+      await start();
+      const { fileCalls } = cluster;
+      await fileCalls.intercept('n1', { effect: 'trap', call: 'sync', nth: 1, except: [] });
+      await cluster.enter(() => cluster.kill('n1').then(() => cluster.restart('n1')));
+      assert.equal(await ask('/sync'), 0);
+      const failing = await fileCalls.intercept('n1', { effect: 'fail' });
+      const stuck = await fileCalls.intercept('n1', { effect: 'hold' });
+      await assert.rejects(ask('/sync'), /no answer within/);
+      assert.equal((await failing.met()).count, 0);
+      await stuck.end();
+      await ask('/uid');
+      assert.equal((await failing.met()).count, 1);
+    });
+
+    it('should not count a power failure at a moment while the node has no file', async () => {
+      await start();
+      const findMiss = () => cluster.enter(() => cluster.findMiss(['power', 'crash-point'], ['n1']));
+      assert.match((await findMiss()).why, /has no file/);
+      await ask('/write/key', '1');
+      assert.equal(await findMiss(), undefined);
+    });
+
     it('should kill it just after a datagram to a peer', async () => {
       await start('', ['n1', 'n2']);
       assert.equal(

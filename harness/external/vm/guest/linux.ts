@@ -28,6 +28,8 @@ export const OPEN = {
 };
 export const EPOLL = { in: 1, priority: 2, out: 4, error: 8, hangUp: 16, add: 1, remove: 2, change: 3 };
 export const SOCKET = { inet: 2, netlink: 16, stream: 1, datagram: 2, noSignal: 0x4000 };
+/** Lets `wait4` return at once. */
+export const NO_HANG = 1;
 
 /** A structure whose fields have 32 bits each. */
 export function packInts(...fields: number[]): Buffer {

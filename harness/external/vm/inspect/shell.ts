@@ -10,7 +10,7 @@ import { Bell, sleep } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { GuestFiles } from '../guest/files.ts';
 import type { Guest } from '../guest/guest.ts';
-import { EPOLL, OPEN, packInts } from '../guest/linux.ts';
+import { EPOLL, NO_HANG, OPEN, packInts } from '../guest/linux.ts';
 import type { GuestSyncs } from '../guest/syncs.ts';
 import { ATTRIBUTES } from '../process.ts';
 import { REQUESTS, SETUP, enterNode, locateResponse } from './scripts.ts';
@@ -25,7 +25,6 @@ const READ_WRITE = 2;
 const NOT_CONTROLLING = 0o400;
 /** In `struct pollfd` */
 const READY_EVENTS_OFFSET = 6;
-const NO_HANG = 1;
 const TERMINAL = { unlock: 0x4004_5431, setSize: 0x5414, path: '/dev/pts/0' };
 
 export interface ShellStreams {

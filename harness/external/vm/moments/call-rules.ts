@@ -55,18 +55,26 @@ export class CallRules {
     const { time, drawSyncMs } = this.#plan;
     this.waitingSyncs++;
     this.meetTraps('sync', file);
-    let error: number | undefined;
-    for (const { rule, ended, met } of this.#active) {
-      if (rule.effect === 'trap') continue;
-      Object.assign(met, { count: met.count + 1, file });
-      if (rule.effect === 'fail') error = ERRNO.EIO;
-      else if (rule.effect === 'delay') await time.doze(rule.delayMs, ended);
+    const count = ({ met }: ActiveRule): void => void Object.assign(met, { count: met.count + 1, file });
+    for (const active of this.#active) {
+      const { rule, ended } = active;
+      if (rule.effect === 'trap' || rule.effect === 'fail') continue;
+      count(active);
+      if (rule.effect === 'delay') await time.doze(rule.delayMs, ended);
       else await new Promise<void>((resolve) => whenAborted(ended, resolve));
     }
     const ms = drawSyncMs(file);
     if (ms > 0) await time.doze(ms);
     this.waitingSyncs--;
-    return sync.release(error) && error === undefined;
+    const failing = [...this.#active].filter(({ rule }) => rule.effect === 'fail');
+    const isReleased = sync.release(failing.length > 0 ? ERRNO.EIO : undefined);
+    if (isReleased) for (const active of failing) count(active);
+    return isReleased && failing.length === 0;
+  }
+
+  /** A trap is meant for one life of the node. In the next, it would block the fault that starts the node. */
+  endTraps(): void {
+    for (const active of this.#active) if (active.rule.effect === 'trap') this.#active.delete(active);
   }
 
   meetTraps(call: FileCall, file: string): void {

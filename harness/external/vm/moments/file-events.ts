@@ -42,9 +42,11 @@ export class FileEvents {
       for (let at = 0; at < events.length; at += events.readUInt32LE(at)) {
         const event = events.subarray(at);
         if (event.readInt32LE(EVENT.pid) === AGENT_PID) continue;
+        const has = (bits: number): boolean => (event.readUInt32LE(EVENT.mask) & bits) === bits;
+        // A directory keeps its handle under a new name.
+        if (has(VERBS.renamed | ON_DIRECTORIES)) this.#directories.clear();
         const file = this.#findFile(event);
-        for (const [verb, bit] of Object.entries(VERBS))
-          if ((event.readUInt32LE(EVENT.mask) & bit) !== 0) onEvent(verb as FileVerb, file);
+        for (const [verb, bit] of Object.entries(VERBS)) if (has(bit)) onEvent(verb as FileVerb, file);
       }
     });
   }

@@ -72,6 +72,7 @@ export class NodeMoments {
   begin(): void {
     this.isUp = false;
     this.#unsynced.clear();
+    this.rules.endTraps();
     this.#points.begin();
     this.#fileEvents.begin();
   }
@@ -127,7 +128,8 @@ export class NodeMoments {
   }
 
   #passMessage({ address, port, content }: SentMessage): void {
-    if (port === PING_PORT) return;
+    // For a paused node, the kernel only sends old messages again.
+    if (port === PING_PORT || this.#victim.isPaused()) return;
     if (address === GATEWAY) this.#points.pass('answer', 'sent a response');
     else this.#points.pass('send', `sent ${describeMessage(content)}`);
   }
