@@ -6,6 +6,7 @@ import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
+import { createGuestTurns } from '../explore/strategies/guest-turns.ts';
 import type { RoundSpace } from '../explore/strategies/plan-round.ts';
 import { createRounds } from '../explore/strategies/rounds.ts';
 import { type SearchSpace, type Strategy, listParts, mixStrategies } from '../explore/strategies/strategy.ts';
@@ -58,6 +59,7 @@ const DATA_LOSS = [
 function createStrategy(plan: Plan, space: SearchSpace): Strategy {
   const { kind, nodes, runtime } = plan;
   if (kind.name === 'application') return createApplicationTurns(space, nodes, runtime.simulates === true);
+  if (runtime.isOpaque) return createGuestTurns(createRoundSpace(plan, space));
   return runtime.simulates ? createSwarm(space, runtime.nodes) : createRounds(createRoundSpace(plan, space));
 }
 

@@ -21,6 +21,8 @@ export interface DrawnRun extends Pick<Scenario, 'faults' | 'timeLimitMs' | 'ste
   readonly clients: ClientWeights;
 }
 
+export type PlacedRun = DrawnRun & Pick<Scenario, 'seed' | 'workload' | 'nodes' | 'failFast'>;
+
 /** The random numbers for picking a scenario. They are independent of the numbers that the run itself uses. */
 export function createSearchRandom(seed: string): Random {
   return createRandom(seed).fork('explore');
@@ -28,7 +30,7 @@ export function createSearchRandom(seed: string): Random {
 
 export function buildScenario(
   space: SearchSpace,
-  { clients, settings, ...run }: DrawnRun & Pick<Scenario, 'seed' | 'workload' | 'nodes' | 'failFast'>,
+  { clients, settings, ...run }: PlacedRun,
   random: Random,
 ): Scenario {
   const scenario = {

@@ -55,7 +55,7 @@ export function createRounds(space: RoundSpace): Strategy {
   };
 }
 
-function drawStretches(
+export function drawStretches(
   space: RoundSpace,
   recipe: Recipe,
   nodes: readonly NodeId[],

@@ -1,8 +1,8 @@
 /**
  * The contract between the planning of a search (plan/search.ts) and its strategies. The *search space* is everything
  * that the user's options leave open. A *strategy* picks a scenario from that space for each seed, and a *scenario*
- * describes one run completely. The strategies are swarm.ts for the simulator, rounds.ts for real clusters, and
- * application-turns.ts for applications. `mixStrategies` combines several strategies into one.
+ * describes one run completely. The strategies are swarm.ts for the simulator, guest-turns.ts for guests, rounds.ts
+ * for real clusters, and application-turns.ts for applications. `mixStrategies` combines several strategies into one.
  *
  * The faults of a space are called `parts`, as in the parts of `--nemesis`. Each part is a fault type (`family`) with
  * the kinds of it that the search may use.

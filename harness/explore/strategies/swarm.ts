@@ -16,12 +16,12 @@ import { nodeNames } from '../../run/cluster-nodes.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { planFirstAttacks } from './attacks.ts';
-import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenario.ts';
+import { type DrawnRun, type PlacedRun, buildScenario, createSearchRandom } from './build-scenario.ts';
 import { drawFamilies, drawFocus, drawSchedule, drawSoloSchedule, isFocusSeed } from './draw-faults.ts';
 import { drawClusterSettings, drawGuestSettings, drawTcpSegments } from './draw-settings.ts';
 import { drawSimulatedSteps } from './draw-steps.ts';
 import { GUEST_WEIGHTS, type Theme } from './guest-weights.ts';
-import type { SearchSpace, Strategy } from './strategy.ts';
+import { type SearchSpace, type Strategy, pickPartnerIndex } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
 /** One run in this many attacks the leader, beginning with seed 1. A search needs one such run to pass. */
@@ -43,7 +43,7 @@ export function drawScenario(
   const nodes = options.fixedNodes ?? nodeNames(drawNodeCount(space.nodeCounts, random));
   const runNumber = countSeed(seed);
   const focus = drawFocus(space, runNumber, random);
-  const workload = focus?.workload ?? random.pick(space.workloads);
+  const workload = focus?.workload ?? drawWorkload(space, runNumber, random);
   const failovers = options.forcesFailovers ? drawFailoverRun(space, runNumber, nodes, random) : undefined;
   const run = {
     seed,
@@ -52,18 +52,25 @@ export function drawScenario(
     ...(failovers ?? drawScheduledRun(space, nodes, focus?.parts, random)),
   };
   if (!space.isExternal) return buildScenario(space, run, random);
-  const theme = findTheme(space, runNumber);
-  if (theme !== undefined) {
-    const clients = { ...run.clients, rate: GUEST_WEIGHTS.rate };
-    const settings = drawGuestSettings(space, theme, random);
-    return buildScenario(space, { ...run, settings, clients, failFast: true }, random);
-  }
+  if (space.isOpaque) return buildGuestScenario(space, run, random);
   const settings = { ...run.settings, ...drawTcpSegments(random, WEIGHTS.simulator.segments.serverChance) };
   return buildScenario(space, { ...run, settings, failFast: true }, random);
 }
 
-function findTheme({ isOpaque }: SearchSpace, seed: number): Theme | undefined {
-  return isOpaque === true ? GUEST_WEIGHTS.themes[seed % GUEST_WEIGHTS.themes.length] : undefined;
+export function buildGuestScenario(space: SearchSpace, run: PlacedRun, random: Random): Scenario {
+  const clients = { ...run.clients, rate: GUEST_WEIGHTS.rate };
+  const settings = drawGuestSettings(space, findTheme(countSeed(run.seed)), random);
+  return buildScenario(space, { ...run, settings, clients, failFast: true }, random);
+}
+
+const findTheme = (seed: number): Theme => GUEST_WEIGHTS.themes[seed % GUEST_WEIGHTS.themes.length];
+
+/** A guest has so few runs that chance could miss a workload. So the workloads take turns, and each meets each theme. */
+function drawWorkload({ workloads, isOpaque }: SearchSpace, seed: number, random: Random): string {
+  if (!isOpaque) return random.pick(workloads);
+  const { everyRuns } = WEIGHTS.faults.focus;
+  const withoutFocusRuns = seed - Math.floor(seed / everyRuns);
+  return workloads[pickPartnerIndex(withoutFocusRuns, everyRuns - 1, workloads.length)];
 }
 
 function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], random: Random): number {
@@ -89,7 +96,7 @@ function drawFailoverRun(
   }
   const wantsSteps = space.isExternal || random.chance(WEIGHTS.steps.programChance);
   if (!wantsSteps || isFocusSeed(seed) || nodes.length === 1) return undefined;
-  const steps = drawSimulatedSteps(space, nodes, random, findTheme(space, seed));
+  const steps = drawSimulatedSteps(space, nodes, random, space.isOpaque ? findTheme(seed) : undefined);
   return steps && { ...shared, ...steps, timeLimitMs };
 }
 
