@@ -120,7 +120,7 @@ export async function explore(project: Project, request: Request, runtime?: stri
     `--budget=${budgetMs}ms`,
     // Shrinking only follows the search, and would take as long again.
     '--no-shrink',
-    ...(runtime === undefined ? [] : [`--runtime=${runtime}`]),
+    `--runtime=${runtime ?? 'process'}`,
     ...(param === undefined ? [] : [`--param=${param}`]),
   ];
   // On real clusters, no reruns turn a failure into a finding.

@@ -40,6 +40,8 @@ export default defineTarget({
   name: 'mysql',
   system: service({
     command: 'sh',
+    // In a guest, the script needs its tools. Debian has no MySQL.
+    ...(server === 'mariadbd' && { image: { debian: ['mariadb-server-core'] } }),
     count: 1,
     ports: ['sql'],
     args: ({ data, listen }) => [
