@@ -1,4 +1,4 @@
-/** What `npm run tool -- real-search` searches: three servers with selectable bugs, and two stock targets. */
+/** What `npm run tool -- real-search` searches: four servers with selectable bugs, and two stock targets. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,11 +6,21 @@ import { UsageError, messageOf } from '../../../../../harness/base/errors.ts';
 import { ResultFile } from '../../../figures/result-file.ts';
 import { PROJECT } from '../../command.ts';
 
-const GO_SERVERS = ['hashicorp-raft', 'etcd-raft'];
-const GO_PACKAGES =
-  'golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev golang-etcd-server-dev';
-const CPP_SERVER = 'viewstamped';
-const CPP_BUILD = ['-std=c++20', '-O1', '-pthread', '-static', '-o', 'server', 'main.cpp'];
+const IN_GO = {
+  command: 'go build -o server .',
+  packages:
+    'golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev golang-etcd-server-dev',
+};
+/** How each folder beside this file is built, and the Debian packages for that. */
+const BUILDS: Readonly<Partial<Record<string, typeof IN_GO>>> = {
+  'hashicorp-raft': IN_GO,
+  'etcd-raft': IN_GO,
+  viewstamped: { command: 'g++ -std=c++20 -O1 -pthread -static -o server main.cpp', packages: 'g++' },
+  zab: {
+    command: 'rustc --edition 2021 -O -C target-feature=+crt-static -o server main.rs',
+    packages: 'rustc',
+  },
+};
 
 export interface Subject {
   /** A folder beside this file, or a file in targets/external. */
@@ -46,28 +56,20 @@ export function nameRow({ server, name }: Subject, column?: 'baseline' | 'vm'): 
   return `${column === undefined ? '' : `${column} `}${server}/${name}`;
 }
 
-function listCppSubjects(): Subject[] {
-  const server = CPP_SERVER;
-  const [, ...lines] = readFileSync(join(import.meta.dirname, server, 'bugs.tsv'), 'utf8')
-    .trim()
-    .split('\n');
-  return [
-    ...lines.map((line) => line.split('\t')).map(([name]) => ({ server, name, param: `bug=${name}` })),
-    { server, name: 'correct', param: 'bug=none', isCorrect: true },
-  ];
+/** Only the servers in Go have witnesses, which `bugs.json` lists. */
+function listBugs(server: string): Omit<Subject, 'server'>[] {
+  const read = (file: string): string => readFileSync(join(import.meta.dirname, server, file), 'utf8');
+  if (BUILDS[server] === IN_GO) return JSON.parse(read('bugs.json'));
+  const [, ...lines] = read('bugs.tsv').trim().split('\n');
+  return lines.map((line) => line.split('\t')).map(([name]) => ({ name, param: `bug=${name}` }));
 }
 
 export function listSubjects(): Subject[] {
-  const inGo = GO_SERVERS.flatMap((server): Subject[] => [
-    ...JSON.parse(readFileSync(join(import.meta.dirname, server, 'bugs.json'), 'utf8')).map((bug) => ({
-      ...bug,
-      server,
-    })),
-    { server, name: 'correct', param: 'bug=none', isCorrect: true },
-  ]);
   return [
-    ...inGo,
-    ...listCppSubjects(),
+    ...Object.keys(BUILDS).flatMap((server): Subject[] => [
+      ...listBugs(server).map((bug) => ({ ...bug, server })),
+      { server, name: 'correct', param: 'bug=none', isCorrect: true },
+    ]),
     { server: 'redis-cluster', name: 'with-leads', param: 'leads=yes' },
     { server: 'redis-cluster', name: 'without-leads', param: 'leads=no' },
     { server: 'patroni', name: 'async', param: 'mode=async' },
@@ -75,20 +77,19 @@ export function listSubjects(): Subject[] {
   ];
 }
 
-/** Returns the server's target. A server in Go or C++ is first built in a copy below `out`. */
+/** Returns the server's target. A server with a folder is first built in a copy below `out`. */
 export function prepareTarget(server: string, out: string): string {
-  const isGo = GO_SERVERS.includes(server);
-  if (!isGo && server !== CPP_SERVER) return join(PROJECT, 'targets/external', `${server}.ts`);
+  const build = BUILDS[server];
+  if (build === undefined) return join(PROJECT, 'targets/external', `${server}.ts`);
   const cwd = join(out, 'build', server);
   cpSync(join(import.meta.dirname, server), cwd, { recursive: true });
   writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }\n');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode', CGO_ENABLED: '0' };
   try {
-    if (isGo) execFileSync('go', ['build', '-o', 'server', '.'], { cwd, env, stdio: 'pipe' });
-    else execFileSync('g++', CPP_BUILD, { cwd, stdio: 'pipe' });
+    const [program, ...words] = build.command.split(' ');
+    execFileSync(program, words, { cwd, env, stdio: 'pipe' });
   } catch (error) {
-    const packages = isGo ? GO_PACKAGES : 'g++';
-    throw new UsageError(`${server} could not be built; install ${packages}: ${messageOf(error)}`, {
+    throw new UsageError(`${server} could not be built; install ${build.packages}: ${messageOf(error)}`, {
       cause: error,
     });
   }
