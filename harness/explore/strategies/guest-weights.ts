@@ -85,6 +85,8 @@ const MOMENTS: Theme = {
 export const GUEST_WEIGHTS = {
   /** The operations per second of all clients together, in the runs that do not go in steps. */
   rate: { low: 8, high: 30 },
+  /** A shorter run in steps is not worth the start of its nodes. */
+  stepShareMin: 0.2,
   /**
    * The run with the seed n has the theme at n modulo 4. One in four runs is a focus run, which has only its settings.
    */

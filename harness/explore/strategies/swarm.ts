@@ -65,6 +65,12 @@ export function buildGuestScenario(space: SearchSpace, run: PlacedRun, random: R
 
 const findTheme = (seed: number): Theme => GUEST_WEIGHTS.themes[seed % GUEST_WEIGHTS.themes.length];
 
+/** With several workloads, the runs are shorter, so that the search comes to each of them in time. */
+function findGuestSteps({ workloads }: SearchSpace, seed: number): Theme {
+  const theme = findTheme(seed);
+  return { ...theme, stepShare: Math.max(GUEST_WEIGHTS.stepShareMin, theme.stepShare / workloads.length) };
+}
+
 /** A guest has so few runs that chance could miss a workload. So the workloads take turns, and each meets each theme. */
 function drawWorkload({ workloads, isOpaque }: SearchSpace, seed: number, random: Random): string {
   if (!isOpaque) return random.pick(workloads);
@@ -96,7 +102,12 @@ function drawFailoverRun(
   }
   const wantsSteps = space.isExternal || random.chance(WEIGHTS.steps.programChance);
   if (!wantsSteps || isFocusSeed(seed) || nodes.length === 1) return undefined;
-  const steps = drawSimulatedSteps(space, nodes, random, space.isOpaque ? findTheme(seed) : undefined);
+  const steps = drawSimulatedSteps(
+    space,
+    nodes,
+    random,
+    space.isOpaque ? findGuestSteps(space, seed) : undefined,
+  );
   return steps && { ...shared, ...steps, timeLimitMs };
 }
 

@@ -17,6 +17,14 @@ describe('the runs of a search in a guest', () => {
     assert.equal(new Set(themed).size, 9);
   });
 
+  it('should share the steps among the workloads', async () => {
+    const measure = ({ faults }) => new Set(faults.map(({ start }) => start)).size;
+    assert.deepEqual(
+      [measure((await drawRuns())[1]), measure((await drawRuns({ workload: 'register' }))[1])],
+      [10, 30],
+    );
+  });
+
   it('should soon cut the power of the smallest cluster, unless the user has named the size', async () => {
     const { nodes, faults, rate } = (await drawRuns())[3];
     assert.deepEqual(nodes, ['n1']);
