@@ -22,7 +22,6 @@ import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
 import { guest } from './vm/guest.ts';
-import { guestShrinking } from './vm/shrinking.ts';
 
 const benchmarks = [
   files,
@@ -36,7 +35,6 @@ const benchmarks = [
   shrinking,
   ...steps,
   ...guest,
-  guestShrinking,
   ...races,
   racesInTests,
   faults,

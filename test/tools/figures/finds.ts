@@ -6,7 +6,7 @@ import { foundIn, readResults, runsOf } from '../mutants/results.ts';
 import { CORRECT } from '../mutants/row.ts';
 import { BUGS, type Bug, type Version } from '../track-record/bugs.ts';
 import { REPORTS } from '../track-record/reports.ts';
-import { BUG_RESULTS, type BugResult } from '../track-record/results.ts';
+import { BUG_RESULTS, type BugResult, nameResult } from '../track-record/results.ts';
 import { type Cell, type Tables, describeVersions, formatShare, formatTable } from './markdown.ts';
 
 const SERVERS = BUGS.filter(({ buggy, isExtra }) => buggy.program !== undefined && !isExtra);
@@ -24,16 +24,25 @@ function nameVersion({ program, packages = {}, param }: Version): string {
   return param === undefined ? number : `${number}, \`${param}\``;
 }
 
+function formatTimes({ seconds }: BugResult): string {
+  return seconds.map((one) => (one === null ? 'missed' : `${Math.round(one)} s`)).join(', ');
+}
+
+function tabulateInGuest(): string {
+  const rows = SERVERS.flatMap((bug) => {
+    const inGuest = BUG_RESULTS.read().find(({ name }) => name === nameResult(bug, { runtime: 'vm' }));
+    return inGuest === undefined ? [] : [[`\`${bug.name}\``, formatTimes(inGuest)]];
+  });
+  return formatTable(['name', 'found in a guest after'], rows);
+}
+
 function tabulateBugs(bugs: readonly Bug[]): string {
   const rows = bugs.map(({ name, buggy }) => {
     const [title, symptom, url] = REPORTS[name];
-    const times = BUG_RESULTS.find(name).seconds.map((one) =>
-      one === null ? 'missed' : `${Math.round(one)} s`,
-    );
     return [
       `${url ? `[${title}](${url})` : title}: ${symptom}`,
       nameVersion(buggy),
-      times.join(', '),
+      formatTimes(BUG_RESULTS.find(name)),
       `\`${name}\``,
     ];
   });
@@ -93,6 +102,7 @@ export const FIND_TABLES: Tables = {
     ),
   'bug-versions': () => describeVersions(readBugs(BUGS)),
   servers: () => tabulateBugs(SERVERS),
+  'servers-in-guest': tabulateInGuest,
   extras: () => tabulateBugs(BUGS.filter(({ isExtra }) => isExtra)),
   libraries: () => tabulateBugs(LIBRARIES),
   variants: tabulateVariants,

@@ -101,16 +101,6 @@ function tabulateContainers(): string {
       ]),
     );
   const correct = subjects.filter(({ isCorrect }) => isCorrect);
-  const shrunkRows = subjects.flatMap(({ label, columns: [searches] }) =>
-    searches
-      .flatMap(({ shrunk }) => shrunk ?? [])
-      .map(({ faultsBefore, faults, fails }) => [
-        label,
-        faultsBefore,
-        faults,
-        fails ? `${fails.times} of ${fails.of}` : 'not measured',
-      ]),
-  );
   return [
     tabulate('server and bug', subjects, (searches) => searches.map(describeRealSearch).join(', ')),
     tabulate('changes of leader in a minute', correct, (searches) =>
@@ -121,13 +111,27 @@ function tabulateContainers(): string {
         ? 'not measured'
         : `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
     ),
-    ...(shrunkRows.length === 0
-      ? []
-      : [formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows)]),
   ].join('\n\n');
 }
 
+function tabulateShrinking(): string {
+  const rows = listSubjects().flatMap((subject) => {
+    const { searches = [] } = REAL_RESULTS.read().find(({ name }) => name === nameRow(subject, 'vm')) ?? {};
+    return searches
+      .flatMap(({ shrunk }) => shrunk ?? [])
+      .map(({ faultsBefore, faults, seconds, fails }) => [
+        `\`${nameRow(subject)}\``,
+        faultsBefore,
+        faults,
+        `${seconds} s`,
+        `${fails?.times} of ${fails?.of}`,
+      ]);
+  });
+  return formatTable(['failure in a guest', 'faults before', 'faults after', 'time', 'exact replays'], rows);
+}
+
 export const YARDSTICK_TABLES: Tables = {
+  'guest-shrinking': tabulateShrinking,
   containers: tabulateContainers,
   yardstick: tabulateYardstick,
   unseen: tabulateUnseen,

@@ -33,12 +33,12 @@ const listServers = () =>
   );
 const createScratch = () => mkdtempDisposableSync(join(tmpdir(), 'bench-vm-'));
 
-export async function run(...args: string[]) {
+async function run(...args: string[]) {
   const { stdout, tookMs } = await splitbrain([...args, '--json'], never);
   return { ...JSON.parse(stdout), tookMs };
 }
 
-export async function prepare(target: string) {
+async function prepare(target: string) {
   const { runtime } = await loadSubject(target, { runtime: 'vm' });
   await runtime.identify();
   return runtime;

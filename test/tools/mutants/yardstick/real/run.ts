@@ -5,9 +5,11 @@ import { Command } from 'commander';
 import { EXIT, HarnessError, UsageError } from '../../../../../harness/base/errors.ts';
 import { NANOS_PER_SECOND } from '../../../../../harness/base/time.ts';
 import { wholeNumber } from '../../../../../harness/plan/values.ts';
+import { PROGRESS } from '../../../../../harness/history/progress.ts';
 import { loadRun } from '../../../../../harness/store/load.ts';
 import { readResults } from '../../../../../harness/store/shapes.ts';
 import { interruptibly } from '../../../../../harness/tasks/common/cluster-steps.ts';
+import { readRecording } from '../../../../support/vm.ts';
 import { splitbrain } from '../../command.ts';
 import { REAL_RESULTS, type Search, type Subject, listSubjects, nameRow, prepareTarget } from './subjects.ts';
 
@@ -21,6 +23,10 @@ interface Options {
   readonly add?: boolean;
   readonly out: string;
 }
+
+type Run = (...args: string[]) => ReturnType<typeof JSON.parse>;
+
+const REPLAYS = 5;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -38,10 +44,20 @@ async function measureFaultSeconds(store: string): Promise<number> {
   return Math.round(totalNs / NANOS_PER_SECOND);
 }
 
+/** The number of replays that have failed with the same history and logs as the first. */
+async function countExactReplays(directory: string, store: string, run: Run): Promise<number> {
+  const replay = () =>
+    run('replay', join(directory, 'repro.json'), '--out', mkdtempSync(join(store, 'replay-')));
+  const recordings = (await Promise.all(Array.from({ length: REPLAYS }, replay)))
+    .filter(({ results }) => results.valid === false)
+    .map((one) => JSON.stringify(readRecording(one.directory)));
+  return recordings.filter((recording) => recording === recordings[0]).length;
+}
+
 async function search(subject: Subject, options: Options, signal: AbortSignal): Promise<Search> {
   const out = resolve(options.out);
   mkdirSync(out, { recursive: true });
-  const run = async (...args: string[]) => {
+  const run: Run = async (...args) => {
     const { stdout, tookMs } = await splitbrain([...args, '--json'], signal, [], options.checkout);
     return { ...JSON.parse(stdout), seconds: Math.round(tookMs / 1000) };
   };
@@ -74,8 +90,12 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
   const faultSeconds = subject.isCorrect && !options.vm ? await measureFaultSeconds(store) : undefined;
   const result = { valid, seconds, leaderChanges, faultSeconds, failure: sentence ?? summary };
   if (!options.shrink || directory === undefined) return result;
-  const { faults, fails } = await run('shrink', directory);
-  return { ...result, shrunk: { faultsBefore: readResults(directory).faults.length, faults, fails } };
+  const faultsBefore = readResults(directory).faults.filter(({ family }) => family !== PROGRESS).length;
+  const { faults, fails, seconds: shrinkSeconds } = await run('shrink', directory);
+  const inGuest = options.vm && {
+    fails: { times: await countExactReplays(directory, store, run), of: REPLAYS },
+  };
+  return { ...result, shrunk: { faultsBefore, faults, fails, seconds: shrinkSeconds, ...inGuest } };
 }
 
 function selectSubjects(names: readonly string[]): Subject[] {

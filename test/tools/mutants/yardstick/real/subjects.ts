@@ -43,6 +43,8 @@ export interface Search {
   readonly shrunk?: {
     readonly faultsBefore: number;
     readonly faults: number;
+    readonly seconds: number;
+    /** In a guest, a replay counts only if it is exact. */
     readonly fails?: { times: number; of: number };
   };
 }
