@@ -71,7 +71,7 @@ function findGuestSteps({ workloads }: SearchSpace, seed: number): Theme {
   return { ...theme, stepShare: Math.max(GUEST_WEIGHTS.stepShareMin, theme.stepShare / workloads.length) };
 }
 
-/** A guest has so few runs that chance could miss a workload. So the workloads take turns, and each meets each theme. */
+/** In the few runs of a guest, chance could miss a workload. So they take turns, and each meets each theme. */
 function drawWorkload({ workloads, isOpaque }: SearchSpace, seed: number, random: Random): string {
   if (!isOpaque) return random.pick(workloads);
   const { everyRuns } = WEIGHTS.faults.focus;
