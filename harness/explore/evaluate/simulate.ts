@@ -128,13 +128,9 @@ export async function simulate(
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
-    const start = {
-      runtime,
-      plan: clusterPlan,
-      recorder,
-      takeDown,
-      ...defined({ signal: timeUp ?? options.signal }),
-    };
+    // An interrupted run must still have a result, except for a debugger, whose user should not wait for a slow start.
+    const signal = onlooker === undefined ? timeUp : options.signal;
+    const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal }) };
     const cutStart = await startCluster(cluster, start).catch((error: unknown) => {
       const ranOutOfTime = timeUp?.aborted === true && error instanceof HarnessError;
       if (!ranOutOfTime) throw error;
