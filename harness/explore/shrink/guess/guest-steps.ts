@@ -52,7 +52,7 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
   const countOperations = createOperationCounter(clues, steps);
   const build = createBuilder(clues, steps);
 
-  const smaller = listSelections(steps, evidenceIndex, countOperations)
+  const smaller = listSelections(steps, evidenceIndex, findEarlierDamage(clues, steps, countOperations))
     // The proof tries the run without any fault.
     .filter(({ length }) => length > 0 && length < faults.length)
     .map((kept): Guess => {
@@ -77,15 +77,31 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
   ];
 }
 
+/**
+ * The indexes of the steps that may have done damage long before the evidence begins. A series of writes may have led
+ * to a bad snapshot. And an update without a result may have stayed in one node's log, so that two reads disagree once
+ * that node leads. The checker then cites only the reads.
+ */
+function findEarlierDamage(
+  clues: Clues,
+  steps: readonly Faults[],
+  countOperations: OperationCounter,
+): number[] {
+  const seriesIndex = steps.findLastIndex((step) => countOperations(step) >= SERIES_OPERATIONS_MIN);
+  const stranded = clues.sameKeyCalls.find(
+    ({ at, completion }) => at < clues.fromMs && completion?.type === 'info',
+  );
+  const strandedIndex = stranded ? readSteps({ ...clues, fromMs: stranded.at }, Infinity).evidenceIndex : -1;
+  return [strandedIndex, seriesIndex].filter((index) => index >= 0);
+}
+
 /** The lists of faults that may be enough for the failure. */
 function listSelections(
   steps: readonly Faults[],
   evidenceIndex: number,
-  countOperations: OperationCounter,
+  damageIndexes: readonly number[],
 ): Faults[] {
-  // The damage may show much later, as when a node leads long after it has installed a bad snapshot.
-  const seriesIndex = steps.findLastIndex((step) => countOperations(step) >= SERIES_OPERATIONS_MIN);
-  const joined = [evidenceIndex, ...(seriesIndex < 0 ? [] : [seriesIndex])].flatMap((start) =>
+  const joined = [evidenceIndex, ...damageIndexes].flatMap((start) =>
     JOINED_SIZES.map((size) => [...steps.slice(0, -size).slice(start, start + size), ...steps.slice(-size)]),
   );
   return [

@@ -16,6 +16,8 @@ const STEP_MS = 400;
 const STEP_NS = 1e9;
 /** The step with these random choices has a series of writes. */
 const SERIES_CHOICES = 12 * STEP_MS;
+/** The step with these random choices has a write whose result is unknown. */
+const STRANDED_CHOICES = 20 * STEP_MS;
 const SEEDS = ['1', '2', '3', '4', '5', '6', '7', '8'];
 
 /** Forty steps, each with a partition or a pause, and half of them with a delay. `special` adds faults by step. */
@@ -68,7 +70,13 @@ function runSteps(scenario, bug) {
     .flatMap((step, at) => {
       const time = at * STEP_NS;
       const writes = Array.from({ length: findChoices(step) === SERIES_CHOICES ? 150 : 5 }, (_, value) =>
-        ['invoke', 'ok'].map((type) => ({ process: 0, type, f: 'write', value, time: time + 1 })),
+        ['invoke', findChoices(step) === STRANDED_CHOICES && value === 0 ? 'info' : 'ok'].map((type) => ({
+          process: value,
+          type,
+          f: 'write',
+          value,
+          time: time + 1,
+        })),
       );
       const starts = step.map(({ id }) => ({ process: 'nemesis', f: 'start-fault', time, value: { id } }));
       return [...starts, ...writes.flat()];
@@ -165,13 +173,17 @@ describe('shrinking in a guest', () => {
         assert.ok(unchanged || runSteps(scenario, bug).valid === false, 'the result fails as it is');
     });
 
-  it('should soon try an earlier series of writes together with the step that showed the damage', async () => {
-    const afterSeries = (steps, random, choices) =>
-      choices.includes(SERIES_CHOICES) ? atPowerLoss(1)(steps, random) : undefined;
-    const { runs, families } = await shrinkSteps(afterSeries, { 30: 'power' });
-    assert.equal(families.length, 2);
-    assert.ok(runs.every(({ faults }) => groupSteps(faults).length <= 6));
-  });
+  for (const [damage, damageChoices] of [
+    ['series of writes', SERIES_CHOICES],
+    ['write without a result', STRANDED_CHOICES],
+  ])
+    it(`should soon try an earlier ${damage} together with the step that showed the damage`, async () => {
+      const afterDamage = (steps, random, choices) =>
+        choices.includes(damageChoices) ? atPowerLoss(1)(steps, random) : undefined;
+      const { runs, families } = await shrinkSteps(afterDamage, { 30: 'power' });
+      assert.equal(families.length, 2);
+      assert.ok(runs.every(({ faults }) => groupSteps(faults).length <= 6));
+    });
 
   it('should make no run twice, and not repeat the original run', async () => {
     const { runs, original } = await shrinkSteps(atPowerLoss(0.3), { 30: 'power' });
