@@ -90,14 +90,6 @@ export const SPEED_TABLES: Tables = {
       new RegExp(`^${name}$`),
     ]),
   ),
-  'vm-leaders': defineTable(
-    'search',
-    { 'changes of leader in a minute': ({ ms, operations }) => round((operations * 60_000) / ms) },
-    ...VM_SERVERS.slice(0, 2).flatMap(([label, name]): Row[] => [
-      [`${label}, in containers`, 'vm-leaders', new RegExp(`^${name}: docker`)],
-      [`${label}, in a guest`, 'vm-leaders', new RegExp(`^${name}: vm`)],
-    ]),
-  ),
   faults: defineTable(
     'fault',
     { '90th percentile': time },
