@@ -37,6 +37,10 @@ describe('shrinking with --runtime vm', () => {
     assert.ok(shrunk.operations <= 10, `${shrunk.operations} operations`);
     assert.equal(shrunk.diagnosis.needs.length, 1);
 
+    // A second shrinking has no time to find anything, and must not lose the cause.
+    await fail('shrink', run, '--budget', '1ms');
+    assert.equal(JSON.parse(readFileSync(join(run, 'results.json'), 'utf8')).diagnosis.needs.length, 1);
+
     await fail('replay', join(run, 'repro.json'));
     assert.notEqual(latest(), run);
     assert.deepEqual(readRecording(latest()), readRecording(join(run, 'shrunk')));

@@ -31,7 +31,7 @@ const GAIN_EXPONENT = 0.25;
 /** A guess repeats its steps within these limits. More would make a late failure too large, and a try too slow. */
 const PER_TRY_MAX = { steps: 6, operations: 600 };
 /** A repro with this many faults is easy to read, so its guesses get fewer tries, and shrinking ends early. */
-const FEW_FAULTS_MAX = 6;
+export const FEW_FAULTS_MAX = 6;
 const TRIES = { usual: 12, withFewFaults: 4 };
 /** How many steps a guess keeps where the damage may have been done, and as many where it has shown. */
 const JOINED_SIZES = [2, 3];

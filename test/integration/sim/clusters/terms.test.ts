@@ -29,6 +29,12 @@ describe("the terms of a server's leaders", () => {
     assert.match(await command(['check', join(store.path, 'latest')], 1), TWO_LEADERS);
   });
 
+  it('should not count a write for a node if its client has also asked other nodes', async () => {
+    const output = await test('--schedule restart.json --param claimed=true,reroutes=true', 0);
+    // The client asks n1 first, so the one term that another node leads has no write.
+    assert.match(output, /2 terms with a write/);
+  });
+
   it('should pass the correct server, with the claim', async () => {
     assert.match(await test('--schedule restart.json --param claimed=true', 0), /3 terms with a write/);
   });

@@ -39,6 +39,18 @@ describe('the steps', () => {
     assert.equal(listRequests(history).join(', '), 'start 0, stop 0, start 1, stop 1, start 2, stop 2');
   });
 
+  it('should not take a node for one that catches up while a newer fault still holds it', async () => {
+    // The first fault lasts for two steps, so it heals while the second is in force.
+    const schedule = [2, 3, 3].map((end, id) => toyFault(id, id, end, { parameters: { nodes: ['n1'] } }));
+    const lastVictims = new Set();
+    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
+      const plan = { steps: { ...STEPS, seed, rejoinShare: 1 }, timeLimitMs: 20_000 };
+      const { faults } = await driveSteps(new FakeCluster(NODES), { failsOver: true, schedule, plan });
+      lastVictims.add(faults[2].nodes[0]);
+    }
+    assert.deepEqual(lastVictims, new Set(['n1', 'n3']));
+  });
+
   it('should keep a node away while later steps restart others, and then aim at it as the second node', async () => {
     const at = (node) => ({ parameters: { nodes: [node] } });
     const schedule = [
