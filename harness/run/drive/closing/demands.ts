@@ -56,6 +56,8 @@ export interface Demand {
    * An invocation that has succeeded. The audit alternates it with `invoke`, which may fail only because of its value.
    */
   readonly successfulInvoke?: Operation | undefined;
+  /** The reads that the same client sends first. A client may refuse to update a key whose version it has not seen. */
+  readonly firstReads?: readonly Operation[];
 }
 
 /** One kind of operation, narrowed to one key, to one node, or to one key at one node. */
@@ -165,11 +167,23 @@ export class Demands {
     if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
     if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
       const { invoke, completion } = failing.latest;
-      return { ...scope, invoke, symptom: describeErrorKind(completion), successfulInvoke: served };
+      const firstReads = isRefused(completion) && !activity.isRead ? this.#listFinalReadsOf(invoke) : [];
+      return {
+        ...scope,
+        invoke,
+        symptom: describeErrorKind(completion),
+        successfulInvoke: served,
+        firstReads,
+      };
     }
     const isTentative =
       served !== undefined && this.#run.request.workload.repeatable?.includes(activity.f) === true;
     return isTentative ? { ...scope, invoke: served, isTentative } : undefined;
+  }
+
+  #listFinalReadsOf({ key }: Operation): Operation[] {
+    const reads = this.#final.served.activities.filter(({ isRead }) => isRead);
+    return reads.flatMap(({ keys }) => keys.get(toKeyId(key))?.served ?? []);
   }
 
   /** Whether these failures of the clients' own attempts look like lasting damage. */

@@ -117,6 +117,8 @@ export class Retries {
         const invoke = (this.#rounds % 2 === 0 ? demand.successfulInvoke : undefined) ?? demand.invoke;
         // A final read gets a longer timeout, because it may return everything that the test has written.
         const timeoutMs = demand.isFinalRead ? findFinalTimeoutMs(run) : undefined;
+        for (const read of demand.firstReads ?? [])
+          await run.threads.perform(thread, read, { node, isRecorded });
         const sentNs = run.time.now();
         this.attempts++;
         const completion = await run.threads.perform(thread, invoke, { node, timeoutMs, isRecorded });

@@ -1,8 +1,16 @@
 import assert from 'node:assert/strict';
-import { onKey, op, sequence } from '../../../../../../harness/generator/index.ts';
+import { onKey, onThreads, op, sequence } from '../../../../../../harness/generator/index.ts';
+import { findAudit } from '../../../../../../harness/history/recovery.ts';
 import { close } from '../../../../../../harness/run/drive/closing/close.ts';
 import { FakeCluster } from '../../../../../support/fake-cluster.ts';
-import { OK, TIMED_OUT, createToyRun } from '../../../../../support/toy-run.ts';
+import {
+  OK,
+  TIMED_OUT,
+  createToyRun,
+  injectFault,
+  recordCalls,
+  toyFault,
+} from '../../../../../support/toy-run.ts';
 
 /** n1 serves 30 final reads. Returns how many of them n2 is asked for, if every `nth` fails after `failureMs`. */
 async function countReads({ isSimulated = false, failureMs = 5, nth = 3 }) {
@@ -30,5 +38,41 @@ describe('the final reads at each replica', () => {
   it('should ask for all keys if failures are quick, or if the node is simulated', async () => {
     assert.equal(await countReads({}), 30);
     assert.equal(await countReads({ isSimulated: true, failureMs: 10_000 }), 30);
+  });
+});
+
+describe('the retries of an update that has kept being refused', () => {
+  const NOT_READ = { type: 'fail', error: { code: 'the key was not read' } };
+
+  /** The client deletes only a key that it has read. Returns the audit's outages. */
+  async function audit({ isStuck }) {
+    const client = ({ node, sleep }) => {
+      const seen = new Set();
+      return {
+        async invoke({ f, key }) {
+          await sleep(1);
+          if (f === 'read') seen.add(key);
+          return { node, ...(f === 'read' || (seen.has(key) && !isStuck) ? OK : NOT_READ) };
+        },
+      };
+    };
+    // The client that retries is not the one that makes the final read.
+    const workload = { finalGenerator: () => onThreads((thread) => thread === 2, onKey('x', op('read'))) };
+    const plan = { recoveryLimitMs: 1000, audit: { limitMs: 1000, sample: 0, removalShare: 0 } };
+    const run = createToyRun({ target: { client }, workload, plan });
+    recordCalls(run, { f: 'delete', key: 'y', node: 'n1' });
+    await injectFault(run, toyFault(0, 0, 1));
+    await run.faults.healAll();
+    recordCalls(run, { f: 'delete', key: 'x', node: 'n1', times: 10, ...NOT_READ });
+    await close(run, {});
+    return findAudit(run.recorder.operations).value.outages.map(({ f }) => f);
+  }
+
+  it('should read the key first, because the client may need its version', async () => {
+    assert.deepEqual(await audit({ isStuck: false }), []);
+  });
+
+  it('should report the update if it is refused even then', async () => {
+    assert.deepEqual(await audit({ isStuck: true }), ['delete']);
   });
 });
