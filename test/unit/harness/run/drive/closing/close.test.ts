@@ -46,13 +46,13 @@ describe('the retries of an update that has kept being refused', () => {
 
   /** The client deletes only a key that it has read. Returns the audit's outages. */
   async function audit({ isStuck }) {
-    const client = ({ node, sleep }) => {
+    const client = ({ node }) => {
       const seen = new Set();
       return {
-        async invoke({ f, key }) {
-          await sleep(1);
+        invoke({ f, key }) {
           if (f === 'read') seen.add(key);
-          return { node, ...(f === 'read' || (seen.has(key) && !isStuck) ? OK : NOT_READ) };
+          const isServed = f === 'read' || (seen.has(key) && !isStuck);
+          return Promise.resolve({ node, ...(isServed ? OK : NOT_READ) });
         },
       };
     };
