@@ -3,6 +3,7 @@
  * runs as a search on real clusters, and would seldom come to a crash of the smallest cluster or to a long fault by
  * chance. So these runs of the round (plan-round.ts) take the places of the first focus runs.
  */
+import { interleave } from '../../base/collections.ts';
 import { countSeed } from '../../base/seeds.ts';
 import { createSearchRandom } from './build-scenario.ts';
 import { isFocusSeed } from './draw-faults.ts';
@@ -14,9 +15,13 @@ import { WEIGHTS } from './weights.ts';
 
 export function createGuestTurns(space: RoundSpace): Strategy {
   const swarm = createSwarm(space);
-  const recipes = planRound(space).filter(
-    ({ fewerNodes, stretches }) => fewerNodes !== undefined || stretches.some(({ isLong }) => isLong),
+  const round = planRound(space);
+  const smallCrashes = round.filter(({ fewerNodes }) => fewerNodes !== undefined);
+  const longFaults = round.filter(
+    ({ fewerNodes, stretches }) => fewerNodes === undefined && stretches.some(({ isLong }) => isLong),
   );
+  // Each workload has both kinds of run. The kinds alternate, because a search may have only two focus runs.
+  const recipes = interleave([smallCrashes, longFaults]);
   const focusTurns = Array.from({ length: swarm.cycleLength }, (_, turn) => turn).filter(isFocusSeed);
   // The seeds of a search begin at turn 1, so turn 0 is the last.
   const recipesByTurn = new Map(focusTurns.slice(1).map((turn, index) => [turn, recipes.at(index)]));

@@ -32,10 +32,10 @@ describe('the runs of a search in a guest', () => {
     assert.ok((await drawRuns({ nodes: '3' })).every((run) => run.nodes.length === 3));
   });
 
-  it("should hold the leader's syncs for seconds, if the search may do that", async () => {
+  it("should hold the leader's syncs for seconds within eight runs, if the search may do that", async () => {
     const isStuck = ({ faults }) =>
       faults.some(({ plan, start, end }) => plan.kind === 'stuck-sync' && end - start > 5000);
-    assert.ok((await drawRuns()).some(isStuck));
+    assert.ok((await drawRuns()).slice(0, 8).some(isStuck));
     assert.ok(!(await drawRuns({ nemesis: 'kill,partition' })).some(isStuck));
   });
 });
