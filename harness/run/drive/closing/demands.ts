@@ -11,7 +11,7 @@
  * `repeatable` operations are *tentative*: any response meets them, unless it says that the system is unavailable.
  */
 import type { Random } from '../../../base/random.ts';
-import { describeErrorKind, isRefused } from '../../../history/errors.ts';
+import { describeErrorKind, isRefused, isUnavailable } from '../../../history/errors.ts';
 import type { Operation } from '../../../history/operation.ts';
 import {
   type Activity,
@@ -167,7 +167,7 @@ export class Demands {
     if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
     if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
       const { invoke, completion } = failing.latest;
-      const firstReads = isRefused(completion) && !activity.isRead ? this.#listFinalReadsOf(invoke) : [];
+      const firstReads = activity.isRead || isUnavailable(completion) ? [] : this.#listFinalReadsOf(invoke);
       return {
         ...scope,
         invoke,

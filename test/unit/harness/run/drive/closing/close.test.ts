@@ -41,18 +41,21 @@ describe('the final reads at each replica', () => {
   });
 });
 
-describe('the retries of an update that has kept being refused', () => {
-  const NOT_READ = { type: 'fail', error: { code: 'the key was not read' } };
+describe('the retries of an update that has kept failing', () => {
+  const FAILURES = {
+    refusal: { type: 'fail', error: { code: 'the key was not read' } },
+    error: { type: 'info', error: 'the key was not read' },
+  };
 
   /** The client deletes only a key that it has read. Returns the audit's outages. */
-  async function audit({ isStuck }) {
+  async function audit({ isStuck, failure }) {
     const client = ({ node }) => {
       const seen = new Set();
       return {
         invoke({ f, key }) {
           if (f === 'read') seen.add(key);
           const isServed = f === 'read' || (seen.has(key) && !isStuck);
-          return Promise.resolve({ node, ...(isServed ? OK : NOT_READ) });
+          return Promise.resolve({ node, ...(isServed ? OK : failure) });
         },
       };
     };
@@ -63,16 +66,18 @@ describe('the retries of an update that has kept being refused', () => {
     recordCalls(run, { f: 'delete', key: 'y', node: 'n1' });
     await injectFault(run, toyFault(0, 0, 1));
     await run.faults.healAll();
-    recordCalls(run, { f: 'delete', key: 'x', node: 'n1', times: 10, ...NOT_READ });
+    recordCalls(run, { f: 'delete', key: 'x', node: 'n1', times: 10, ...failure });
     await close(run, {});
     return findAudit(run.recorder.operations).value.outages.map(({ f }) => f);
   }
 
-  it('should read the key first, because the client may need its version', async () => {
-    assert.deepEqual(await audit({ isStuck: false }), []);
-  });
+  for (const [name, failure] of Object.entries(FAILURES)) {
+    it(`should read the key first after each ${name}, because the client may need its version`, async () => {
+      assert.deepEqual(await audit({ isStuck: false, failure }), []);
+    });
 
-  it('should report the update if it is refused even then', async () => {
-    assert.deepEqual(await audit({ isStuck: true }), ['delete']);
-  });
+    it(`should report the update if the ${name} comes even then`, async () => {
+      assert.deepEqual(await audit({ isStuck: true, failure }), ['delete']);
+    });
+  }
 });
