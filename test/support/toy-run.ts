@@ -27,7 +27,7 @@ const PLAN = {
   operationTimeoutMs: 1000,
 };
 
-/** A fault of a schedule. Its `parameters` may give `nodes`, and how long it takes: `injectMs` and `probeMs`. */
+/** A fault of a schedule. Its `parameters` may give `nodes`, its `effect`, and the times `injectMs` and `probeMs`. */
 export function toyFault(id: number, start: number, end: number, fields = {}) {
   const { family = 'kill', kind = 'one', parameters = {}, ...more } = fields;
   return { id, start, end, plan: { family, kind, parameters }, ...more };
@@ -35,10 +35,11 @@ export function toyFault(id: number, start: number, end: number, fields = {}) {
 
 function createFamily(name: string, { time }: FakeCluster, inForce: Set<object>) {
   const aim = async ({ parameters }) => {
-    const { nodes = ['n1'], injectMs, probeMs } = parameters;
+    const { nodes = ['n1'], effect, injectMs, probeMs } = parameters;
     const fault = {
       description: `${name} of ${nodes.join(' ')}`,
       nodes,
+      effect,
       ...(name === 'kill' && { effect: { by: 'kill', stops: true } }),
       async inject() {
         if (injectMs) await time.sleep(injectMs);
@@ -72,7 +73,7 @@ function prepare({
   const client = ({ node, sleep, now }) => ({
     async invoke(invocation) {
       await sleep(1);
-      const hit = [...inForce].flatMap(({ nodes }) => nodes);
+      const hit = [...inForce].flatMap(({ nodes, effect }) => (effect?.links ? [] : nodes));
       return { node, ...(await serve({ ...invocation, node, ms: now(), hit })) };
     },
   });

@@ -33,6 +33,19 @@ describe('the steps', () => {
     assert.equal(unhealed, 0);
   });
 
+  it('should let a node take over although one of its links is cut', async () => {
+    const cut = { family: 'partition', parameters: { nodes: NODES, effect: { links: ['n2↛n3'] } } };
+    const schedule = [0, 1, 2].flatMap((step) => [
+      toyFault(2 * step, step, step + 1, { parameters: { nodes: ['n1'] } }),
+      toyFault(2 * step + 1, step, step + 1, cut),
+    ]);
+    const { faults } = await driveSteps(new FakeCluster(NODES), { failsOver: true, schedule });
+    assert.deepEqual(
+      faults.flatMap(({ family, nodes }) => (family === 'kill' ? nodes : [])),
+      NODES,
+    );
+  });
+
   it('should heal the predecessor first, if the steps are to meet a node that catches up', async () => {
     const plan = { steps: { ...STEPS, rejoinShare: 1 }, timeLimitMs: 20_000 };
     const { history } = await driveSteps(new FakeCluster(NODES), { failsOver: true, plan });
