@@ -11,9 +11,12 @@ import { type Json, type JsonObject, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
+import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 
+/** A repro with this many faults is easy to read. In a guest, where tries are slow, shrinking then ends early. */
+export const GUEST_FEW_FAULTS_MAX = 6;
 /** A candidate that keeps more than this share of the operations, and of the time, has gained little. */
 const SMALL_GAIN_KEPT_SHARE = 0.9;
 /** A scenario that lists at most this many operations and faults is short. */
@@ -106,6 +109,19 @@ export function countListed({ operations = [], faults }: Scenario): number {
 
 export function isLong(scenario: Scenario): boolean {
   return scenario.operations === undefined || countListed(scenario) > SHORT_LISTED_MAX;
+}
+
+/**
+ * Whether a repro should be shrunk further. The few seconds that `test` takes for shrinking are often too few to
+ * finish. A guest needs minutes for more tries, so it gets them only if many faults are left, or with a given budget.
+ */
+export function needsMoreShrinking(
+  { shrunk, setup }: Pick<Repro, 'shrunk' | 'setup'>,
+  hasBudget: boolean,
+): boolean {
+  if (shrunk === undefined) return true;
+  const isInGuest = setup !== undefined;
+  return !shrunk.finished && (!isInGuest || hasBudget || shrunk.faults.length > GUEST_FEW_FAULTS_MAX);
 }
 
 /**

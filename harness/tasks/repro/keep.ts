@@ -20,7 +20,7 @@ import {
   prepareRepro,
   writeReproAs,
 } from '../../run/repro/repro.ts';
-import { FEW_FAULTS_MAX } from '../../explore/shrink/guess/guest-steps.ts';
+import { needsMoreShrinking } from '../../explore/shrink/size.ts';
 import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
@@ -211,11 +211,7 @@ async function shrinkIfSimulated(
       ? failsAlike(outcome, { failure, symptoms })
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
-    // The few seconds that `test` takes for shrinking are often too few to finish.
-    // A guest needs minutes for more tries. They are worth that only if many faults are left, as after a suite.
-    const hasFewFaults = run.shrunk !== undefined && run.shrunk.faults.length <= FEW_FAULTS_MAX;
-    const isSmallEnough = run.setup !== undefined && budget === undefined && hasFewFaults;
-    if (run.shrunk?.finished === true || isSmallEnough) return noteEvidence(withoutVersions(given), outcome);
+    if (!needsMoreShrinking(run, budget !== undefined)) return noteEvidence(withoutVersions(given), outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };
     const shrunk = await shrinkRepeated(run, { failure, ...outcome }, budget, context);

@@ -95,10 +95,12 @@ function tabulateContainers(): string {
   ): string =>
     formatTable(
       [title, 'in containers', 'in a guest', 'in containers, 0.4.0'],
-      listed.map(({ label, columns }) => [
-        label,
-        ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
-      ]),
+      listed
+        .filter(({ columns }) => columns.flat().length > 0)
+        .map(({ label, columns }) => [
+          label,
+          ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
+        ]),
     );
   const correct = subjects.filter(({ isCorrect }) => isCorrect);
   return [

@@ -12,6 +12,7 @@ import { parseSettings } from '../../../simulator/options.ts';
 import { withOwnSeed } from '../candidates.ts';
 import { withFaults } from '../simplify/faults.ts';
 import { withoutParts } from '../simplify/pass.ts';
+import { GUEST_FEW_FAULTS_MAX } from '../size.ts';
 import type { Clues } from './clues.ts';
 import type { Guess } from './schedule.ts';
 import {
@@ -30,8 +31,6 @@ const RUN_COST = 4;
 const GAIN_EXPONENT = 0.25;
 /** A guess repeats its steps within these limits. More would make a late failure too large, and a try too slow. */
 const PER_TRY_MAX = { steps: 6, operations: 600 };
-/** A repro with this many faults is easy to read, so its guesses get fewer tries, and shrinking ends early. */
-export const FEW_FAULTS_MAX = 6;
 const TRIES = { usual: 12, withFewFaults: 4 };
 /** How many steps a guess keeps where the damage may have been done, and as many where it has shown. */
 const JOINED_SIZES = [2, 3];
@@ -48,7 +47,7 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
   if (scenario.steps === undefined) return [];
   const { steps, evidenceIndex } = readSteps(clues, hasTime ? toMs : Infinity);
   const faults = steps.flat();
-  const hasFewFaults = faults.length <= FEW_FAULTS_MAX;
+  const hasFewFaults = faults.length <= GUEST_FEW_FAULTS_MAX;
   const countOperations = createOperationCounter(clues, steps);
   const build = createBuilder(clues, steps);
 

@@ -5,6 +5,7 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { hashScenario } from '../../../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { endedAt } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
+import { needsMoreShrinking } from '../../../../../harness/explore/shrink/size.ts';
 import { shrunkJson } from '../../../../../harness/tasks/failure/messages.ts';
 import { connections, faults as families } from '../../../../../nemesis/index.ts';
 import { sized } from '../../../../support/size.ts';
@@ -143,5 +144,28 @@ describe('the faults of a shrunk run', () => {
     const same = [['half-open', plan.parameters.nodes]];
     assert.deepEqual(await shrinkPlans(() => false), same);
     assert.deepEqual(await shrinkPlans(() => true, ['reset', 'half-open']), same);
+  });
+});
+
+describe('more shrinking before a failure is kept', () => {
+  const GUEST = { setup: { image: 'a' } };
+  const withFaults = (count: number, finished = false) => ({
+    shrunk: { faults: Array.from({ length: count }, () => 'kill: n1'), finished },
+  });
+
+  it('should follow in the simulator, unless shrinking has finished', () => {
+    assert.deepEqual(
+      [{}, withFaults(1), withFaults(9, true)].map((run) => needsMoreShrinking(run, false)),
+      [true, true, false],
+    );
+  });
+
+  it('should follow in a guest only if many faults are left, or with a budget', () => {
+    const runs = [{}, withFaults(7), withFaults(6), withFaults(7, true)].map((run) => ({ ...run, ...GUEST }));
+    assert.deepEqual(
+      runs.map((run) => needsMoreShrinking(run, false)),
+      [true, true, false, false],
+    );
+    assert.equal(needsMoreShrinking(runs[2], true), true);
   });
 });
