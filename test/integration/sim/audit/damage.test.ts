@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { runCommand, shareCommandProcess } from '../../../support/e2e/command-lines.ts';
+import { requirePrograms } from '../../../support/programs.ts';
 import { FULL_TAG } from '../../../support/size.ts';
 
 const OPTIONS =
@@ -26,7 +27,8 @@ describe('the audit of a damaged system', () => {
   const store = temporaryDirectory();
   after(store.remove);
 
-  async function test(kind: string, parameters: object) {
+  async function test(context: Mocha.Context, kind: string, parameters: object) {
+    if (kind === 'application') requirePrograms(context, 'redis-server', 'cc');
     const param = Object.entries(parameters).map(([name, value]) => `${name}=${value}`);
     const { code, stdout, stderr } = await runCommand(
       [
@@ -45,8 +47,8 @@ describe('the audit of a damaged system', () => {
   }
 
   for (const [kind, inCi] of Object.entries(IN_CI)) {
-    it(`should pass the ${kind} without damage`, async () => {
-      const { code, output } = await test(kind, { failure: 'none' });
+    it(`should pass the ${kind} without damage`, async function () {
+      const { code, output } = await test(this, kind, { failure: 'none' });
       assert.equal(code, 0, output);
     });
 
@@ -54,8 +56,9 @@ describe('the audit of a damaged system', () => {
       for (const [failure, error] of Object.entries(FAILURES)) {
         const { nodes, keys, operation } = place;
         const tag = inCi.includes(`${nodes} ${keys} ${operation} ${failure}`) ? '' : ` ${FULL_TAG}`;
-        it(`should fail the ${kind} with ${failure} of ${operation}, ${keys} keys, ${nodes} nodes${tag}`, async () => {
-          const { code, output } = await test(kind, { ...place, failure });
+        const damage = `${failure} of ${operation}, ${keys} keys, ${nodes} nodes`;
+        it(`should fail the ${kind} with ${damage}${tag}`, async function () {
+          const { code, output } = await test(this, kind, { ...place, failure });
           assert.equal(code, 1, output);
           assert.match(output, /failed the check "recovery"/);
           assert.match(output, error);
