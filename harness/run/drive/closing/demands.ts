@@ -167,6 +167,7 @@ export class Demands {
     if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
     if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
       const { invoke, completion } = failing.latest;
+      // A read cannot help an update that the system did not take, and would only double the wait for each timeout.
       const firstReads = activity.isRead || isUnavailable(completion) ? [] : this.#listFinalReadsOf(invoke);
       return {
         ...scope,

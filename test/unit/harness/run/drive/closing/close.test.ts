@@ -80,4 +80,8 @@ describe('the retries of an update that has kept failing', () => {
       assert.deepEqual(await audit({ isStuck: true, failure }), ['delete']);
     });
   }
+
+  it('should not read first after timeouts, which no read can cure', async () => {
+    assert.deepEqual(await audit({ isStuck: false, failure: TIMED_OUT }), ['delete']);
+  });
 });
