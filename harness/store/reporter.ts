@@ -18,6 +18,8 @@ export interface RunRepro {
     readonly nodes: number;
     /** In words, such as `partition: n1 | n2 n3`. The nodes are those of the shrunk run. */
     readonly faults: readonly string[];
+    /** Those of `faults` that are fault settings, such as late messages (fault-count.ts). */
+    readonly settings?: readonly string[];
     /** Whether shrinking finished. If so, removing any one of these faults made the failure disappear. */
     readonly finished: boolean;
     /** Present if shrinking ran out of time or was interrupted, so that a smaller failing run may exist. */

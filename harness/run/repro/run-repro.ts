@@ -17,6 +17,7 @@ import type { RunOutline } from '../../store/load.ts';
 import type { RunRecord, RunRepro } from '../../store/reporter.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
+import { countShrunkFaults } from '../../store/fault-count.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
 import { listAddedFaults } from './added-faults.ts';
 import { type Repro, readRepro, formatCommand, formatRepro } from './repro.ts';
@@ -61,7 +62,8 @@ function summarizeShrinking(repro: Repro, run: JudgedRun): RunRepro['shrunk'] {
   const { shrunk } = repro;
   if (shrunk === undefined) return undefined;
   const added = unlessMalformed(() => findAddedFaults(repro, run)) ?? [];
-  return { ...shrunk, ...(added.length > 0 && { added }) };
+  const { settings } = countShrunkFaults(shrunk.faults, repro.scenario);
+  return { ...shrunk, ...(added.length > 0 && { added }), ...(settings.length > 0 && { settings }) };
 }
 
 /** Returns the faults of the shrunk repro that the original run did not have (added-faults.ts). */
