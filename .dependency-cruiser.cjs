@@ -18,7 +18,7 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster platform programs simulator client generator databases external project ' +
+    'base findings history node cluster platform programs simulator client generator databases external project ' +
     'store run explore stock plan suite races tasks api',
   'harness/base': 'threads loading secrets',
   'harness/cli': 'common',
@@ -26,7 +26,8 @@ const LAYERS = {
   'harness/explore': 'coverage evaluate strategies shrink',
   'harness/databases': 'sql',
   'harness/explore/shrink': 'simplify',
-  'harness/history': 'findings external',
+  'harness/history': 'external',
+  'harness/findings': 'run search gate tasks',
   'harness/history/formats': 'entries',
   'harness/external':
     'assertions exchanges http mocks clients strace origins app invariants cluster pods compose simulated',
@@ -50,6 +51,21 @@ const LAYERS = {
 /** A database describes its server as users describe theirs, so it may import the types of those descriptions. */
 const UPWARD_TYPES = { 'harness/databases': ['^harness/external/system\\.ts$'] };
 
+/** A feature with parts in several layers has one folder, and each of its subfolders belongs to one of those layers. */
+const PARTS = {
+  'harness/run': 'harness/findings/run',
+  'harness/explore': 'harness/findings/search',
+  'harness/suite': 'harness/findings/gate',
+  'harness/tasks': 'harness/findings/tasks',
+};
+
+/** A pattern for the files of a folder's layer. */
+function filesOf(folder) {
+  const foreign = Object.values(PARTS).filter((part) => part.startsWith(`${folder}/`));
+  const own = `^${foreign.map((part) => `(?!${part}/)`).join('')}${folder}/`;
+  return folder in PARTS ? [own, `^${PARTS[folder]}/`] : [own];
+}
+
 /** One rule for each folder below `parent`, at any depth. */
 function oneWay(parent) {
   const layers = LAYERS[parent]?.split(' ') ?? [];
@@ -62,11 +78,11 @@ function oneWay(parent) {
       name: 'folders-run-one-way',
       comment: 'A folder imports only the folders that LAYERS puts before it.',
       severity: 'error',
-      from: { path: `^${parent}/${name}/` },
+      from: { path: filesOf(`${parent}/${name}`) },
       to: {
         path: `^${parent}/[^/]+/`,
         pathNot: [
-          `^${parent}/(${[name, ...lower].join('|')})/`,
+          ...[name, ...lower].flatMap((folder) => filesOf(`${parent}/${folder}`)),
           ...(UPWARD_TYPES[`${parent}/${name}`] ?? []),
         ],
       },
@@ -105,7 +121,7 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|suite/gate\\.ts)',
+      '^harness/(base/|history/|findings/[^/]+\\.ts|suite/gate\\.ts)',
       '^harness/store/(results|diagnosis|directory|fault-record|headline|reporter|secrets)\\.ts',
       '^harness/explore/(coverage/tally|pairs)\\.ts',
     ]),
@@ -147,8 +163,8 @@ module.exports = {
     only(
       'core-imports-no-stock',
       'The core imports no target, checker, fault or report; only stock/ and the layers above it do.',
-      '^harness/(?!stock/|plan/|races/kind/|tasks/|api/|cli/)',
-      ['^harness/(?!stock/|tasks/|api/|cli/)'],
+      '^harness/(?!stock/|plan/|races/kind/|tasks/|findings/tasks/|api/|cli/)',
+      ['^harness/(?!stock/|tasks/|findings/tasks/|api/|cli/)'],
     ),
     {
       name: 'product-needs-no-tests',

@@ -4,10 +4,10 @@
  * Failing runs are grouped by their kind of failure, and each group keeps one run as its example. A failure that the
  * user has listed as *known* is only counted, and forms no group.
  */
-import { isKnownFailure } from '../history/findings/finding.ts';
+import { isKnownFailure } from '../findings/finding.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { type Failure, type Outcome, listFailureNames } from './evaluate/evaluate.ts';
-import { listPlannedKinds } from './findings/scenarios.ts';
+import { listPlannedKinds } from '../findings/search/scenarios.ts';
 import { UnknownRunTally, type UnknownRunSummary } from './unknown-runs.ts';
 
 /** The runs that have failed with one kind of failure (`Failure.kind`), represented by one example run. */

@@ -12,7 +12,7 @@ import { defined } from '../base/json.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { type Evaluator, type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate/evaluate.ts';
 import { type Exploration, ExplorationTally, type FailurePolicy } from './exploration.ts';
-import type { Rerun, Triage } from './findings/triage.ts';
+import type { Rerun, Triage } from '../findings/search/triage.ts';
 
 export interface ExploreRequest extends FailurePolicy {
   /** Returns the scenario for a seed. */

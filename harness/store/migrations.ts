@@ -8,7 +8,7 @@
 import { existsSync } from 'node:fs';
 import { type Json, type JsonObject, isJsonObject } from '../base/json.ts';
 import { locateInPackage } from '../base/version.ts';
-import { parseName } from '../history/findings/key.ts';
+import { parseName } from '../findings/key.ts';
 
 /**
  * The version of the *engine*, the code that performs a run. Raise it in a release whose simulated runs have other

@@ -20,7 +20,7 @@ import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
 import { entriesOf } from './entries.ts';
-import { parseName } from '../history/findings/key.ts';
+import { parseName } from '../findings/key.ts';
 
 export const DEFAULT_PROFILE = 'default';
 

@@ -2,7 +2,7 @@
 import type { AssertionCount } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 import type { CodePlace } from '../history/code-place.ts';
-import type { Sightings } from '../history/findings/finding.ts';
+import type { Sightings } from '../findings/finding.ts';
 import type { RunKindMark } from '../history/external/run-traits.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */

@@ -8,7 +8,7 @@ import { type AssertionCount, listUnmetAssertions } from '../explore/coverage/ta
 import { UnknownRunTally, hasEnoughVerdicts } from '../explore/unknown-runs.ts';
 import { capitalized, formatCount, plural } from '../base/words.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
-import { type FailedRuns, commandFor } from './findings.ts';
+import { type FailedRuns, commandFor } from '../findings/gate/findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, namedWords } from './reach.ts';

@@ -9,11 +9,11 @@ import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
-import { type FailedRuns, applyShares, findingsOf, groupFailures } from './findings.ts';
+import { type FailedRuns, applyShares, findingsOf, groupFailures } from '../findings/gate/findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
-import { hasFailure, judgeShare, measureShares } from './known-shares.ts';
+import { hasFailure, judgeShare, measureShares } from '../findings/gate/known-shares.ts';
 import { assertionsOf, listNeverTested, unreachedNotes } from './reach.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];

@@ -11,7 +11,7 @@ import { scanTarget, listSourceAssertions } from '../explore/coverage/program.ts
 import type { EvaluateOptions } from '../explore/evaluate/evaluate.ts';
 import { dropUnplannedAttack } from '../explore/strategies/requirements.ts';
 import { hasFirstAttacks } from '../explore/strategies/attacks.ts';
-import { listPlannedKinds } from '../explore/findings/scenarios.ts';
+import { listPlannedKinds } from '../findings/search/scenarios.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { relativeTargetPath } from '../run/checkout.ts';

@@ -3,8 +3,8 @@ import { quoted } from '../../harness/base/shell.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
 import { attribute } from '../../harness/history/failure-name.ts';
-import { parseName } from '../../harness/history/findings/key.ts';
-import type { Sightings } from '../../harness/history/findings/finding.ts';
+import { parseName } from '../../harness/findings/key.ts';
+import type { Sightings } from '../../harness/findings/finding.ts';
 import type { Recipe } from '../../harness/store/reporter.ts';
 import type { Gate, GateFinding } from '../../harness/suite/gate.ts';
 

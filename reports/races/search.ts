@@ -14,7 +14,7 @@ import {
   type RaceReport,
   formatTest,
 } from '../../harness/history/external/races.ts';
-import { formatName } from '../../harness/history/findings/key.ts';
+import { formatName } from '../../harness/findings/key.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';
 

@@ -5,8 +5,8 @@
  */
 import type { Problem } from '../../harness/history/checker.ts';
 import { attribute, failureName } from '../../harness/history/failure-name.ts';
-import { isKnownFailure } from '../../harness/history/findings/finding.ts';
-import { formatFailure, parseName } from '../../harness/history/findings/key.ts';
+import { isKnownFailure } from '../../harness/findings/finding.ts';
+import { formatFailure, parseName } from '../../harness/findings/key.ts';
 import { problemKind } from '../../harness/history/problem-kind.ts';
 import { isSearchName } from '../../harness/history/external/run-traits.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';

@@ -9,7 +9,7 @@
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findClientBug } from '../../history/external/misreports.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
+import { isKnownFailure } from '../../findings/finding.ts';
 import { countOutcomes, isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { findCut } from '../../history/time-up.ts';

@@ -6,8 +6,8 @@
  * checkers found, the most important first. The user can list such names as *known* failures.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
-import { parseName } from '../../history/findings/key.ts';
+import { isKnownFailure } from '../../findings/finding.ts';
+import { parseName } from '../../findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 

@@ -6,8 +6,8 @@ import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { plural } from '../../base/words.ts';
 import type { CodePlace } from '../code-place.ts';
-import { type Finding, groupByCause, type KeptFinding } from '../findings/finding.ts';
-import type { FindingKey } from '../findings/key.ts';
+import { type Finding, groupByCause, type KeptFinding } from '../../findings/finding.ts';
+import type { FindingKey } from '../../findings/key.ts';
 import type { History } from '../operation.ts';
 import type { StatementKind } from './statement.ts';
 

@@ -11,7 +11,7 @@ import {
   listFailingRaces,
   readRaceSettings,
 } from './races.ts';
-import type { KeptFinding } from '../findings/finding.ts';
+import type { KeptFinding } from '../../findings/finding.ts';
 import type { History } from '../operation.ts';
 
 /** The kinds beside tests. Each name is also that of a command, a checker, and a report's entry in the history. */

@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { framesIn, isOfHarness } from '../../base/stack.ts';
 import { messageTemplate } from '../failure-name.ts';
-import { THROWN_IN } from '../findings/key.ts';
+import { THROWN_IN } from '../../findings/key.ts';
 import type { Uncaught } from './background.ts';
 
 /** The origin of an uncaught error: its message, and the function and file that threw it. */

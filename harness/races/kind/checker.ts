@@ -22,7 +22,7 @@ import {
   listFurtherFaults,
   RACES,
 } from '../../history/external/races.ts';
-import { formatName } from '../../history/findings/key.ts';
+import { formatName } from '../../findings/key.ts';
 import type { History } from '../../history/operation.ts';
 
 const withFullStop = (sentence: string): string => (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`);

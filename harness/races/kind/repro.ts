@@ -21,8 +21,8 @@ import {
   listFailingRaces,
   readRaceSettings,
 } from '../../history/external/races.ts';
-import type { KeptFinding } from '../../history/findings/finding.ts';
-import { formatName } from '../../history/findings/key.ts';
+import type { KeptFinding } from '../../findings/finding.ts';
+import { formatName } from '../../findings/key.ts';
 import type { History } from '../../history/operation.ts';
 import { type ReproDraft, type Repro, writeRepro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';

@@ -13,7 +13,7 @@ import {
   type RaceSettings,
   readRaceSettings,
 } from '../../history/external/races.ts';
-import { formatName } from '../../history/findings/key.ts';
+import { formatName } from '../../findings/key.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
 import { COMPLETE_RUN } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';

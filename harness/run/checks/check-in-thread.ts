@@ -14,7 +14,7 @@ import type { CheckResult, TestPlan } from '../../store/results.ts';
 import { type Target, listNodesWithoutClients } from '../target/target.ts';
 import { checkUnderClaims } from './early-violations.ts';
 import { downgradeExpectedErrors } from './expected-errors.ts';
-import { checkBeyondKnownFailures } from './known-failures.ts';
+import { checkBeyondKnownFailures } from '../../findings/run/known-failures.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import type { RecordedRun } from './recorded-run.ts';
 import { filterApplicable, runChecker } from './run-checker.ts';

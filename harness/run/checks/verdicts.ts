@@ -26,7 +26,7 @@ import { OUT_OF_MEMORY } from '../../base/threads/memory.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
 import { judgeClaims } from './claims.ts';
-import { hasOnlyKnownFailures } from './known-failures.ts';
+import { hasOnlyKnownFailures } from '../../findings/run/known-failures.ts';
 import { listNotes } from './notes.ts';
 import { collectRunEvidence } from './run-evidence.ts';
 import {

@@ -6,7 +6,7 @@
  */
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
-import type { KeptFinding } from '../../history/findings/finding.ts';
+import type { KeptFinding } from '../../findings/finding.ts';
 import { createRaceDriver } from '../../races/kind/drive.ts';
 import { type ReplayFlags, assertReplayable, resolveRaceRuntime } from '../../races/kind/plan.ts';
 import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '../../races/kind/repro.ts';

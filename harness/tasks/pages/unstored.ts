@@ -3,9 +3,9 @@ import { NO_FAULTS } from '../../../reports/suite/runs.ts';
 import { type ListedRun, commitLabel, targetLabel } from '../../../reports/suite/suite.ts';
 import { plural } from '../../base/words.ts';
 import { type JournalRun, identityOf } from '../../suite/attempts.ts';
-import { leadOf } from '../../suite/findings.ts';
+import { leadOf } from '../../findings/gate/findings.ts';
 import type { Journal } from '../../suite/journal.ts';
-import { createSplitter, describeFailure } from '../../suite/split-runs.ts';
+import { createSplitter, describeFailure } from '../../findings/gate/split-runs.ts';
 
 export interface PlacedRun extends JournalRun {
   /** Relative to the store of the run's journal. */

@@ -9,7 +9,7 @@ import { inspect } from 'node:util';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
 import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
-import { formatName } from '../../history/findings/key.ts';
+import { formatName } from '../../findings/key.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';

@@ -11,7 +11,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory } from '../../store/directory.ts';
 import { type PlannedEntry, describeTarget, estimateRunMs } from '../../suite/plan-entry.ts';
 import { fnv1a } from '../../base/fnv.ts';
-import { parseName } from '../../history/findings/key.ts';
+import { parseName } from '../../findings/key.ts';
 import { formatCommand, writeReproAs } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';

@@ -7,12 +7,12 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { hideInTexts } from '../../base/secrets/hide.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration } from '../../explore/exploration.ts';
-import type { Triage } from '../../explore/findings/triage.ts';
+import type { Triage } from '../../findings/search/triage.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure, storeSimulated } from '../failure/store.ts';
 import { summarizeFailure } from '../failure/summary.ts';
-import { followUpFindings } from '../failure/findings.ts';
+import { followUpFindings } from '../../findings/tasks/follow-up.ts';
 import { type PreparedExploration, REAL_SEARCH, seedDestination } from './plan.ts';
 import type { RealRuns } from './real.ts';
 

@@ -5,7 +5,7 @@ import { UsageError } from '../../base/errors.ts';
 import { type ScannedProgram, scanTarget } from '../../explore/coverage/program.ts';
 import { listRequiredAssertions } from '../../explore/coverage/required-assertions.ts';
 import { dropUnplannedAttack } from '../../explore/strategies/requirements.ts';
-import { withKeepGoing, withKnownFailures } from '../../explore/findings/scenarios.ts';
+import { withKeepGoing, withKnownFailures } from '../../findings/search/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject, assertSeesNodes } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
@@ -13,12 +13,12 @@ import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { canSimulate } from '../../stock/registry.ts';
-import { findFaultTypo } from '../../suite/fault-typos.ts';
+import { findFaultTypo } from '../../findings/gate/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
 import { GUEST_SHRINK_MS } from '../failure/follow-up.ts';
 import type { Destination } from '../failure/store.ts';
-import type { ShrinkTimes } from '../failure/findings.ts';
+import type { ShrinkTimes } from '../../findings/tasks/follow-up.ts';
 
 export interface ExploreOptions extends RunOptions {
   readonly seeds?: string;

@@ -8,7 +8,7 @@ import { CoverageTally, listUnmetAssertions } from '../../explore/coverage/tally
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import type { Exploration } from '../../explore/exploration.ts';
 import { type ExploreRequest, Explorer } from '../../explore/explore.ts';
-import { Triage } from '../../explore/findings/triage.ts';
+import { Triage } from '../../findings/search/triage.ts';
 import { PairTally } from '../../explore/pairs.ts';
 import { hasEnoughVerdicts } from '../../explore/unknown-runs.ts';
 import type { Validity } from '../../history/checker.ts';

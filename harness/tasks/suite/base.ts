@@ -10,10 +10,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/death.ts';
-import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
+import { listPlannedKinds } from '../../findings/search/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
-import { type Finding, isKnownFailure, isSameFinding } from '../../history/findings/finding.ts';
-import { parseName } from '../../history/findings/key.ts';
+import { type Finding, isKnownFailure, isSameFinding } from '../../findings/finding.ts';
+import { parseName } from '../../findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { readRepro } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
@@ -21,7 +21,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
+import { type FailedRuns, groupFailures, isKept } from '../../findings/gate/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalEntry, JournalWriter, RunLine, ShardPlan } from '../../suite/journal.ts';
 import {
@@ -30,8 +30,8 @@ import {
   hasFailure,
   hasRisen,
   measureShares,
-} from '../../suite/known-shares.ts';
-import { type RunPart, readFinding } from '../../suite/split-runs.ts';
+} from '../../findings/gate/known-shares.ts';
+import { type RunPart, readFinding } from '../../findings/gate/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';

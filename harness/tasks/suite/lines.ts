@@ -3,7 +3,7 @@ import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
-import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
+import { listPlannedKinds } from '../../findings/search/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { listTestedClaims } from '../../run/checks/claims.ts';
 import { keepRelevantEvidence } from '../../run/checks/checklist.ts';

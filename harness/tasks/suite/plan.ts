@@ -29,7 +29,7 @@ import {
   matchKnownFailures,
   withExpectedFailure,
   withKnown,
-} from './past-failures.ts';
+} from '../../findings/tasks/past-failures.ts';
 import { findRegressions, planRegression } from '../repro/suite-entry.ts';
 
 export interface SuiteSource {

@@ -9,14 +9,14 @@ import { UsageError, messageOf, ignoreErrors, HarnessError } from '../../base/er
 import { oneAtATime } from '../../base/settle.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import { type Rerun, Triage } from '../../explore/findings/triage.ts';
+import { type Rerun, Triage } from '../../findings/search/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/new-run.ts';
-import { leadOf } from '../../suite/findings.ts';
+import { leadOf } from '../../findings/gate/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
-import { createSplitter } from '../../suite/split-runs.ts';
+import { createSplitter } from '../../findings/gate/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type Watch, prepareSimulator } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';

@@ -104,7 +104,7 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'occurredTypes?.includes(plan.kind) ?? true',
   },
   'known-failure-excuses-regression': {
-    file: 'harness/suite/findings.ts',
+    file: 'harness/findings/gate/findings.ts',
     correct: '[key, withoutPlace(key), { check: key.check }]',
     wrong: '[key, withoutPlace(key)]',
   },
@@ -114,7 +114,7 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'return noTime < runs.length ? undefined',
   },
   'old-failure-hides-new-one': {
-    file: 'harness/suite/findings.ts',
+    file: 'harness/findings/gate/findings.ts',
     correct: '!seen.some((key) => isSameFinding(readFinding(run, failure), key))',
     wrong: 'seen.length === 0',
   },

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { tryParseJson } from '../../../harness/base/attempt.ts';
-import { formatFailure, parseName } from '../../../harness/history/findings/key.ts';
+import { formatFailure, parseName } from '../../../harness/findings/key.ts';
 import { problemKind } from '../../../harness/history/problem-kind.ts';
 import { readPlan, readResults } from '../../../harness/store/shapes.ts';
 import type { ExplorationReport, SearchFinding } from '../../../reports/index.ts';

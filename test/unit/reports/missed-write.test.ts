@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { linearizable } from '../../../checkers/index.ts';
 import { failureName } from '../../../harness/history/failure-name.ts';
-import { checkBeyondKnownFailures } from '../../../harness/run/checks/known-failures.ts';
+import { checkBeyondKnownFailures } from '../../../harness/findings/run/known-failures.ts';
 import { summarizeFailure } from '../../../harness/tasks/failure/summary.ts';
 import { listFailures } from '../../../reports/findings/failure-lines.ts';
 import { buildStory } from '../../../reports/story.ts';

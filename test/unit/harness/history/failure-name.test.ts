@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describeThrow } from '../../../../harness/history/external/throw-site.ts';
 import { fatalName, messageTemplate } from '../../../../harness/history/failure-name.ts';
-import { isKnownFailure } from '../../../../harness/history/findings/finding.ts';
+import { isKnownFailure } from '../../../../harness/findings/finding.ts';
 
 const matchesFailure = (known, ...rest) => isKnownFailure([known], ...rest);
 

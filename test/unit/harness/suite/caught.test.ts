@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { leadOf } from '../../../../harness/suite/findings.ts';
+import { leadOf } from '../../../../harness/findings/gate/findings.ts';
 
 const STALE = 'linearizable: stale read';
 const EXIT = 'log-patterns: an error in a log: ended [exit code …]';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { selectFindings } from '../../../../../harness/run/repro/replay.ts';
 import { listFailingRaces } from '../../../../../harness/history/external/races.ts';
-import { decodeFinding } from '../../../../../harness/history/findings/finding.ts';
-import { formatName } from '../../../../../harness/history/findings/key.ts';
+import { decodeFinding } from '../../../../../harness/findings/finding.ts';
+import { formatName } from '../../../../../harness/findings/key.ts';
 import {
   listUntestedReasons,
   narrowToFindings,

@@ -1,10 +1,10 @@
 /** A known failure excuses its runs only while it is no more frequent than it may be. */
 import assert from 'node:assert/strict';
-import { joinAttempts } from '../../../../harness/suite/attempts.ts';
-import { requireConfig } from '../../../../harness/suite/config-shape.ts';
-import { judgeSuite } from '../../../../harness/suite/judge.ts';
-import { hasRisen } from '../../../../harness/suite/known-shares.ts';
-import { journalWith, runLine } from '../../../support/journals.ts';
+import { joinAttempts } from '../../../../../harness/suite/attempts.ts';
+import { requireConfig } from '../../../../../harness/suite/config-shape.ts';
+import { judgeSuite } from '../../../../../harness/suite/judge.ts';
+import { hasRisen } from '../../../../../harness/findings/gate/known-shares.ts';
+import { journalWith, runLine } from '../../../../support/journals.ts';
 
 const LOST = 'safe: lost';
 const KNOWN = { entries: [0], failures: [LOST], reason: 'rare', expires: '2030-01-01' };

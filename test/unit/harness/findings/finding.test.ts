@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { decodeFinding, groupByCause } from '../../../../../harness/history/findings/finding.ts';
+import { decodeFinding, groupByCause } from '../../../../harness/findings/finding.ts';
 
 describe('grouping findings by their causes', () => {
   /** `a>b`: a follows from b. */

@@ -6,8 +6,8 @@
  * One name can have several causes, because two bugs can break the same rule. For example, writes may be lost both
  * under `kill` and under `partition`. Runs on real clusters are never repeated, so nearly all of them stay unexplained.
  */
-import type { Finding, Sightings } from '../../history/findings/finding.ts';
-import { type Triggers, hasFaults, parseName } from '../../history/findings/key.ts';
+import type { Finding, Sightings } from '../finding.ts';
+import { type Triggers, hasFaults, parseName } from '../key.ts';
 import { groupByCommonFault } from './join.ts';
 import type { Cause, Witness } from './needs.ts';
 
@@ -31,7 +31,7 @@ const INVESTIGATIONS_MAX = 6;
 const UNEXPLAINED_MAX = 20;
 
 export class FailureRecord {
-  /** The name of the failure without faults, as history/findings/key.ts formats it. */
+  /** The name of the failure without faults, as ../key.ts formats it. */
   readonly name: string;
   /** Whether the runs are on real clusters, where they are few and are never repeated. */
   readonly #isReal: boolean;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { fnv1a } from '../../../../../harness/base/fnv.ts';
 import { Explorer } from '../../../../../harness/explore/explore.ts';
-import { listPlannedKinds, withKnownFailures } from '../../../../../harness/explore/findings/scenarios.ts';
-import { Triage } from '../../../../../harness/explore/findings/triage.ts';
-import { formatFailure, formatName, parseName } from '../../../../../harness/history/findings/key.ts';
+import { listPlannedKinds, withKnownFailures } from '../../../../../harness/findings/search/scenarios.ts';
+import { Triage } from '../../../../../harness/findings/search/triage.ts';
+import { formatFailure, formatName, parseName } from '../../../../../harness/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { statements } from '../../../../../nemesis/application/statements.ts';
 import { kill } from '../../../../../nemesis/process/kill.ts';

@@ -3,11 +3,11 @@
  * base by itself. A search for races names its findings in its run. A search that keeps going names them at its end,
  * and the lists of all shards are joined. Counts come from the runs, so a shard that was repeated counts once.
  */
-import { joinFindings } from '../explore/findings/join.ts';
-import { attribute } from '../history/failure-name.ts';
-import { type Finding, decodeFinding } from '../history/findings/finding.ts';
-import { formatName, parseName } from '../history/findings/key.ts';
-import type { FindingLine, Line, RunLine } from './journal.ts';
+import { joinFindings } from '../search/join.ts';
+import { attribute } from '../../history/failure-name.ts';
+import { type Finding, decodeFinding } from '../finding.ts';
+import { formatName, parseName } from '../key.ts';
+import type { FindingLine, Line, RunLine } from '../../suite/journal.ts';
 
 export interface RunPart extends RunLine {
   /** The run of which this is a part. */

@@ -11,10 +11,10 @@
 import { createRandom } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { MILD_FAULTS } from '../../history/external/background.ts';
-import { type Triggers, hasFaults, parseName } from '../../history/findings/key.ts';
+import { type Triggers, hasFaults, parseName } from '../key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { withFaults } from '../shrink/simplify/faults.ts';
-import { listUnscheduledTroubles } from '../shrink/troubles.ts';
+import { withFaults } from '../../explore/shrink/simplify/faults.ts';
+import { listUnscheduledTroubles } from '../../explore/shrink/troubles.ts';
 
 /** The share of the runs that avoid a set of faults. The other runs keep the set, since another bug may need it too. */
 const AVOIDED_SHARE = 2 / 3;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { findFaultTypo } from '../../../../harness/suite/fault-typos.ts';
-import { faults } from '../../../../nemesis/index.ts';
+import { findFaultTypo } from '../../../../../harness/findings/gate/fault-typos.ts';
+import { faults } from '../../../../../nemesis/index.ts';
 
 const RESULTS = { undefined: 'be accepted', true: 'be refused', false: 'get a warning' };
 

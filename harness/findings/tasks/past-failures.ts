@@ -3,11 +3,11 @@ import { attempt } from '../../base/attempt.ts';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { parseParam, readParam } from '../../base/loading/parameters.ts';
-import { withKeepGoing, withKnownFailures as avoidKnown } from '../../explore/findings/scenarios.ts';
+import { withKeepGoing, withKnownFailures as avoidKnown } from '../search/scenarios.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
 import type { KnownFailure, SuiteConfig } from '../../suite/config.ts';
-import { findFaultTypo } from '../../suite/fault-typos.ts';
+import { findFaultTypo } from '../gate/fault-typos.ts';
 import type { ShardPlan } from '../../suite/journal.ts';
 import { type PlannedEntry, resolveTarget } from '../../suite/plan-entry.ts';
 

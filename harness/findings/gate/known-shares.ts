@@ -5,11 +5,11 @@
  *
  * Each entry has a share of its own, so that neither filters nor entries without the failure can dilute it.
  */
-import { sum } from '../base/collections.ts';
-import { plural } from '../base/words.ts';
-import { findRunTraits } from '../history/external/run-traits.ts';
-import { isNamed } from '../history/findings/finding.ts';
-import type { BaseLine, Header, Line, RunLine } from './journal.ts';
+import { sum } from '../../base/collections.ts';
+import { plural } from '../../base/words.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
+import { isNamed } from '../finding.ts';
+import type { BaseLine, Header, Line, RunLine } from '../../suite/journal.ts';
 import { readFinding } from './split-runs.ts';
 
 /** The significance level of a rise: the most that chance may explain. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { covers, formatName, parseName } from '../../../../../harness/history/findings/key.ts';
+import { covers, formatName, parseName } from '../../../../harness/findings/key.ts';
 
 describe('the key of a finding', () => {
   it('should have a name on one line, which matches as well as the name with its control characters', () => {

@@ -1,10 +1,10 @@
 /** The findings of searches that keep going, and known failures with faults, in the verdict of a suite or a merge. */
 import assert from 'node:assert/strict';
-import { joinAttempts } from '../../../../harness/suite/attempts.ts';
-import type { FindingLine, Journal, RunLine } from '../../../../harness/suite/journal.ts';
-import { judgeSuite } from '../../../../harness/suite/judge.ts';
-import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
-import { journalWith, runLine } from '../../../support/journals.ts';
+import { joinAttempts } from '../../../../../harness/suite/attempts.ts';
+import type { FindingLine, Journal, RunLine } from '../../../../../harness/suite/journal.ts';
+import { judgeSuite } from '../../../../../harness/suite/judge.ts';
+import { gateSummary } from '../../../../../reports/suite/gate-terminal.ts';
+import { journalWith, runLine } from '../../../../support/journals.ts';
 
 const LOST = 'safe: lost';
 const STUCK = 'live: stuck';

@@ -10,12 +10,12 @@
  */
 import type { Checker, Problem } from '../../history/checker.ts';
 import { failureName } from '../../history/failure-name.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
+import { isKnownFailure } from '../finding.ts';
 import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, confirmedKinds, namedFailures } from '../../store/results.ts';
-import { isPrefixClosed } from './online-checks.ts';
+import { isPrefixClosed } from '../../run/checks/online-checks.ts';
 import { BlamedReads } from './blamed-reads.ts';
-import type { RecordedRun } from './recorded-run.ts';
+import type { RecordedRun } from '../../run/checks/recorded-run.ts';
 
 // A run may have thousands of known violations. These two limits trade the chance of finding a new violation behind
 // them against the time of the other checkers.

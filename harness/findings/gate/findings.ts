@@ -3,21 +3,29 @@
  * failure are excused. Otherwise a new bug could hide behind a known or an old one.
  */
 import { join } from 'node:path';
-import { withVariables } from '../base/environment.ts';
-import { sum } from '../base/collections.ts';
-import { plural } from '../base/words.ts';
-import { fromHere, quoted } from '../base/shell.ts';
-import { findRunTraits, isSearchName } from '../history/external/run-traits.ts';
-import { isFatal } from '../explore/evaluate/death.ts';
-import { PROGRESS } from '../history/progress.ts';
-import { RUN_FILES } from '../store/directory.ts';
-import type { GateFinding } from './gate.ts';
-import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import { withVariables } from '../../base/environment.ts';
+import { sum } from '../../base/collections.ts';
+import { plural } from '../../base/words.ts';
+import { fromHere, quoted } from '../../base/shell.ts';
+import { findRunTraits, isSearchName } from '../../history/external/run-traits.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
+import { PROGRESS } from '../../history/progress.ts';
+import { RUN_FILES } from '../../store/directory.ts';
+import type { GateFinding } from '../../suite/gate.ts';
+import type {
+  BaseLine,
+  FindingLine,
+  Header,
+  JournalEntry,
+  KeptLine,
+  Line,
+  RunLine,
+} from '../../suite/journal.ts';
 import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
-import { type Finding, groupByCause, isNamed, isSameFinding } from '../history/findings/finding.ts';
-import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
-import { isSimulator, SIM } from '../base/simulators.ts';
+import { type Finding, groupByCause, isNamed, isSameFinding } from '../finding.ts';
+import { covers, formatFailure, parseName, withoutPlace } from '../key.ts';
+import { isSimulator, SIM } from '../../base/simulators.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 

@@ -7,19 +7,19 @@ import { cpSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
-import { joinFindings, listTriggers } from '../../explore/findings/join.ts';
-import { withoutAnyFault, listPlannedKinds, listSuspectedFaults } from '../../explore/findings/scenarios.ts';
-import type { TriagedFinding } from '../../explore/findings/failure-record.ts';
+import { joinFindings, listTriggers } from '../search/join.ts';
+import { withoutAnyFault, listPlannedKinds, listSuspectedFaults } from '../search/scenarios.ts';
+import type { TriagedFinding } from '../search/failure-record.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { failureName } from '../../history/failure-name.ts';
-import { isNamed } from '../../history/findings/finding.ts';
-import { formatFailure, formatName, hasFaults } from '../../history/findings/key.ts';
+import { isNamed } from '../finding.ts';
+import { formatFailure, formatName, hasFaults } from '../key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/new-run.ts';
 import { loadRun } from '../../store/load.ts';
 import { findDecidingCheck, namedFailures, symptomsOf } from '../../store/results.ts';
-import { followUp } from './follow-up.ts';
-import type { ShrunkFailure } from './shrink.ts';
+import { followUp } from '../../tasks/failure/follow-up.ts';
+import type { ShrunkFailure } from '../../tasks/failure/shrink.ts';
 import {
   type FailureContext,
   type StoredFailure,
@@ -27,8 +27,8 @@ import {
   storeFailure,
   updateReports,
   locateFailure,
-} from './store.ts';
-import { summarizeFailure } from './summary.ts';
+} from '../../tasks/failure/store.ts';
+import { summarizeFailure } from '../../tasks/failure/summary.ts';
 
 /** Limits for shrinking, in real time: for each failure, and for all together. */
 export interface ShrinkTimes {

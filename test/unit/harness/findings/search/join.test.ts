@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { joinFindings } from '../../../../../harness/explore/findings/join.ts';
-import { formatName, parseName } from '../../../../../harness/history/findings/key.ts';
+import { joinFindings } from '../../../../../harness/findings/search/join.ts';
+import { formatName, parseName } from '../../../../../harness/findings/key.ts';
 
 const failure = 'linearizable: stale read';
 const createFinding = (needs, more = {}) => ({

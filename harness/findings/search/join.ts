@@ -18,8 +18,8 @@
  * then only the union of their faults. `listTriggers` reads both forms.
  */
 import { sum } from '../../base/collections.ts';
-import type { Finding, Sightings } from '../../history/findings/finding.ts';
-import { type FindingKey, type Triggers, formatFailure, hasFaults } from '../../history/findings/key.ts';
+import type { Finding, Sightings } from '../finding.ts';
+import { type FindingKey, type Triggers, formatFailure, hasFaults } from '../key.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 
 /** A finding with its runs and faults. Any further fields, such as an example run, are taken from one of the inputs. */

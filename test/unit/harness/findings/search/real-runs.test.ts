@@ -1,8 +1,8 @@
 /** Findings on real clusters, which get no reruns. */
 import assert from 'node:assert/strict';
 import { summarizeRecord } from '../../../../../harness/explore/evaluate/real-evaluator.ts';
-import { Triage } from '../../../../../harness/explore/findings/triage.ts';
-import { formatName } from '../../../../../harness/history/findings/key.ts';
+import { Triage } from '../../../../../harness/findings/search/triage.ts';
+import { formatName } from '../../../../../harness/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 
 /** A read that lasts from time 10 to 20. */

@@ -2,9 +2,9 @@
  * Checks the faults in the name of a known failure. Users also name their own invariants and problems, and "updates
  * happen under lock" is such a name, not a typo of the fault `clock`. So only some typos are certain.
  */
-import { didYouMean } from '../base/errors.ts';
-import type { FaultFamily } from '../cluster/fault.ts';
-import { formatFailure, parseName } from '../history/findings/key.ts';
+import { didYouMean } from '../../base/errors.ts';
+import type { FaultFamily } from '../../cluster/fault.ts';
+import { formatFailure, parseName } from '../key.ts';
 
 interface Typo {
   readonly message: string;

@@ -8,7 +8,7 @@
  * clusters, only the failures of a few checks can be (`SINGLE_RULE_CHECKS`).
  */
 import { INVARIANTS } from '../../history/external/background.ts';
-import { formatFailure } from '../../history/findings/key.ts';
+import { formatFailure } from '../key.ts';
 import type { TriagedFinding } from './failure-record.ts';
 import { hasErrorOrigin, mergeRuns } from './join.ts';
 

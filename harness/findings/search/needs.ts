@@ -10,9 +10,9 @@
  * says little. Faults count as needed only if the failure stays away without each of them under two seeds, and if it
  * has survived some change of timing while they were present.
  */
-import { hasFaults } from '../../history/findings/key.ts';
+import { hasFaults } from '../key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Failure, Outcome } from '../evaluate/evaluate.ts';
+import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { hasNoFaultAtAll, hasScheduledFaults, keepFaults, withoutAnyFault } from './scenarios.ts';
 
 /** A run that has shown a certain failure: a run of the search, or a rerun of such a run. */

@@ -12,10 +12,10 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
-import { formatName, parseName } from '../../history/findings/key.ts';
+import { isKnownFailure } from '../finding.ts';
+import { formatName, parseName } from '../key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Outcome, listFailureNames } from '../evaluate/evaluate.ts';
+import { type Outcome, listFailureNames } from '../../explore/evaluate/evaluate.ts';
 import { foldCompanions } from './companions.ts';
 import { FailureRecord, type TriagedFinding } from './failure-record.ts';
 import { findTriggersForName, joinFindings } from './join.ts';

@@ -8,8 +8,8 @@
  * failure, it then excuses only runs that had those faults. Only this file knows that syntax.
  */
 
-import { defined } from '../../base/json.ts';
-import { matchesHidden } from '../../base/passwords.ts';
+import { defined } from '../base/json.ts';
+import { matchesHidden } from '../base/passwords.ts';
 
 /** Sets of faults, where each set is enough to cause a failure. A fault is `family:kind`, or a whole family. */
 export type Triggers = readonly (readonly string[])[];
