@@ -3,16 +3,13 @@
  * controls, legends, and the text and tables for readers who cannot see the pictures.
  */
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { seconds } from '../words.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
 import { OUTCOMES } from './page/call-table.ts';
 import { placeCalls } from './page/calls.ts';
-import { byCompletion, QUANTILES, toBuckets } from './page/stats.ts';
-import { formatNanos } from './page/view.ts';
+import { byCompletion, tabulate } from './page/stats.ts';
 import { walksOf } from './payload.ts';
+import { filterNote } from './viewer/viewer.ts';
 
-/** Rows of the table below the charts. */
-const TABLE_ROWS = 20;
 /** With fewer operations, quantiles and rates say nothing that the timeline does not show. */
 const CHARTED_OPERATIONS_MIN = 50;
 
@@ -42,8 +39,8 @@ export function walkSection(record: RunRecord): Markup | undefined {
 export function chartsSection(record: RunRecord): Markup | undefined {
   if (record.history.length < 2 * CHARTED_OPERATIONS_MIN) return undefined;
   const content = markup`
-    <p id="readout" class="hint">Point at a chart to read its values. Zoom and move it as you do the timeline,
-      whose filters apply here too.</p>
+    ${filterNote('The charts and their table show only these operations.')}
+    <p id="readout" class="hint">Point at a chart to read its values. Zoom and move it as you do the timeline.</p>
     <div class="chart-head"><h3>Latency</h3>
       <span class="key"><i class="ok"></i>p50</span><span class="key"><i class="p95"></i>p95</span>
       <span class="key"><i class="p99"></i>p99</span><span class="key"><i class="max"></i>slowest</span>
@@ -53,7 +50,7 @@ export function chartsSection(record: RunRecord): Markup | undefined {
     <div class="chart-head"><h3>Operations per second</h3>
       ${OUTCOMES.map((outcome) => markup`<span class="key"><i class="${outcome}"></i>${outcome}</span>`)}</div>
     ${chart('throughput-chart', 'Operations per second')}
-    <details><summary>Show as a table</summary>${chartTable(record)}</details>`;
+    <details id="chart-table"><summary>Show as a table</summary>${chartTable(record)}</details>`;
   return section('charts', 'Latency and throughput', content);
 }
 
@@ -63,15 +60,11 @@ function chart(id: string, subject: string): Markup {
 }
 
 function chartTable({ history, plan }: RunRecord): Markup {
-  const completed = byCompletion(placeCalls(history, plan.concurrency));
-  const end = (completed.ends.at(-1) ?? 0) + 1;
-  const rows = toBuckets(completed, end, TABLE_ROWS).map(({ from, to, rates, latencies }) => {
-    const cells = numberCells(
-      ...OUTCOMES.map((outcome) => rates[outcome].toFixed(1)),
-      ...(latencies?.map(formatNanos) ?? QUANTILES.map(() => '–')),
-    );
-    return markup`<tr><th scope="row" class="number">${seconds(from)} – ${seconds(to)}</th>${cells}</tr>`;
-  });
+  const calls = placeCalls(history, plan.concurrency);
+  const rows = tabulate(calls, byCompletion(calls)).map(
+    ([period, ...numbers]) =>
+      markup`<tr><th scope="row" class="number">${period}</th>${numberCells(...numbers)}</tr>`,
+  );
   const columns = ['#Time', '#ok/s', '#fail/s', '#info/s', '#p50', '#p95', '#p99', '#slowest'];
   return scrollingTable('Latency and throughput as a table', columns, rows);
 }

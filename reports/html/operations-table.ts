@@ -4,10 +4,11 @@
  */
 import type { Call, History, Operation } from '../../harness/history/operation.ts';
 import { nodeOf, showKey } from '../../harness/history/words.ts';
-import type { Json } from '../../harness/base/json.ts';
+import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Scene } from '../scene.ts';
 import { seconds } from '../words.ts';
 import { markup, numberCells, scrolling, tableHead, type Child, type Markup } from './markup.ts';
+import { listKeys } from './page/keys.ts';
 import { findCulprits, linkTo } from './viewer/links.ts';
 
 /** Rows of the visible table. A second, collapsed table has up to `ROWS_MAX`; results.json has all operations. */
@@ -67,13 +68,18 @@ function table(caption: string, calls: readonly Call[], scene: Scene): Markup {
 function failedMeanwhile({ calls, period }: Scene, failures: readonly Call[]): Call[] {
   if (period === undefined) return [];
   const named = new Set(calls.map(({ invoke }) => invoke));
-  const keys = new Set(calls.map(({ invoke }) => JSON.stringify(invoke.key)));
+  // Operations without a key all work on one object.
+  const nameKeys = (invoke: Operation): string[] => {
+    const own = listKeys(invoke).map(canonical);
+    return own.length === 0 ? [''] : own;
+  };
+  const keys = new Set(calls.flatMap(({ invoke }) => nameKeys(invoke)));
   return failures.filter(
     ({ invoke, completion = invoke }) =>
       invoke.time <= period[1] &&
       completion.time >= period[0] &&
       !named.has(invoke) &&
-      keys.has(JSON.stringify(invoke.key)),
+      nameKeys(invoke).some((key) => keys.has(key)),
   );
 }
 
@@ -101,7 +107,8 @@ function repeated(value: Json): Child {
 
 function operationRow(call: Call, isCulprit: boolean, label: string | undefined): Markup {
   const { invoke, completion } = call;
-  const key = invoke.key === undefined ? '' : markup`<code>${showKey(invoke.key)}</code>`;
+  const keys = listKeys(invoke).map(showKey).join(', ');
+  const key = keys && markup`<code>${keys}</code>`;
   return markup`<tr class="${isCulprit ? 'culprit' : ''}"${linkTo({ operation: invoke.index })}>
     <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>
     <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}${label && markup` <strong>${label}</strong>`}</td>

@@ -3,6 +3,7 @@
  * on making an object for each. So the pictures read the columns, and a call becomes an object only when it is shown.
  */
 import type { Operation, ProcessId } from '../../../harness/history/operation.ts';
+import { FINAL_READ, nodeOf } from '../../../harness/history/words.ts';
 import { entryAt, type Entries } from './columns.ts';
 
 export type Outcome = 'ok' | 'fail' | 'info';
@@ -79,14 +80,28 @@ export class CallTable {
 
   /** `process 2`, or `process 2…` if further processes follow it in its lane. */
   nameLane(lane: number): string {
+    return `process ${this.nameProcesses(lane)}`;
+  }
+
+  nameProcesses(lane: number): string {
     const processes = this.#processesByLane.get(lane) ?? [];
-    return `process ${processes.at(0)?.id ?? lane}${processes.length > 1 ? '…' : ''}`;
+    return `${processes.at(0)?.id ?? lane}${processes.length > 1 ? '…' : ''}`;
   }
 
   /** Reads one field of the invocations, by row. */
   invoked<Field extends keyof Operation>(field: Field): (row: number) => Operation[Field] {
     const column = this.#entries.column(field);
     return (row) => column(this.#pairs.invocations[row]);
+  }
+
+  /** Like `nodeOf`, by row. */
+  nodes(): (row: number) => string | undefined {
+    const { invocations, completions } = this.#pairs;
+    const [node, fAt] = [this.#entries.column('node'), this.invoked('f')];
+    return (row) => {
+      if (fAt(row) === FINAL_READ) return nodeOf(this.at(row));
+      return (completions[row] === NONE ? undefined : node(completions[row])) ?? node(invocations[row]);
+    };
   }
 
   /** The calls whose invocation or completion has one of these indices. */

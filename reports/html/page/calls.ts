@@ -4,10 +4,10 @@
  */
 import type { History, Operation } from '../../../harness/history/operation.ts';
 import { show } from '../../../harness/history/words.ts';
-import { canonical, type Json } from '../../../harness/base/json.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { CallTable, OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { entriesOf } from './columns.ts';
+import { isTransaction, matchKey } from './keys.ts';
 
 export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   ok: 'ok: it happened',
@@ -60,33 +60,46 @@ export function callAt(lane: Lane, time: number, tolerance: number): PlacedCall 
     .sort((a, b) => distance(a) - distance(b))[0];
 }
 
-/** A key as the reader types it. */
-export function keyWords(key: Json): string {
-  return typeof key === 'string' ? key : canonical(key);
-}
-
-/** Selects the calls to show. An absent field matches every call. `key` has the form that `keyWords` returns. */
+/** Selects the calls to show. An absent field matches every call. */
 export interface CallFilter {
   readonly lane?: number | undefined;
+  readonly node?: string | undefined;
+  /** As the reader typed it. */
   readonly key?: string | undefined;
   readonly f?: string | undefined;
   readonly outcomes: ReadonlySet<Outcome>;
 }
 
-export function rowFilter(table: CallTable, { lane, key, f, outcomes }: CallFilter): RowFilter {
-  const [keyAt, fAt] = [table.invoked('key'), table.invoked('f')];
-  const isKey = (own: Json | undefined): boolean => own !== undefined && keyWords(own) === key;
-  return (row) =>
-    outcomes.has(OUTCOMES[table.outcomes[row]]) &&
-    (lane === undefined || lane === table.lanes[row]) &&
-    (f === undefined || f === fAt(row)) &&
-    (key === undefined || isKey(keyAt(row)));
+/** Tests each call once, because every picture asks for each of up to a million. */
+export function filterRows(
+  table: CallTable,
+  { lane, node, key, f, outcomes }: CallFilter,
+): { isShown: RowFilter; count: number } {
+  const [keyAt, fAt, valueAt] = [table.invoked('key'), table.invoked('f'), table.invoked('value')];
+  const nodeAt = table.nodes();
+  const hasKey = key === undefined ? undefined : matchKey(key);
+  const isWanted = OUTCOMES.map((outcome) => outcomes.has(outcome));
+  const shown = new Uint8Array(table.length);
+  let count = 0;
+  for (let row = 0; row < table.length; row++) {
+    const passes =
+      isWanted[table.outcomes[row]] &&
+      (lane === undefined || lane === table.lanes[row]) &&
+      (f === undefined || f === fAt(row)) &&
+      (node === undefined || node === nodeAt(row)) &&
+      (hasKey === undefined || hasKey({ f: fAt(row), key: keyAt(row), value: valueAt(row) }));
+    if (!passes) continue;
+    shown[row] = 1;
+    count++;
+  }
+  return { isShown: (row) => shown[row] === 1, count };
 }
 
 /** `write x: 7`, `read x → 7`, `cas [1,2]`. */
 export function callWords({ invoke, completion, outcome }: PlacedCall): string {
   const argument = invoke.value === null ? '' : short(invoke.value);
-  const key = invoke.key === undefined ? '' : ` ${short(invoke.key)}${argument === '' ? '' : ':'}`;
+  const own = isTransaction(invoke.f, invoke.value) ? undefined : invoke.key;
+  const key = own === undefined ? '' : ` ${short(own)}${argument === '' ? '' : ':'}`;
   const result = outcome === 'ok' && completion !== undefined ? short(completion.value) : '';
   const answer = result === '' || result === argument ? '' : ` → ${result}`;
   return `${invoke.f}${key}${argument === '' ? '' : ` ${argument}`}${answer}`;

@@ -4,12 +4,13 @@
  */
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import uPlot from 'uplot';
-import { OUTCOMES } from './call-table.ts';
+import type { Address } from './address.ts';
+import { OUTCOMES, type CallTable } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import type { PageData } from './data.ts';
 import { element } from './dom.ts';
 import { listenToKeys, listenToPointer } from './input.ts';
-import { bucketOf, type Bucket, type Completed } from './stats.ts';
+import { bucketOf, tabulate, type Bucket, type Completed } from './stats.ts';
 import {
   AXIS_HEIGHT,
   colour,
@@ -86,15 +87,31 @@ export class Charts {
   #redraws: readonly (() => void)[] | undefined;
   readonly #readout = element('readout', HTMLElement);
   readonly #hint = this.#readout.textContent;
+  readonly #calls: CallTable;
+  readonly #table = element('chart-table', HTMLDetailsElement);
   #completed: Completed = NO_CALLS;
+  /** The calls that the table shows. It is filled only while it is open, because that sorts all latencies. */
+  #tabulated: Completed | undefined;
   /** Cache of buckets by period. Panning reuses most of them, and sorting latencies is most of a frame's work. */
   readonly #known = new Map<string, Bucket>();
   #buckets: readonly Bucket[] = [];
 
-  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
+  constructor(
+    view: TimeView,
+    run: Pick<PageData, 'faults' | 'problems'>,
+    calls: CallTable,
+    address: Address,
+  ) {
     this.#view = view;
     this.#run = run;
+    this.#calls = calls;
     view.onChange(this.#schedule);
+    view.onChange(() => address.set({ 'charts-zoom': view.field }));
+    address.follow(() => {
+      view.reset();
+      view.showField(address.get('charts-zoom'));
+    });
+    this.#table.addEventListener('toggle', () => this.#fillTable());
   }
 
   setCalls(completed: Completed): void {
@@ -116,6 +133,16 @@ export class Charts {
       return getOrInsert(this.#known, period, () => bucketOf(this.#completed, start, start + length));
     });
     for (const redraw of this.#redraws) redraw();
+    this.#fillTable();
+  }
+
+  #fillTable(): void {
+    if (!this.#table.open || this.#tabulated === this.#completed) return;
+    this.#tabulated = this.#completed;
+    const texts = tabulate(this.#calls, this.#completed).flat();
+    this.#table
+      .querySelectorAll('tbody :is(th, td)')
+      .forEach((cell, place) => (cell.textContent = texts[place]));
   }
 
   /** Returns the function that draws the chart from the current buckets. */

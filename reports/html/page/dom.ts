@@ -39,8 +39,7 @@ export function facts(rows: readonly Fact[]): HTMLElement {
   return make('dl', { className: 'facts' }, ...items);
 }
 
-/** Adds options after the first one, "all". Returns a function that gives the current choice: undefined for "all". */
-export function fillSelect(select: HTMLSelectElement, labels: readonly string[]): () => string | undefined {
-  labels.forEach((label, place) => select.add(new Option(label, String(place))));
-  return () => (select.value === '' ? undefined : labels[Number(select.value)]);
+/** Adds options after the first one, "all", whose value is empty. */
+export function fillSelect(select: HTMLSelectElement, values: Iterable<string>): void {
+  for (const value of values) select.add(new Option(value, value));
 }

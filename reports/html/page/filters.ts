@@ -1,63 +1,82 @@
 /**
- * The timeline's filters: process, key, function and outcome. The checkboxes for outcomes are also the legend: they
+ * The page's filters: process, node, key, function and outcome. The checkboxes for outcomes are also the legend: they
  * show what each colour means.
  */
 import type { Json } from '../../../harness/base/json.ts';
-import { OUTCOMES, type CallTable, type PlacedCall } from './call-table.ts';
-import { keyWords, rowFilter, type RowFilter } from './calls.ts';
+import { bindControls, type Address } from './address.ts';
+import { OUTCOMES, type CallTable } from './call-table.ts';
+import { filterRows, type RowFilter } from './calls.ts';
 import { element, fillSelect } from './dom.ts';
+import { countMatches, nameFilters, showTabNotes } from './filter-notes.ts';
+import { keyWords, listKeys } from './keys.ts';
 
 /** A run can have more keys than a browser can list. The reader types the others. */
 const SUGGESTED_KEYS_MAX = 500;
 
+export interface Filtered {
+  readonly isShown: RowFilter;
+  /** Logs and messages have a node too. */
+  readonly node: string | undefined;
+}
+
 export class Filters {
-  readonly #lane = element('filter-lane', HTMLSelectElement);
-  readonly #key = element('filter-key', HTMLInputElement);
-  readonly #f = element('filter-f', HTMLSelectElement);
-  readonly #boxes = OUTCOMES.map((outcome) => element(`outcome-${outcome}`, HTMLInputElement));
-  readonly #chosenF: () => string | undefined;
+  readonly #controls = {
+    process: element('filter-lane', HTMLSelectElement),
+    node: element('filter-node', HTMLSelectElement),
+    key: element('filter-key', HTMLInputElement),
+    function: element('filter-f', HTMLSelectElement),
+    hide: OUTCOMES.map((outcome) => element(`outcome-${outcome}`, HTMLInputElement)),
+  };
   readonly #table: CallTable;
-  #apply: (() => void) | undefined;
+  #reset: (() => void) | undefined;
 
   /** Fills the filters from the calls. */
-  constructor(table: CallTable) {
+  constructor(table: CallTable, nodes: readonly string[]) {
+    const controls = this.#controls;
     this.#table = table;
-    const [keys, functions] = [new Set<Json>(), new Set<string>()];
-    const [keyAt, fAt] = [table.invoked('key'), table.invoked('f')];
-    for (let row = 0; row < table.length; row++) {
-      functions.add(fAt(row));
-      const key = keyAt(row);
-      if (key !== undefined && keys.size < SUGGESTED_KEYS_MAX) keys.add(key);
-    }
-    fillSelect(
-      this.#lane,
-      Array.from({ length: table.laneCount }, (_, lane) => table.nameLane(lane)),
-    );
-    element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
-    this.#chosenF = fillSelect(this.#f, [...functions].sort());
-  }
-
-  onChange(changed: (isShown: RowFilter) => void): void {
-    this.#apply = () => changed(this.#filter());
-    for (const control of [this.#lane, this.#key, this.#f, ...this.#boxes])
-      control.addEventListener('input', this.#apply);
-  }
-
-  /** Resets the filters if they hide one of these calls. */
-  reveal(calls: readonly PlacedCall[]): void {
-    const isShown = this.#filter();
-    if (calls.every(({ row }) => isShown(row))) return;
-    for (const control of [this.#lane, this.#key, this.#f]) control.value = '';
-    for (const box of this.#boxes) box.checked = true;
-    this.#apply?.();
-  }
-
-  #filter(): RowFilter {
-    return rowFilter(this.#table, {
-      lane: this.#lane.value === '' ? undefined : Number(this.#lane.value),
-      key: this.#key.value === '' ? undefined : this.#key.value,
-      f: this.#chosenF(),
-      outcomes: new Set(OUTCOMES.filter((_, place) => this.#boxes[place].checked)),
+    const functions = new Set<string>();
+    const fAt = table.invoked('f');
+    for (let row = 0; row < table.length; row++) functions.add(fAt(row));
+    for (let lane = 0; lane < table.laneCount; lane++)
+      controls.process.add(new Option(table.nameLane(lane), String(lane)));
+    fillSelect(controls.function, [...functions].sort());
+    fillSelect(controls.node, nodes);
+    if (nodes.length === 0) controls.node.closest('label')?.remove();
+    element('timeline-options', HTMLElement).addEventListener('toggle', () => this.#suggestKeys(), {
+      once: true,
     });
+  }
+
+  /** Calls `changed` at once if the address has a filter. */
+  start(address: Address, changed: (filtered: Filtered) => void): void {
+    this.#reset = bindControls(address, this.#controls, () => changed(this.#apply()));
+  }
+
+  clear(): void {
+    this.#reset?.();
+  }
+
+  #apply(): Filtered {
+    const controls = this.#controls;
+    const lane = controls.process.value === '' ? undefined : Number(controls.process.value);
+    const node = controls.node.value || undefined;
+    const key = controls.key.value.trim() || undefined;
+    const f = controls.function.value || undefined;
+    const outcomes = new Set(OUTCOMES.filter((_, place) => controls.hide[place].checked));
+    const { isShown, count } = filterRows(this.#table, { lane, node, key, f, outcomes });
+    const process = lane === undefined ? undefined : this.#table.nameProcesses(lane);
+    const hidden = OUTCOMES.filter((outcome) => !outcomes.has(outcome));
+    const active = nameFilters({ process, node, key, function: f }, hidden);
+    showTabNotes(active, countMatches(count, this.#table.length, 'operation'), () => this.clear());
+    return { isShown, node };
+  }
+
+  #suggestKeys(): void {
+    const table = this.#table;
+    const [keyAt, fAt, valueAt] = [table.invoked('key'), table.invoked('f'), table.invoked('value')];
+    const keys = new Set<Json>();
+    for (let row = 0; row < table.length && keys.size < SUGGESTED_KEYS_MAX; row++)
+      for (const key of listKeys({ f: fAt(row), key: keyAt(row), value: valueAt(row) })) keys.add(key);
+    element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
   }
 }

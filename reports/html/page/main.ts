@@ -2,6 +2,7 @@
  * The page's script: turns the sections into tabs, reads the payload, and fills the viewer, the linearization and the
  * charts. Verdict, problems and tables are static HTML and readable without it.
  */
+import { Address } from './address.ts';
 import { watchCopyButtons, watchPrinting, watchTheme } from './buttons.ts';
 import { CallTable } from './call-table.ts';
 import { Charts } from './charts.ts';
@@ -15,13 +16,15 @@ import { TimeView } from './view.ts';
 import { Viewer } from './viewer/viewer.ts';
 import { startWalk } from './walk/walk.ts';
 
+const address = new Address('viewer');
+
 function start(data: PageData): void {
   const calls = new CallTable(packedEntries(data.history), data.concurrency);
-  const viewer = new Viewer(data, calls);
+  const viewer = new Viewer(data, calls, address);
   const hasCharts = document.getElementById('charts') !== null;
-  const charts = hasCharts ? new Charts(new TimeView(viewer.view.max), data) : undefined;
+  const charts = hasCharts ? new Charts(new TimeView(viewer.view.max), data, calls, address) : undefined;
   viewer.start((completed) => charts?.setCalls(completed));
-  const walk = startWalk(data.walks, calls);
+  const walk = startWalk(data.walks, calls, address);
   // Draws synchronously, because the browser prints without waiting for a frame.
   const repaint = (): void => {
     forgetColours();
@@ -43,7 +46,7 @@ function redirectServedLink(): void {
 }
 
 redirectServedLink();
-watchTabs();
+watchTabs(address);
 watchCopyButtons();
 equipFigures();
 readPayload()

@@ -2,12 +2,16 @@
  * Latency and throughput in buckets of time. Quantiles are exact (nearest rank over all latencies in the bucket). A
  * histogram would blur the tail, and the tail is where faults show.
  */
-import type { CallTable, Outcome } from './call-table.ts';
+import { OUTCOMES, type CallTable, type Outcome } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import type { RowFilter } from './calls.ts';
+import { formatNanos, formatSeconds } from './view.ts';
 
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
+
+/** Rows of the table below the charts. */
+const TABLE_ROWS = 20;
 
 /** The operations that completed within a period. */
 export interface Bucket {
@@ -47,6 +51,17 @@ export function toBuckets(completed: Completed, end: number, count: number): Buc
   return Array.from({ length: count }, (_, place) =>
     bucketOf(completed, place * length, (place + 1) * length),
   );
+}
+
+/** The cells of the table below the charts. Its periods are those of the whole run, whatever `completed` leaves out. */
+export function tabulate(table: CallTable, completed: Completed): string[][] {
+  const lastRow = table.completed.at(-1);
+  const end = (lastRow === undefined ? 0 : table.ends[lastRow]) + 1;
+  return toBuckets(completed, end, TABLE_ROWS).map(({ from, to, rates, latencies }) => [
+    `${formatSeconds(from)} – ${formatSeconds(to)}`,
+    ...OUTCOMES.map((outcome) => rates[outcome].toFixed(1)),
+    ...(latencies?.map(formatNanos) ?? QUANTILES.map(() => '–')),
+  ]);
 }
 
 export function bucketOf({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {

@@ -3,43 +3,49 @@
  * open. So a link to any id opens the part that has it, and Back works. Without the script, and on paper, all parts
  * follow each other.
  */
+import type { Address } from './address.ts';
 
-export function watchTabs(): void {
+/** The anchor whose part is open. */
+let opened: string | undefined;
+
+export function watchTabs(address: Address): void {
   const { dataset } = document.documentElement;
-  const follow = (): void => reveal(location.hash)?.scrollIntoView();
   dataset.tabs = '';
-  reveal('');
-  follow();
-  window.addEventListener('hashchange', follow);
-  // A link to the current address causes no `hashchange`.
-  document.addEventListener('click', ({ target }) => {
+  address.follow(() => {
+    if (address.anchor !== opened) open(address.anchor);
+  });
+  // The browser would replace the whole fragment, and with it the filters.
+  document.addEventListener('click', (event) => {
+    const { target, ctrlKey, metaKey, shiftKey } = event;
     const link = target instanceof Element ? target.closest<HTMLAnchorElement>('a[href^="#"]') : null;
-    if (link !== null) reveal(link.hash);
+    if (link === null || ctrlKey || metaKey || shiftKey) return;
+    event.preventDefault();
+    goTo(address, link.hash.slice(1));
   });
   window.addEventListener('beforeprint', () => delete dataset.tabs);
   window.addEventListener('afterprint', () => (dataset.tabs = ''));
 }
 
-/** Opens a section and scrolls to it. `focused` gets the keyboard. */
-export function goTo(section: HTMLElement, focused: HTMLElement): void {
-  reveal(`#${section.id}`);
-  if (location.hash !== `#${section.id}`) history.pushState(null, '', `#${section.id}`);
-  section.scrollIntoView();
-  focused.focus({ preventScroll: true });
+/** Opens the element with this id and scrolls to it. `focused` gets the keyboard, or else the element's tab does. */
+export function goTo(address: Address, id: string, focused?: HTMLElement): void {
+  address.go(id);
+  const tab = open(id);
+  (focused ?? tab).focus({ preventScroll: true });
 }
 
-/** Opens the tab and the folds around the element with this `#id`, and returns it. No id means the first tab. */
-function reveal(hash: string): HTMLElement | undefined {
-  const target = document.getElementById(hash.slice(1)) ?? undefined;
+/** Opens the folds around the element with this id, and its tab or else the first one. Returns that tab. */
+function open(id: string): HTMLElement {
+  opened = id;
+  const target = document.getElementById(id);
   for (let fold = target?.closest('details'); fold; fold = fold.parentElement?.closest('details'))
     fold.open = true;
-  const tabs = [...document.querySelectorAll('.tab')];
-  const current = hash === '' ? tabs[0] : target?.closest('.tab');
-  if (!current) return target;
+  const tabs = [...document.querySelectorAll<HTMLElement>('.tab')];
+  const current = target?.closest<HTMLElement>('.tab') ?? tabs[0];
   const links = document.querySelectorAll('#tabs a');
   tabs.forEach((tab, place) => {
     tab.classList.toggle('current', tab === current);
     links[place].ariaCurrent = tab === current ? 'true' : null;
   });
-  return target;
+  target?.scrollIntoView();
+  return current;
 }

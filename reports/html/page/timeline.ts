@@ -6,7 +6,7 @@
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
-import { callAt, callWords, type Lane } from './calls.ts';
+import { callAt, callWords, type Lane, type RowFilter } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
 import { drawFaultRows, FAULT_ROW, faultAt, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';
@@ -51,6 +51,8 @@ interface Box extends Area {
 }
 
 export interface TimelineContent {
+  /** `lanes` and `marked` have only the calls that pass. */
+  readonly isShown: RowFilter;
   readonly lanes: readonly Lane[];
   readonly faults: readonly FaultRecord[];
   readonly problems: readonly MarkedWindow[];
@@ -213,7 +215,7 @@ export class Timeline {
   /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
   #drawMarked(): void {
     const { surface } = this;
-    const { lanes, marked, culprits, selection } = this.#content;
+    const { lanes, marked, culprits, selection, isShown } = this.#content;
     const selected = selection?.call;
     const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
     this.#marked = lanes.map(({ number }) => {
@@ -233,7 +235,7 @@ export class Timeline {
     for (const row of this.#marked) this.#labelMarked(row);
     // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
     Object.assign(surface.canvas, { markedBoxes: boxes });
-    if (selected === undefined) return;
+    if (selected === undefined || !isShown(selected.row)) return;
     const box = boxes.find(({ call }) => call.row === selected.row);
     this.#drawRing(
       box ?? this.#areaOf(selected, surface.x(selected.start), surface.x(selected.end)),

@@ -70,6 +70,19 @@ export class TimeView {
     this.show(from, from + this.span);
   }
 
+  /** The period in seconds, as an address has it: `1.5..2.25`. */
+  get field(): string {
+    return [this.#from, this.#to].map(toSecondsField).join('..');
+  }
+
+  /** Ignores a text that is not such a period. */
+  showField(field = ''): void {
+    const [from = NaN, to = NaN] = field.split('..').map(fromSecondsField);
+    const start = Math.max(this.min, from);
+    const end = Math.min(this.max, to);
+    if (start < end) this.show(start, end);
+  }
+
   get #centre(): number {
     const { anchor } = this;
     const shown = anchor !== undefined && anchor >= this.#from && anchor <= this.#to;
@@ -79,6 +92,16 @@ export class TimeView {
   #bounded(span: number): number {
     return Math.min(this.max - this.min, Math.max(SPAN_MIN, span));
   }
+}
+
+export function toSecondsField(time: number): string {
+  return String(Math.round(time) / 1e9);
+}
+
+/** NaN unless the text is a number that can be a time. */
+export function fromSecondsField(field: string): number {
+  const time = Math.round(Number.parseFloat(field) * 1e9);
+  return Number.isSafeInteger(time) ? time : NaN;
 }
 
 /** About `count` times for the labels of an axis: multiples of 1, 2 or 5 times a power of ten. */

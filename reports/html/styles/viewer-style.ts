@@ -34,6 +34,9 @@ tr.selected { background: var(--chosen); }
 .bar-line fieldset { display: flex; flex-wrap: wrap; gap: 2px 12px; border: 0; padding: 0 0 0 8px; margin-block: 0; }
 .bar-line label { display: inline-flex; gap: 4px; align-items: center; }
 .bar-line .swatch { width: 16px; height: 11px; }
+.filter-note:not(:empty) { margin: 4px 0; padding: 3px 8px; border-left: 4px solid var(--accent); border-radius: 4px;
+  background: var(--chosen); overflow-wrap: anywhere; }
+.tab > .filter-note:not(:empty) { margin: 0 0 8px; } .filter-note button { margin-inline: 4px; }
 .swatch.culprit { background: var(--bad); }
 
 #viewer :is(#steps, #logs) { display: flex; flex-direction: column; gap: 4px; }

@@ -28,6 +28,7 @@ export function traceSection({ items, omitted }: TracePart): Markup {
         ${list()}
       </details>
     </div>
+    <div id="diagram-note" class="filter-note" role="status"></div>
     <div class="canvas-frame">
       ${canvas('diagram-canvas', label, 'diagram-help')}
       <div id="diagram-tip" class="tip" hidden></div>
@@ -54,7 +55,8 @@ function controls(): Markup {
     <div class="controls">
       <fieldset><legend class="visually-hidden">Events to show</legend>
         ${Object.entries(TRACE_KINDS).map(
-          ([kind, words]) => markup`<label><input type="checkbox" id="kind-${kind}" checked>${words}</label>`,
+          ([kind, words]) => markup`<label><input type="checkbox" id="kind-${kind}" value="${kind}"
+            checked>${words}</label>`,
         )}
       </fieldset>
     </div>

@@ -59,7 +59,7 @@ function timelineSection({ results }: RunRecord): Markup {
     (
       outcome,
     ) => markup`<label title="${OUTCOME_WORDS[outcome]}"><input type="checkbox" id="outcome-${outcome}"
-      checked><span class="swatch ${outcome}"></span>${outcome}</label>`,
+      value="${outcome}" checked><span class="swatch ${outcome}"></span>${outcome}</label>`,
   );
   const key = (swatch: string, words: string): Markup =>
     markup`<span class="key"><span class="swatch ${swatch}"></span>${words}</span>`;
@@ -74,6 +74,7 @@ function timelineSection({ results }: RunRecord): Markup {
       <details class="options" id="timeline-options"><summary>Filters and keys</summary>
         <div class="controls">
           <label>Process <select id="filter-lane"><option value="">all</option></select></label>
+          <label>Node <select id="filter-node"><option value="">all</option></select></label>
           <label>Key <input id="filter-key" list="filter-keys" placeholder="all" size="8"></label>
           <datalist id="filter-keys"></datalist>
           <label>Function <select id="filter-f"><option value="">all</option></select></label>
@@ -87,11 +88,17 @@ function timelineSection({ results }: RunRecord): Markup {
           click, or with Ctrl). <kbd>0</kbd> shows the whole run.</span></p>
       </details>
     </div>
+    ${filterNote('Logs and messages follow only the node. The verdict, faults and states of nodes are not filtered.')}
     <canvas id="overview-canvas" role="img" aria-label="The whole run, its faults, and the visible period"></canvas>
     <div class="canvas-frame">
       ${canvas('timeline-canvas', 'Timeline of operations by process', 'timeline-help')}
       <div id="tip" class="tip" hidden></div>
     </div></section>`;
+}
+
+/** Marks a tab as one that obeys the filters. The script shows the note while a filter is on. */
+export function filterNote(reach: string): Markup {
+  return markup`<div class="filter-note" role="status" data-reach="${reach}"></div>`;
 }
 
 function logsSection({ shown, omitted }: LogCounts): Markup {

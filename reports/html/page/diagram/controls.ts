@@ -2,9 +2,11 @@
  * Connects the message diagram with its controls: filters, selection, keys and buttons. The diagram has its own period,
  * not the timeline's, because messages take milliseconds where operations take seconds.
  */
+import { bindControls, type Address } from '../address.ts';
 import type { PageData, TraceData } from '../data.ts';
 import { ARROWS_MAX, Diagram } from './diagram.ts';
 import { element, fillSelect } from '../dom.ts';
+import { countMatches, drawNote, nameFilters } from '../filter-notes.ts';
 import { listenToKeys, listenToPointer } from '../input.ts';
 import { spansOf } from './node-spans.ts';
 import { redraws, showTip, type Point } from '../surface.ts';
@@ -21,7 +23,7 @@ import {
 import { TraceList } from './trace-list.ts';
 import { traceTip } from './trace-words.ts';
 import { TimeView } from '../view.ts';
-import { faultSelection, itemSelection, periodSelection, type Selection } from '../viewer/selection.ts';
+import { faultSelection, itemSelection, momentSelection, type Selection } from '../viewer/selection.ts';
 
 /** Number of items in view around a selection. With more, few arrows have room for a label. */
 const IN_VIEW = { least: 20, most: 70 } as const;
@@ -30,14 +32,24 @@ const CONTEXT_NS = 20e6;
 /** A shrunk run ends with its culprit, whose marks would be cut off at the edge. */
 const END_MARGIN_NS = 3e6;
 
+const KINDS = Object.keys(TRACE_KINDS) as TraceKind[];
+
 export class DiagramControls {
+  readonly view: TimeView;
   readonly #nodes: readonly string[];
   readonly #all: TraceItems;
-  readonly #view: TimeView;
   readonly #diagram: Diagram;
   readonly #list: TraceList;
   readonly #tip = element('diagram-tip', HTMLElement);
   readonly #choose: (selection: Selection | undefined) => void;
+  readonly #controls = {
+    node: element('trace-node', HTMLSelectElement),
+    type: element('trace-type', HTMLSelectElement),
+    text: element('trace-text', HTMLInputElement),
+    boxes: KINDS.map((kind) => element(`kind-${kind}`, HTMLInputElement)),
+  };
+  /** The node of the page's filter. */
+  #pageNode: string | undefined;
   /** The items that pass the filters. */
   #items: TraceItems;
   #selection: Selection | undefined;
@@ -57,18 +69,29 @@ export class DiagramControls {
     this.#choose = choose;
     this.#all = new TraceItems(all);
     this.#items = this.#all;
-    this.#view = new TimeView(to + END_MARGIN_NS, from);
+    this.view = new TimeView(to + END_MARGIN_NS, from);
     const content = { nodes, faults, spans: spansOf(all, nodes, to), items: [] };
-    this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.#view, content);
+    this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.view, content);
     this.#list = new TraceList((item) => choose(itemSelection(item)));
     this.#schedule = redraws(this.#diagram.surface.canvas, () => this.draw());
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
-  start(timeline: TimeView): void {
-    this.#showAround(stretchFrom(this.#all, Math.max(0, this.#view.min), IN_VIEW.most));
-    this.#view.onChange(this.#schedule);
-    this.#listenToFilters();
+  start(timeline: TimeView, address: Address, filtered: () => void): void {
+    const { node, type, text, boxes } = this.#controls;
+    fillSelect(node, this.#nodes);
+    fillSelect(type, [...new Set(this.#all.all.map((item) => item.type))].sort());
+    const fields = {
+      'messages-node': node,
+      'messages-type': type,
+      'messages-text': text,
+      'messages-hide': boxes,
+    };
+    bindControls(address, fields, () => {
+      this.#filter();
+      filtered();
+    });
+    this.view.onChange(this.#schedule);
     this.#listenToButtons(timeline);
     const { surface } = this.#diagram;
     listenToPointer(surface, {
@@ -78,22 +101,34 @@ export class DiagramControls {
         this.#choose(this.#clicked);
       },
     });
-    listenToKeys(surface.canvas, this.#view, {
+    listenToKeys(surface.canvas, this.view, {
       step: (direction, where) => this.#step(direction, where),
       clear: () => this.#choose(undefined),
     });
   }
 
+  showStart(): void {
+    this.#showAround(stretchFrom(this.#all, Math.max(0, this.view.min), IN_VIEW.most));
+  }
+
+  /** Follows the page's filter by node, unless the diagram has its own. */
+  followNode(node: string | undefined): void {
+    if (node === this.#pageNode) return;
+    this.#pageNode = node;
+    this.#controls.node.options[0].text = node === undefined ? 'all' : `${node}, as filtered`;
+    this.#filter();
+  }
+
   /** Follows the viewer's selection. The period of an operation ends with its response, which the messages led to. */
   select(selection: Selection | undefined): void {
     this.#selection = selection;
-    this.#view.anchor = selection?.at;
+    this.view.anchor = selection?.at;
     this.#schedule();
     if (selection === undefined || selection === this.#clicked) return;
     const { from, at, call, item } = selection;
-    const { span } = this.#view;
+    const { span } = this.view;
     if (item !== undefined) {
-      if (at < this.#view.from || at > this.#view.to) this.#view.show(at - span / 2, at + span / 2);
+      if (at < this.view.from || at > this.view.to) this.view.show(at - span / 2, at + span / 2);
       return;
     }
     // Events long before the selection would squeeze its own into a few pixels.
@@ -108,7 +143,7 @@ export class DiagramControls {
   }
 
   draw(): void {
-    const items = this.#items.during(this.#view.from, this.#view.to);
+    const items = this.#items.during(this.view.from, this.view.to);
     this.#diagram.set({ items, selection: this.#selection });
     this.#diagram.draw();
     this.#list.show(items);
@@ -121,20 +156,20 @@ export class DiagramControls {
 
   #showAround([first, last]: readonly [number, number]): void {
     const margin = Math.max(1e6, (last - first) * 0.1);
-    this.#view.show(first - margin, last + margin);
+    this.view.show(first - margin, last + margin);
   }
 
   #hit({ x, y }: Point): Selection {
     const [item, fault] = [this.#diagram.hit(x, y), this.#diagram.hitFault(x, y)];
     if (item !== undefined) return itemSelection(item);
-    return fault ? faultSelection(fault) : periodSelection('This moment', this.#diagram.surface.timeAt(x));
+    return fault ? faultSelection(fault) : momentSelection(this.#diagram.surface.timeAt(x));
   }
 
   #step(direction: 1 | -1, where: 'time' | 'lane'): void {
     const { all } = this.#items;
     const selected = this.#selection?.item;
     if (selected === undefined) {
-      const { from, to } = this.#view;
+      const { from, to } = this.view;
       const first = this.#items.during(from, to).find(({ time }) => time >= from);
       if (first !== undefined) this.#choose(itemSelection(first));
       return;
@@ -153,37 +188,29 @@ export class DiagramControls {
     showTip(this.#tip, this.#diagram.surface, place, item && traceTip(item));
   }
 
-  #listenToFilters(): void {
-    const node = element('trace-node', HTMLSelectElement);
-    const type = element('trace-type', HTMLSelectElement);
-    const text = element('trace-text', HTMLInputElement);
-    const chosenNode = fillSelect(node, this.#nodes);
-    const types = [...new Set(this.#all.all.map((item) => item.type))].sort();
-    const chosenType = fillSelect(type, types);
-    const boxes = (Object.keys(TRACE_KINDS) as TraceKind[]).map((kind) => ({
-      kind,
-      box: element(`kind-${kind}`, HTMLInputElement),
-    }));
-    const apply = (): void => {
-      const filter: TraceFilter = {
-        kinds: new Set(boxes.filter(({ box }) => box.checked).map(({ kind }) => kind)),
-        node: chosenNode(),
-        type: chosenType(),
-        text: text.value === '' ? undefined : text.value.toLowerCase(),
-      };
-      this.#items = new TraceItems(this.#all.all.filter((item) => passesTrace(filter, item)));
-      this.#schedule();
+  #filter(): void {
+    const { node, type, text, boxes } = this.#controls;
+    const filter: TraceFilter = {
+      kinds: new Set(KINDS.filter((_, place) => boxes[place].checked)),
+      node: node.value || this.#pageNode,
+      type: type.value || undefined,
+      text: text.value.trim().toLowerCase() || undefined,
     };
-    for (const control of [node, type, text, ...boxes.map(({ box }) => box)])
-      control.addEventListener('input', apply);
+    const all = this.#all.all;
+    this.#items = new TraceItems(all.filter((item) => passesTrace(filter, item)));
+    const hidden = KINDS.flatMap((kind) => (filter.kinds.has(kind) ? [] : TRACE_KINDS[kind]));
+    const active = nameFilters({ node: filter.node, type: filter.type, text: filter.text }, hidden);
+    const note = drawNote(active, countMatches(this.#items.all.length, all.length, 'event'));
+    element('diagram-note', HTMLElement).replaceChildren(...note);
+    this.#schedule();
   }
 
   #listenToButtons(timeline: TimeView): void {
     const actions: Readonly<Record<string, () => void>> = {
-      'diagram-in': () => this.#view.zoom(0.5),
-      'diagram-out': () => this.#view.zoom(2),
-      'diagram-follow': () => this.#view.show(timeline.from, timeline.to),
-      'diagram-lead': () => timeline.show(this.#view.from, this.#view.to),
+      'diagram-in': () => this.view.zoom(0.5),
+      'diagram-out': () => this.view.zoom(2),
+      'diagram-follow': () => this.view.show(timeline.from, timeline.to),
+      'diagram-lead': () => timeline.show(this.view.from, this.view.to),
     };
     for (const [id, action] of Object.entries(actions))
       element(id, HTMLButtonElement).addEventListener('click', action);

@@ -6,13 +6,22 @@ import type { PlacedCall } from '../call-table.ts';
 import { callWords, OUTCOME_WORDS } from '../calls.ts';
 import { fateWords } from '../diagram/trace-words.ts';
 import { facts, make, type Fact } from '../dom.ts';
+import { isTransaction, listKeys } from '../keys.ts';
 import { formatNanos, formatSeconds } from '../view.ts';
 import type { Selection } from './selection.ts';
 
 const HINT = 'Select a step, or click in a picture, to see that moment.';
 
+export interface SelectionLook {
+  readonly isCulprit: boolean;
+  readonly isHidden: boolean;
+}
+
 /** The heading and one line of the main facts. `listDetails` has the rest, which follows the nodes' states. */
-export function summarize(selection: Selection | undefined, isCulprit: boolean): HTMLElement[] {
+export function summarize(
+  selection: Selection | undefined,
+  { isCulprit, isHidden }: SelectionLook,
+): HTMLElement[] {
   if (selection === undefined) return [make('p', { className: 'hint' }, HINT)];
   const { title, call, fault, item } = selection;
   const node = call && nodeOf(call);
@@ -22,6 +31,7 @@ export function summarize(selection: Selection | undefined, isCulprit: boolean):
     call && OUTCOME_WORDS[call.outcome],
     fault?.description,
     item && fateWords(item),
+    isHidden && 'hidden by the filters',
   ];
   return [
     make('h2', { className: isCulprit ? 'culprit' : '' }, `${isCulprit ? '✗ ' : ''}${title}`),
@@ -60,8 +70,10 @@ function callFacts({ invoke, completion, outcome }: PlacedCall): Fact[] {
   const text = (value: Json | undefined): string | undefined =>
     value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
   const error = text(completion?.error);
+  const keys = listKeys(invoke);
   return [
-    ['Key', text(invoke.key)],
+    [keys.length > 1 ? 'Keys' : 'Key', keys.length === 0 ? undefined : keys.map(text).join(', ')],
+    ['Group of keys', isTransaction(invoke.f, invoke.value) ? text(invoke.key) : undefined],
     ['Argument', text(invoke.value ?? undefined)],
     ['Result', outcome === 'ok' ? text(completion?.value ?? 'nil') : undefined],
     ['Error', error && withRoundedMs(error)],

@@ -3,6 +3,7 @@
  * the selected period. It is an HTML table, so readers can search it, copy from it and use a screen reader.
  */
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
+import { bindControls, type Address } from '../address.ts';
 import type { LogLine } from '../columns.ts';
 import { element, fillSelect, make } from '../dom.ts';
 import { formatSeconds } from '../view.ts';
@@ -13,13 +14,22 @@ const PAGE_LINES = 100;
 const BEFORE_SHARE = 0.7;
 const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 
+/** The field of the address with the table's first line, if the reader has turned the page. */
+const FIRST_LINE = 'log-line';
+
 export class LogTable {
   readonly #all: readonly LogLine[];
-  readonly #choose: (line: Selection) => void;
+  readonly #address: Address;
+  readonly #choose: (line: Selection | undefined) => void;
   readonly #frame = element('log-frame', HTMLElement);
   readonly #body = element('log-lines', HTMLTableSectionElement);
   readonly #earlier = element('log-earlier', HTMLButtonElement);
   readonly #later = element('log-later', HTMLButtonElement);
+  readonly #node = element('log-node', HTMLSelectElement);
+  readonly #level = element('log-level', HTMLSelectElement);
+  readonly #text = element('log-text', HTMLInputElement);
+  /** The node of the page's filter. */
+  #pageNode: string | undefined;
   /** The lines that pass the filters. */
   #lines: readonly LogLine[] = [];
   #selection: Selection | undefined;
@@ -27,35 +37,60 @@ export class LogTable {
   #first = 0;
 
   /** `all` must be in order of time. A click on a line's time calls `choose`. */
-  constructor(all: readonly LogLine[], choose: (line: Selection) => void) {
+  constructor(all: readonly LogLine[], address: Address, choose: (line: Selection | undefined) => void) {
     this.#all = all;
+    this.#address = address;
     this.#choose = choose;
-    const node = element('log-node', HTMLSelectElement);
-    const level = element('log-level', HTMLSelectElement);
-    const text = element('log-text', HTMLInputElement);
-    const chosenNode = fillSelect(node, [...new Set(all.map((line) => line.node))].sort());
-    const filter = (): void => this.#filter(chosenNode(), level.selectedIndex, text.value.toLowerCase());
-    for (const control of [node, level, text]) {
-      control.addEventListener('input', () => {
-        filter();
-        this.show(this.#selection);
-      });
-    }
+    fillSelect(this.#node, [...new Set(all.map((line) => line.node))].sort());
     this.#earlier.addEventListener('click', () => this.#turn(-1));
     this.#later.addEventListener('click', () => this.#turn(1));
-    filter();
+    this.#filter();
+    bindControls(
+      address,
+      { 'log-node': this.#node, 'log-level': this.#level, 'log-text': this.#text },
+      () => {
+        this.#forgetPage();
+        this.#filter();
+        this.show(this.#selection);
+      },
+    );
+  }
+
+  /** Follows the page's filter by node, unless the logs have their own. Takes effect at the next `show`. */
+  followNode(node: string | undefined): void {
+    if (node === this.#pageNode) return;
+    this.#pageNode = node;
+    this.#node.options[0].text = node === undefined ? 'all nodes' : `${node}, as filtered`;
+    this.#forgetPage();
+    this.#filter();
+  }
+
+  /** Undefined if there is no line at this position of all lines. */
+  selectionAt(place: number): Selection | undefined {
+    if (!(place in this.#all)) return undefined;
+    const { node, event, ms } = this.#all[place];
+    return periodSelection(`log-${place}`, `${node} logged ${event}`, ms * 1e6);
   }
 
   show(selection: Selection | undefined): void {
+    if (selection !== this.#selection) this.#forgetPage();
     this.#selection = selection;
-    this.#draw(this.#findMoment() - PAGE_LINES * BEFORE_SHARE);
+    const turned = Number.parseInt(this.#address.get(FIRST_LINE) ?? '') - 1;
+    this.#draw(turned in this.#lines ? turned : this.#findMoment() - PAGE_LINES * BEFORE_SHARE);
     const now = this.#body.querySelector<HTMLElement>('.now');
     const frame = this.#frame;
     const top = now && now.getBoundingClientRect().top - frame.getBoundingClientRect().top + frame.scrollTop;
     frame.scrollTop = top === null ? 0 : top - frame.clientHeight * BEFORE_SHARE;
   }
 
-  #filter(node: string | undefined, level: number, text: string): void {
+  #forgetPage(): void {
+    this.#address.set({ [FIRST_LINE]: undefined });
+  }
+
+  #filter(): void {
+    const node = this.#node.value || this.#pageNode;
+    const text = this.#text.value.trim().toLowerCase();
+    const level = this.#level.selectedIndex;
     this.#lines = this.#all.filter(
       (line) =>
         (node === undefined || line.node === node) &&
@@ -63,7 +98,8 @@ export class LogTable {
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
     const [found, all] = [this.#lines, this.#all].map(({ length }) => length.toLocaleString('en-US'));
-    element('log-count', HTMLElement).textContent = `${found} of ${all} lines`;
+    element('log-count', HTMLElement).textContent =
+      this.#lines.length === 0 ? `No line matches the filters (0 of ${all})` : `${found} of ${all} lines`;
   }
 
   /** The position of the first line after the selected moment, or -1 without a selection. */
@@ -79,6 +115,7 @@ export class LogTable {
 
   #turn(direction: 1 | -1): void {
     this.#draw(this.#first + direction * PAGE_LINES);
+    this.#address.set({ [FIRST_LINE]: String(this.#first + 1) });
     this.#frame.scrollTop = direction === 1 ? 0 : this.#frame.scrollHeight;
     this.#frame.focus();
   }
@@ -97,10 +134,11 @@ export class LogTable {
     this.#later.hidden = this.#first + PAGE_LINES >= this.#lines.length;
   }
 
-  #row({ ms, node, level, event, fields }: LogLine): HTMLTableRowElement {
+  #row(line: LogLine): HTMLTableRowElement {
+    const { ms, node, level, event, fields } = line;
     const time = make('button', { className: 'link', title: 'Show this moment' }, (ms / 1000).toFixed(3));
     time.addEventListener('click', () => {
-      this.#choose(periodSelection(`${node} logged ${event}`, ms * 1e6));
+      this.#choose(this.selectionAt(this.#all.indexOf(line)));
       this.#frame.focus();
     });
     const isDuring = this.#selection !== undefined && includesTime(this.#selection, ms * 1e6);

@@ -1,32 +1,38 @@
 /** The panel below the pictures. For the selection it shows its details, the nodes' states, their logs and the code. */
+import type { Address } from '../address.ts';
 import { unpackLogs } from '../columns.ts';
 import type { PageData } from '../data.ts';
 import type { TraceItem } from '../diagram/trace-items.ts';
 import { element, make } from '../dom.ts';
 import { formatSeconds } from '../view.ts';
-import { listDetails, summarize } from './details.ts';
+import { listDetails, summarize, type SelectionLook } from './details.ts';
 import { drawExchanges } from './exchanges.ts';
 import { LogTable } from './logs.ts';
 import { NodeStates } from './node-states.ts';
 import { includesTime, periodSelection, type Selection } from './selection.ts';
 
 export class MomentPanel {
+  readonly logs: LogTable;
   readonly #data: PageData;
   readonly #nodes: NodeStates;
-  readonly #logs: LogTable;
   /** The elements of ../../viewer/events.ts. Those with content have a code frame. */
   readonly #events = [...document.querySelectorAll<HTMLElement>('.run-event')];
 
-  constructor(data: PageData, items: readonly TraceItem[], choose: (selection: Selection) => void) {
+  constructor(
+    data: PageData,
+    items: readonly TraceItem[],
+    address: Address,
+    choose: (selection: Selection | undefined) => void,
+  ) {
     this.#data = data;
     this.#nodes = new NodeStates(data, items);
-    this.#logs = new LogTable(unpackLogs(data.logs), choose);
+    this.logs = new LogTable(unpackLogs(data.logs), address, choose);
   }
 
   /** The events that belong in the list of steps. */
   listSteps(): Selection[] {
-    return this.#events.flatMap(({ dataset: { step, words = '', time } }) =>
-      step === undefined ? [] : periodSelection(words, Number(time)),
+    return this.#events.flatMap(({ dataset: { step, words = '', time } }, place) =>
+      step === undefined ? [] : periodSelection(`step-${place}`, words, Number(time)),
     );
   }
 
@@ -36,18 +42,18 @@ export class MomentPanel {
     );
   }
 
-  show(selection: Selection | undefined, isCulprit: boolean): void {
+  show(selection: Selection | undefined, look: SelectionLook): void {
     const parts = selection && [
       ...(selection.call === undefined ? [] : drawExchanges(this.#data.exchanges, selection.call)),
       ...this.#drawNodes(selection.at),
       ...listDetails(selection, this.#data.faults),
     ];
-    element('details', HTMLElement).replaceChildren(...summarize(selection, isCulprit));
+    element('details', HTMLElement).replaceChildren(...summarize(selection, look));
     element('moment-more', HTMLElement).replaceChildren(...(parts ?? []));
     const code = selection === undefined ? [] : this.findCode(selection);
     for (const event of this.#events) event.hidden = !code.includes(event);
     element('code', HTMLElement).hidden = code.length === 0;
-    this.#logs.show(selection);
+    this.logs.show(selection);
   }
 
   #drawNodes(time: number): HTMLElement[] {

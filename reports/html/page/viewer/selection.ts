@@ -8,6 +8,7 @@ import { callWords } from '../calls.ts';
 import type { TraceItem } from '../diagram/trace-items.ts';
 import { itemWords } from '../diagram/trace-words.ts';
 import { faultName } from '../fault-rows.ts';
+import { toSecondsField } from '../view.ts';
 
 /** Times are in nanoseconds since the start of the test. */
 export interface Selection {
@@ -19,6 +20,8 @@ export interface Selection {
   readonly call?: PlacedCall;
   readonly fault?: FaultRecord;
   readonly item?: TraceItem;
+  /** The name in the address, unless the call, the fault or the item gives it (selection-names.ts). */
+  readonly name?: string;
 }
 
 /** The moment of a call is its response. Without a response, the state in which the call began says more. */
@@ -36,8 +39,12 @@ export function itemSelection(item: TraceItem): Selection {
   return { title: itemWords(item), from: time, to: end, at: end, item };
 }
 
-export function periodSelection(title: string, from: number, to: number = from): Selection {
-  return { title, from, to, at: to };
+export function periodSelection(name: string, title: string, from: number, to: number = from): Selection {
+  return { name, title, from, to, at: to };
+}
+
+export function momentSelection(time: number): Selection {
+  return periodSelection(`moment-${toSecondsField(time)}`, 'This moment', Math.round(time));
 }
 
 /** Times from logs have lost their last digits, so a moment counts as inside if it is this close. */

@@ -3,6 +3,7 @@
  * moment and the page's figures and tables all show. Any of them can change it, and only through `#select`.
  */
 import type { FaultRecord } from '../../../../harness/store/results.ts';
+import type { Address } from '../address.ts';
 import type { CallTable, PlacedCall } from '../call-table.ts';
 import { toLanes, type Lane, type RowFilter } from '../calls.ts';
 import { unpackTrace } from '../columns.ts';
@@ -10,7 +11,7 @@ import type { PageData } from '../data.ts';
 import { DiagramControls } from '../diagram/controls.ts';
 import { element } from '../dom.ts';
 import { faultName } from '../fault-rows.ts';
-import { Filters } from '../filters.ts';
+import { Filters, type Filtered } from '../filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from '../input.ts';
 import { periodAround } from '../marked.ts';
 import { Overview } from '../overview.ts';
@@ -21,16 +22,21 @@ import { Timeline } from '../timeline.ts';
 import { TimeView } from '../view.ts';
 import { tipWords } from './details.ts';
 import { MomentPanel } from './moment.ts';
-import { callSelection, faultSelection, periodSelection, type Selection } from './selection.ts';
+import { callSelection, faultSelection, momentSelection, type Selection } from './selection.ts';
+import { SelectionNames } from './selection-names.ts';
 import { StepList } from './step-list.ts';
 
 /** The elements to which ../../viewer/links.ts has given something to select. */
 const LINKS = '[data-operation], [data-fault], [data-from]';
+/** The button that selects the failure. */
+const FAILURE_ID = 'show-failure';
 /** A period without operations is shown with this share of the run around it, at least. */
 const CONTEXT_SHARE = 0.05;
 
 export class Viewer {
   readonly view: TimeView;
+  readonly #address: Address;
+  readonly #names: SelectionNames;
   readonly #calls: CallTable;
   readonly #faults: readonly FaultRecord[];
   readonly #timeline: Timeline;
@@ -41,28 +47,42 @@ export class Viewer {
   /** Undefined if the run was not traced. */
   readonly #trace: DiagramControls | undefined;
   readonly #schedule: () => void;
+  /** The elements that mark a problem's operations. */
+  readonly #problems = [...document.querySelectorAll<HTMLElement>('[data-operations]')];
+  #problem: HTMLElement | undefined;
+  #isShown: RowFilter = () => true;
   #lanes: readonly Lane[];
   #selection: Selection | undefined;
   /** The operations of the problem that the reader looks at, and what is red: operations, or else its moment. */
   #marked: readonly PlacedCall[] = [];
   #culprits: readonly Selection[] = [];
 
-  constructor(data: PageData, calls: CallTable) {
+  constructor(data: PageData, calls: CallTable, address: Address) {
     const { faults, problems } = data;
     const select = (selection: Selection | undefined): void => this.#select(selection);
     const items = data.trace === undefined ? [] : unpackTrace(data.trace.items);
+    this.#address = address;
     this.#calls = calls;
     this.#faults = faults;
     this.#lanes = toLanes(calls);
     const ends = [...faults.map(({ start, end }) => end ?? start), ...problems.map(({ to }) => to)];
     // One nanosecond more, so that the view includes the last event.
     this.view = new TimeView(ends.reduce((latest, end) => Math.max(latest, end), calls.last) + 1);
-    const content = { lanes: this.#lanes, faults, problems, marked: [], culprits: [] };
+    const content = {
+      isShown: this.#isShown,
+      lanes: this.#lanes,
+      faults,
+      problems,
+      marked: [],
+      culprits: [],
+    };
     this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.view, content);
     this.#overview = new Overview(element('overview-canvas', HTMLCanvasElement), this.view, data);
     this.#trace = data.trace && new DiagramControls(data, data.trace, items, select);
-    this.#moment = new MomentPanel(data, items, select);
-    this.#steps = new StepList(calls, [...faults.map(faultSelection), ...this.#moment.listSteps()], {
+    this.#moment = new MomentPanel(data, items, address, select);
+    const steps = this.#moment.listSteps();
+    this.#names = new SelectionNames({ calls, faults, items, steps, logs: this.#moment.logs });
+    this.#steps = new StepList(calls, [...faults.map(faultSelection), ...steps], {
       choose: select,
       lookOf: (step) => ({
         isMarked: this.#marked.some(({ row }) => row === step.call?.row),
@@ -71,10 +91,10 @@ export class Viewer {
       }),
     });
     this.#schedule = redraws(this.#timeline.surface.canvas, () => this.#drawTimeline());
-    this.#filters = new Filters(calls);
+    this.#filters = new Filters(calls, listNodes(data));
   }
 
-  /** Opens at the failure, if there is one. `filtered` gets the calls that pass the filters, now and at each change. */
+  /** Opens at what the address names. `filtered` gets the calls that pass the filters, now and at each change. */
   start(filtered: (completed: Completed) => void): void {
     const count = (isShown?: RowFilter): void => {
       const completed = byCompletion(this.#calls, isShown);
@@ -82,20 +102,16 @@ export class Viewer {
       filtered(completed);
     };
     count();
-    this.#filters.onChange((isShown) => {
-      this.#lanes = toLanes(this.#calls, isShown);
-      this.#timeline.set({ lanes: this.#lanes });
-      this.#steps.filter(isShown);
-      count(isShown);
-      this.#showSelection();
+    this.#trace?.start(this.view, this.#address, () => this.#record());
+    this.#filters.start(this.#address, (change) => {
+      count(change.isShown);
+      this.#filter(change);
     });
     this.view.onChange(this.#schedule);
-    this.#trace?.start(this.view);
+    for (const view of [this.view, this.#trace?.view]) view?.onChange(() => this.#record());
     this.#listenToTimeline();
     this.#listenToPage();
-    const failure = document.getElementById('show-failure');
-    if (failure === null) this.#select(undefined);
-    else this.#follow(failure.dataset);
+    this.#address.follow(() => this.#restore());
     this.draw();
     // The lists can scroll to the selection only when they have their size: now, and whenever their tab opens.
     this.#showSelection();
@@ -112,6 +128,56 @@ export class Viewer {
     this.#overview.draw();
   }
 
+  #filter({ isShown, node }: Filtered): void {
+    this.#isShown = isShown;
+    this.#lanes = toLanes(this.#calls, isShown);
+    this.#timeline.set({ lanes: this.#lanes });
+    this.#steps.filter(isShown);
+    this.#moment.logs.followNode(node);
+    this.#trace?.followNode(node);
+    this.#showSelection();
+    // The period of the messages around a selection depends on their filters.
+    if (this.#trace !== undefined) this.#record();
+  }
+
+  /** Writes all that `#restore` reads, because the periods in view depend on the way that led to a selection. */
+  #record(): void {
+    const isUsual = this.#problem === undefined || this.#problem.id === FAILURE_ID;
+    this.#address.set({
+      marked: isUsual ? undefined : String(this.#problems.findIndex((link) => link === this.#problem)),
+      select: this.#names.name(this.#selection),
+      zoom: this.view.field,
+      'messages-zoom': this.#trace?.view.field,
+    });
+  }
+
+  /** What the address leaves out or gets wrong is as in a fresh page: at the failure, if there is one. */
+  #restore(): void {
+    const address = this.#address;
+    const named = this.#problems.find((_, place) => String(place) === address.get('marked'));
+    const problem = named ?? this.#problems.find(({ id }) => id === FAILURE_ID);
+    this.view.reset();
+    this.#trace?.showStart();
+    this.#mark(undefined, [], []);
+    if (problem !== undefined) this.#follow(problem);
+    const selection = this.#names.find(address.get('select'), problem && this.#selection);
+    if (problem === undefined || selection !== this.#selection) this.#select(selection);
+    this.view.showField(address.get('zoom'));
+    this.#trace?.view.showField(address.get('messages-zoom'));
+  }
+
+  #mark(
+    problem: HTMLElement | undefined,
+    calls: readonly PlacedCall[],
+    culprits: readonly Selection[],
+  ): void {
+    this.#problem = problem;
+    this.#marked = calls;
+    this.#culprits = culprits;
+    this.#timeline.set({ culprits: culprits.flatMap(({ call }) => call ?? []) });
+    this.#steps.mark(calls.map(({ row }) => row));
+  }
+
   #isCulprit({ call, title, at }: Selection): boolean {
     return this.#culprits.some((culprit) =>
       call === undefined ? culprit.title === title && culprit.at === at : culprit.call?.row === call.row,
@@ -126,14 +192,19 @@ export class Viewer {
       view.show(selection.at - view.span / 2, selection.at + view.span / 2);
     this.#trace?.select(selection);
     this.#showSelection();
+    this.#record();
   }
 
   #showSelection(): void {
     const selection = this.#selection;
-    this.#timeline.set({ selection });
-    this.#moment.show(selection, selection !== undefined && this.#isCulprit(selection));
-    this.#steps.show(selection);
     const { call, fault } = selection ?? {};
+    const isShown = this.#isShown;
+    this.#timeline.set({ selection, isShown, marked: this.#marked.filter(({ row }) => isShown(row)) });
+    this.#moment.show(selection, {
+      isCulprit: selection !== undefined && this.#isCulprit(selection),
+      isHidden: call !== undefined && !isShown(call.row),
+    });
+    this.#steps.show(selection);
     for (const link of document.querySelectorAll<HTMLElement>('[data-operation], [data-fault]')) {
       const { operation, fault: place } = link.dataset;
       const isSelected =
@@ -145,23 +216,18 @@ export class Viewer {
     this.#schedule();
   }
 
-  /** Selects what an element's data attributes name, and fits the timeline to it. */
-  #follow({ operation, fault, operations, culprits = '', from, to, words = '' }: DOMStringMap): void {
+  /** Selects what an element's data attributes name, and fits the timeline to it. Returns the calls that it names. */
+  #follow(link: HTMLElement): PlacedCall[] {
+    const { operation, fault, operations, culprits = '' } = link.dataset;
     const findCalls = (indices = ''): PlacedCall[] =>
       indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
     const calls = findCalls(operations ?? operation);
     const blamed = calls.filter(({ invoke }) => culprits.split(',').includes(String(invoke.index)));
     const call = blamed.at(-1) ?? calls.at(-1);
-    let selection =
-      call === undefined ? periodSelection(words, Number(from), Number(to)) : callSelection(call);
+    let selection = call === undefined ? this.#names.readLink(link) : callSelection(call);
     if (fault !== undefined) selection = faultSelection(this.#faults[Number(fault)]);
-    if (operations !== undefined) {
-      this.#marked = calls;
-      this.#culprits = call === undefined ? [selection] : blamed.map(callSelection);
-      this.#timeline.set({ marked: calls, culprits: blamed });
-      this.#steps.mark(calls.map(({ row }) => row));
-    }
-    this.#filters.reveal(calls);
+    if (operations !== undefined)
+      this.#mark(link, calls, call === undefined ? [selection] : blamed.map(callSelection));
     if (operations !== undefined && calls.length > 0) this.view.show(...periodAround(calls));
     else if (operations !== undefined || selection.from < this.view.from || selection.to > this.view.to) {
       const end = Math.min(selection.to, this.view.max);
@@ -169,6 +235,7 @@ export class Viewer {
       this.view.show(selection.from - margin, end + margin);
     }
     this.#select(selection);
+    return calls;
   }
 
   #listenToPage(): void {
@@ -183,14 +250,15 @@ export class Viewer {
       const link = target instanceof Element ? target.closest<HTMLElement>(LINKS) : null;
       // A reader who has marked text in a row wants to copy it.
       if (link === null || (link.tagName !== 'BUTTON' && getSelection()?.type === 'Range')) return;
-      goTo(element('viewer', HTMLElement), this.#steps.frame);
+      goTo(this.#address, 'viewer', this.#steps.frame);
       element('pictures', HTMLElement).scrollTop = 0;
       // What is red in a problem's figure or table must also be red in the viewer.
       const problem = link
         .closest('.problem, .first-screen')
         ?.querySelector<HTMLElement>('.actions [data-operations]');
-      if (problem && link.dataset.operations === undefined) this.#follow(problem.dataset);
-      this.#follow(link.dataset);
+      const around = problem && link.dataset.operations === undefined ? this.#follow(problem) : [];
+      const calls = [...around, ...this.#follow(link)];
+      if (!calls.every(({ row }) => this.#isShown(row))) this.#filters.clear();
     });
   }
 
@@ -206,7 +274,7 @@ export class Viewer {
         const { call, fault } = (place && hit(place)) ?? {};
         showTip(tip, surface, place, call === undefined ? fault && faultName(fault) : tipWords(call));
       },
-      click: (place) => this.#select(hit(place) ?? periodSelection('This moment', surface.timeAt(place.x))),
+      click: (place) => this.#select(hit(place) ?? momentSelection(surface.timeAt(place.x))),
     });
     listenToKeys(surface.canvas, this.view, {
       step: (direction, where) => {
@@ -216,4 +284,10 @@ export class Viewer {
       clear: () => this.#select(undefined),
     });
   }
+}
+
+/** A history from another tool has no plan, so only its entries name the nodes. */
+function listNodes({ nodes, history }: PageData): string[] {
+  const named = history.node.distinct.filter((node) => typeof node === 'string');
+  return [...new Set([...nodes, ...named.sort()])];
 }

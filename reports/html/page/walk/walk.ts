@@ -3,9 +3,11 @@
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
 import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts';
+import type { Address } from '../address.ts';
 import type { CallTable } from '../call-table.ts';
 import type { WalkData } from '../data.ts';
 import { element, facts, make } from '../dom.ts';
+import { isTransaction } from '../keys.ts';
 import { goTo } from '../tabs.ts';
 import { formatSeconds } from '../view.ts';
 import { onKeys } from '../input.ts';
@@ -16,8 +18,8 @@ import { Steps, type Step } from './steps.ts';
 const REACH = 24;
 
 /** Shows the first linearization, if there is one. Each `button[data-walk]` opens the one of its problem group. */
-export function startWalk(walks: readonly WalkData[], calls: CallTable): Walk | undefined {
-  const view = walks.length === 0 ? undefined : new Walk(walks[0], calls);
+export function startWalk(walks: readonly WalkData[], calls: CallTable, address: Address): Walk | undefined {
+  const view = walks.length === 0 ? undefined : new Walk(walks, calls, address);
   for (const button of document.querySelectorAll<HTMLButtonElement>('button[data-walk]')) {
     const walk = walks.find(({ number }) => number === Number(button.dataset.walk));
     if (walk === undefined) button.hidden = true;
@@ -30,23 +32,33 @@ class Walk {
   readonly #picture = element('walk-picture', HTMLElement);
   readonly #number = element('walk-number', HTMLInputElement);
   readonly #calls: CallTable;
+  readonly #address: Address;
+  #walk: WalkData;
   #steps: Steps;
   #current = 0;
   /** The step for which the picture was drawn. */
   #middle = Infinity;
 
-  constructor(first: WalkData, calls: CallTable) {
+  constructor(walks: readonly WalkData[], calls: CallTable, address: Address) {
+    const findNamed = (): WalkData =>
+      walks.find(({ number }) => String(number) === address.get('walk')) ?? walks[0];
     this.#calls = calls;
-    this.#steps = this.#open(first);
-    this.#moveTo(this.#steps.possible);
+    this.#address = address;
+    this.#walk = findNamed();
+    this.#steps = this.#open(this.#walk);
+    address.follow(() => {
+      if (findNamed() !== this.#walk) this.#steps = this.#open(findNamed());
+      const step = Number.parseInt(address.get('walk-step') ?? '');
+      this.#moveTo(Number.isNaN(step) ? this.#steps.possible : step - 1);
+    });
     this.#listen();
   }
 
   /** Takes the reader to the impossible step of this walk. */
   visit(walk: WalkData): void {
+    goTo(this.#address, 'walk', this.#picture);
     this.#steps = this.#open(walk);
     this.#moveTo(this.#steps.possible);
-    goTo(element('walk', HTMLElement), this.#picture);
   }
 
   /** Scrolls the picture, and not the page, until the current step's point is in the middle. */
@@ -61,9 +73,11 @@ class Walk {
 
   #open(walk: WalkData): Steps {
     const steps = new Steps(walk, this.#calls);
-    const { key } = steps.at(steps.count - 1).call.invoke;
+    const { f, key, value } = steps.at(steps.count - 1).call.invoke;
+    const subject = isTransaction(f, value) ? 'group of keys' : 'key';
+    this.#walk = walk;
     element('walk-subject', HTMLElement).textContent =
-      `: problem ${walk.number}${key === undefined ? '' : `, key ${showKey(key)}`}`;
+      `: problem ${walk.number}${key === undefined ? '' : `, ${subject} ${showKey(key)}`}`;
     this.#number.max = String(steps.count);
     this.#middle = Infinity;
     return steps;
@@ -82,6 +96,7 @@ class Walk {
     for (const part of this.#picture.querySelectorAll<HTMLElement>('[data-step]'))
       part.classList.toggle('walk-current', Number(part.dataset.step) === current);
     this.#number.value = String(current + 1);
+    this.#address.set({ walk: String(this.#walk.number), 'walk-step': this.#number.value });
     element('walk-step', HTMLElement).replaceChildren(...describe(steps.at(current), steps));
     this.centre();
   }

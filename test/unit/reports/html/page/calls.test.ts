@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { pairCalls, type Operation } from '../../../../../harness/history/operation.ts';
 import { CallTable, OUTCOMES } from '../../../../../reports/html/page/call-table.ts';
 import { lowerBound } from '../../../../../harness/base/searching.ts';
-import { callAt, callWords, rowFilter, toLanes } from '../../../../../reports/html/page/calls.ts';
+import { callAt, callWords, filterRows, toLanes } from '../../../../../reports/html/page/calls.ts';
 import { packedEntries, packHistory } from '../../../../../reports/html/page/columns.ts';
 import { stepFrom } from '../../../../../reports/html/page/input.ts';
 import { keepWorst, runsOf } from '../../../../../reports/html/page/pixels.ts';
@@ -112,12 +112,11 @@ describe('calls on the timeline', () => {
     );
   });
 
-  it('should filter by lane, key, function and outcome', () => {
+  it('should filter by lane, node, key, function and outcome', () => {
     const calls = callsOf(sampleRecord({ valid: true }).history, 10);
     const outcomes = new Set(OUTCOMES);
     const table = tableOf(sampleRecord({ valid: true }).history, 10);
-    const count = (filter): number =>
-      [...calls.keys()].filter(rowFilter(table, { outcomes, ...filter })).length;
+    const count = (filter): number => filterRows(table, { outcomes, ...filter }).count;
     assert.equal(count({}), calls.length);
     assert.equal(count({ f: 'read' }) + count({ f: 'write' }) + count({ f: 'cas' }), calls.length);
     assert.equal(
@@ -125,7 +124,20 @@ describe('calls on the timeline', () => {
       calls.length,
     );
     assert.equal(count({ lane: 3 }), calls.filter(({ lane }) => lane === 3).length);
+    assert.equal(count({ node: 'n2' }), calls.filter(({ invoke }) => invoke.node === 'n2').length);
     assert.equal(count({ outcomes: new Set() }), 0);
+  });
+
+  it('should take the node that responded, that was asked, or that a final read names', () => {
+    const history = [
+      { ...entry(0, 0, 0, 'invoke'), node: 'n1' },
+      { ...entry(1, 1, 0, 'ok'), node: 'n2' },
+      { ...entry(2, 2, 0, 'invoke'), f: 'final-read', value: 'n3' },
+      { ...entry(3, 3, 0, 'ok'), node: 'n1' },
+      { ...entry(4, 4, 0, 'invoke'), node: 'n1' },
+      entry(5, 5, 1, 'invoke'),
+    ];
+    assert.deepEqual([0, 1, 2, 3].map(tableOf(history, 2).nodes()), ['n2', 'n3', 'n1', undefined]);
   });
 
   it('should say a call in a few words', () => {
@@ -141,6 +153,7 @@ describe('calls on the timeline', () => {
     assert.equal(words({ key: 'x' }, 7), 'read x → 7');
     assert.equal(words({ f: 'write', key: 'x', value: 7 }, 7), 'write x: 7');
     assert.equal(words({ f: 'cas', value: [1, 2] }, true), 'cas [1,2] → true');
+    assert.equal(words({ f: 'txn', key: 1, value: [['w', 5, 7]] }, [['w', 5, 7]]), 'txn [["w",5,7]]');
   });
 
   it('should step along a lane and across lanes', () => {

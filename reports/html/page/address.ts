@@ -1,0 +1,173 @@
+/// <reference lib="dom" />
+/**
+ * Keeps a page's view in its address, as in `#viewer?key=1&hide=ok`: an anchor, and then fields. All is in the
+ * fragment, which a page from disk may change too. Each part of a page sets its fields, and follows them when the page
+ * opens and when the reader goes back or forward. Anyone can write an address, so each part checks what it reads.
+ */
+
+/** Safari refuses more than 100 changes of the address in ten seconds, and a drag causes one for each frame. */
+const WRITE_GAP_MS = 200;
+const WRITES_AT_ONCE = 40;
+
+/** An undefined value removes the field. */
+export type Fields = Readonly<Record<string, string | undefined>>;
+
+export class Address {
+  readonly #home: string;
+  readonly #followers: (() => void)[] = [];
+  #anchor = '';
+  #fields = new URLSearchParams();
+  #isFollowing = false;
+  /** The name of the step that made the current entry of the browser's history. */
+  #step: string | undefined;
+  #pending: 'pushState' | 'replaceState' | undefined;
+  #nextWriteMs = -Infinity;
+
+  /** An address without an anchor gets `home` as its anchor when a field is set. */
+  constructor(home = '') {
+    this.#home = home;
+    this.#read();
+    window.addEventListener('popstate', () => {
+      this.#read();
+      for (const follower of this.#followers) this.#run(follower);
+    });
+  }
+
+  get anchor(): string {
+    return this.#anchor;
+  }
+
+  get(name: string): string | undefined {
+    return this.#fields.get(name) ?? undefined;
+  }
+
+  /** Calls `follower` now, and whenever the reader goes to another address. Meanwhile `set` does nothing. */
+  follow(follower: () => void): void {
+    this.#followers.push(follower);
+    this.#run(follower);
+  }
+
+  /**
+   * With a `step`, Back undoes the change. Successive steps of one name, such as the letters of a word, are undone
+   * together.
+   */
+  set(fields: Fields, step?: string): void {
+    const changes = Object.entries(fields).filter(([name, value]) => value !== this.get(name));
+    if (this.#isFollowing || changes.length === 0) return;
+    this.#schedule(step !== undefined && step !== this.#step);
+    this.#step = step;
+    this.#anchor ||= this.#home;
+    for (const [name, value] of changes) {
+      if (value === undefined) this.#fields.delete(name);
+      else this.#fields.set(name, value);
+    }
+  }
+
+  /** Changes the anchor and keeps the fields. Back undoes it, with all that the same event sets afterwards. */
+  go(anchor: string): void {
+    this.#schedule(true);
+    this.#step = undefined;
+    this.#anchor = anchor;
+  }
+
+  #read(): void {
+    const [anchor, ...query] = location.hash.slice(1).split('?');
+    this.#anchor = anchor;
+    this.#fields = new URLSearchParams(query.join('?'));
+    this.#step = undefined;
+    this.#pending = undefined;
+  }
+
+  #run(follower: () => void): void {
+    this.#isFollowing = true;
+    try {
+      follower();
+    } finally {
+      this.#isFollowing = false;
+    }
+  }
+
+  /** Call it before the change, because the entry that the reader leaves must first get what is still unwritten. */
+  #schedule(isNewEntry: boolean): void {
+    if (isNewEntry && this.#pending === 'replaceState') this.#write();
+    if (this.#pending !== undefined) return;
+    this.#pending = isNewEntry ? 'pushState' : 'replaceState';
+    const nowMs = performance.now();
+    this.#nextWriteMs = Math.max(this.#nextWriteMs, nowMs - WRITES_AT_ONCE * WRITE_GAP_MS) + WRITE_GAP_MS;
+    if (isNewEntry || this.#nextWriteMs <= nowMs) queueMicrotask(() => this.#write());
+    else setTimeout(() => this.#write(), WRITE_GAP_MS);
+  }
+
+  #write(): void {
+    const method = this.#pending;
+    this.#pending = undefined;
+    const query = String(this.#fields).replaceAll('%2C', ',');
+    const url = new URL(location.href);
+    url.hash = query === '' ? this.#anchor : `${this.#anchor}?${query}`;
+    if (method !== undefined && url.href !== location.href) history[method](null, '', url);
+  }
+}
+
+/** A list of checkboxes is one control. Its field has the values of those that are not ticked. */
+type Control = HTMLInputElement | HTMLSelectElement | readonly HTMLInputElement[];
+
+/**
+ * Keeps each control in the field of its name, and calls `changed` when they differ from before. A field that names no
+ * option of its control is ignored. Returns a function that resets the controls.
+ */
+export function bindControls(
+  address: Address,
+  controls: Readonly<Record<string, Control>>,
+  changed: () => void,
+): () => void {
+  const named = Object.entries(controls);
+  const readAll = (): Fields => Object.fromEntries(named.map(([name, control]) => [name, read(control)]));
+  let known = JSON.stringify(readAll());
+  const update = (step?: string): void => {
+    const fields = readAll();
+    address.set(fields, step);
+    if (JSON.stringify(fields) === known) return;
+    known = JSON.stringify(fields);
+    changed();
+  };
+  let clicks = 0;
+  for (const [name, control] of named) {
+    for (const input of [control].flat()) {
+      // Otherwise the browser restores the control after Back, and tells nobody.
+      input.autocomplete = 'off';
+      const isTyped = input.type === 'text' || input.type === 'search';
+      input.addEventListener('input', () => update(isTyped ? name : `${name} ${clicks++}`));
+    }
+  }
+  address.follow(() => {
+    for (const [name, control] of named) write(control, address.get(name));
+    update();
+  });
+  return () => {
+    for (const [, control] of named) write(control, undefined);
+    update('reset');
+  };
+}
+
+/** Undefined if the control has its default value. */
+function read(control: Control): string | undefined {
+  if (!(control instanceof HTMLElement))
+    return control.flatMap((box) => (box.checked ? [] : box.value)).join(',') || undefined;
+  const value = control instanceof HTMLInputElement ? control.value.trim() : control.value;
+  return value === findDefault(control) ? undefined : value;
+}
+
+function write(control: Control, value: string | undefined): void {
+  if (!(control instanceof HTMLElement)) {
+    for (const box of control) box.checked = !value?.split(',').includes(box.value);
+    return;
+  }
+  control.value = value ?? findDefault(control);
+  if (control instanceof HTMLSelectElement && control.selectedIndex === -1)
+    control.value = findDefault(control);
+}
+
+function findDefault(control: HTMLInputElement | HTMLSelectElement): string {
+  if (control instanceof HTMLInputElement) return control.defaultValue;
+  return (control.querySelector<HTMLOptionElement>('[selected]') ?? control.options[0]).value;
+}
