@@ -10,6 +10,7 @@ import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
+import { FINAL, withoutFinalMark } from '../../harness/history/reads.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
@@ -18,7 +19,8 @@ import { type Answered, returnOf } from '../common/elements.ts';
 import { findingsByKind, type Finding, finding, undecided, verdictOn } from '../common/findings.ts';
 import { type WorkloadChecker, workloadChecker } from '../common/known-functions.ts';
 
-export const FINAL = 'final';
+export { FINAL };
+
 const MALFORMED = 'malformed answer';
 
 export interface Anomaly<Kind extends string> {
@@ -167,7 +169,7 @@ export const isFinal = ({ invoke }: Call): boolean => invoke.value === FINAL;
 
 /** What a call returned. A client that returns nothing keeps the argument, and that means nil here. */
 export function resultOf({ value }: Operation): Json {
-  return value === FINAL ? null : value;
+  return withoutFinalMark(value);
 }
 
 export const isNumber = (value: unknown): boolean => typeof value === 'number';

@@ -5,6 +5,14 @@
 import type { Json } from '../base/json.ts';
 import type { Operation } from './operation.ts';
 
+/** The argument with which a workload tells its checker that a read is a final one. It means nothing to the system. */
+export const FINAL = 'final';
+
+/** Returns an argument or a result, or null for `FINAL`. A function without a result keeps its argument. */
+export function withoutFinalMark(value: Json): Json {
+  return value === FINAL ? null : value;
+}
+
 /** Operations such as `dequeue` are not listed, because they change what they read. */
 const READ_FUNCTIONS = ['read', 'get', 'scan', 'contains'];
 

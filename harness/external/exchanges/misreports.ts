@@ -22,11 +22,12 @@ import {
   hasResponse,
   hasServerError,
   mayHaveWritten,
+  nameRequest,
   withoutRedirects,
 } from '../../history/external/exchange.ts';
 import type { Misreport } from '../../history/checker.ts';
 import { type History, type Operation, callsAt } from '../../history/operation.ts';
-import { isRead } from '../../history/reads.ts';
+import { isRead, withoutFinalMark } from '../../history/reads.ts';
 import type { OperationLog } from './operation-log.ts';
 
 /** The first successes of a function show which of its requests decide an operation. */
@@ -158,7 +159,7 @@ export class MisreportDetector {
     // A poll may return nothing after a timeout, and a read that timed out may count as refused.
     const isAlwaysWrong =
       type === 'ok'
-        ? isRead(invoke) || (invoke.value !== null && returns === undefined)
+        ? isRead(invoke) || (withoutFinalMark(invoke.value) !== null && returns === undefined)
         : value !== undefined && returns === undefined;
     return {
       operations: [...new Set([first.operation, ...recorded])],
@@ -184,7 +185,7 @@ export class MisreportDetector {
       if (entry.f !== f || typeof entry.process !== 'number') continue;
       if (entry.type === 'invoke') invocations.set(entry.process, entry);
       const invoke = invocations.get(entry.process);
-      if (entry.type !== 'ok' || invoke?.value !== null) continue;
+      if (entry.type !== 'ok' || invoke === undefined || withoutFinalMark(invoke.value) !== null) continue;
       const key = canonical(entry.key ?? null);
       const caches = ['run', entry.process % this.#concurrency, entry.node].map((owner) => `${owner} ${key}`);
       if (!suspects.has(invoke.index)) for (const cache of caches) latest.set(cache, entry.value);
@@ -219,9 +220,4 @@ function isAcceptedWrite(exchange: Exchange): boolean {
 function noteDecidingRequest({ deciding }: ClientFunction, exchanges: readonly Exchange[]): void {
   const write = exchanges.find(isAcceptedWrite);
   if (write !== undefined && countAcceptedWrites(exchanges) === 1) deciding.add(nameRequest(write));
-}
-
-/** The request without its numbers, which are keys and values. Empty for a protocol other than HTTP. */
-function nameRequest({ method, path }: Exchange): string {
-  return path === undefined ? '' : `${method} ${path.split('?', 1)[0].replaceAll(/[^/]*\d[^/]*/g, '#')}`;
 }

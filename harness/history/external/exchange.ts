@@ -100,6 +100,11 @@ export function findResponder(exchanges: readonly Exchange[]): string | undefine
     : undefined;
 }
 
+/** The request without its numbers, which are keys and values. Empty for a protocol other than HTTP. */
+export function nameRequest({ method, path }: Exchange): string {
+  return path === undefined ? '' : `${method} ${path.split('?', 1)[0].replaceAll(/[^/]*\d[^/]*/g, '#')}`;
+}
+
 export function describeDestination({ node, address }: Exchange): string {
   return node ?? address ?? 'an unknown address';
 }

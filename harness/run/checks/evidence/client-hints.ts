@@ -8,23 +8,28 @@
  * that compare what a function reported with its exchanges (outcome-rules.ts, data-rules.ts).
  *
  * A sign proves nothing, because splitbrain does not know the server's API. So the verdict stands, and the problem only
- * gets a hint with the facts.
+ * gets a hint with the facts. A hint still sends the user to the wrong code if the client is correct. So a rule is
+ * silent where the record shows how a correct client would have done the same.
  */
 import { atFunction } from '../../../base/mistake.ts';
 import type { Signatures } from '../../../client/signature.ts';
 import { type OperationExchanges, withoutRedirects } from '../../../history/external/exchange.ts';
-import { type History, callsAt } from '../../../history/operation.ts';
+import { type History, type Operation, callsAt } from '../../../history/operation.ts';
+import { withoutFinalMark } from '../../../history/reads.ts';
 import type { CheckResult } from '../../../store/results.ts';
 import {
   type RecordedCall,
   type RuleContext,
   type Rule,
   hasIndex,
-  hasArgument,
+  isWrite,
   haveSameKey,
 } from './hint-rule.ts';
 import { OUTCOME_RULES } from './outcome-rules.ts';
 import { DATA_RULES } from './data-rules.ts';
+
+/** A poll returns what a subscription has received in the background, so its exchanges say nothing about its result. */
+const POLL = 'poll';
 
 export interface ClientCode {
   /** The client's functions by operation name. A hint names the line at which the function is defined. */
@@ -51,18 +56,24 @@ export function addClientHints(
   );
   const calls = callsAt([...exchangesByInvocation.keys()], history).flatMap(({ invoke, completion }) => {
     const exchanges = exchangesByInvocation.get(invoke.index) ?? [];
-    return completion === undefined ? [] : { invoke, completion, exchanges };
+    if (completion === undefined || invoke.f === POLL) return [];
+    return { invoke: unmark(invoke), completion: unmark(completion), exchanges };
   });
+  const callsByFunction = Map.groupBy(calls, ({ invoke }) => invoke.f);
   return checks.map((check) => {
     const problem = check.problems.at(0);
     if (check.valid !== false || problem === undefined) return check;
-    const sign = findSign({ problem, signatures, calls });
+    const sign = findSign({ problem, signatures, calls, callsByFunction });
     if (sign === undefined) return check;
     const { functionName, text } = sign;
     const location = atFunction(functions[functionName]);
     const clientHint = `Check the client first: function "${functionName}"${location} ${text}`;
     return { ...check, problems: check.problems.with(0, { ...problem, clientHint }) };
   });
+}
+
+function unmark(entry: Operation): Operation {
+  return { ...entry, value: withoutFinalMark(entry.value) };
 }
 
 /** A hint's text, and the name of the client's function that it is about. */
@@ -92,7 +103,7 @@ function findSign(context: RuleContext): Sign | undefined {
   // A write with a wrong outcome can cause a violation in which the checker does not name that write.
   const earlierWritesToKey = calls.filter(
     ({ invoke }) =>
-      hasArgument(invoke) && invoke.index < culprit.completion.index && haveSameKey(invoke, culprit.invoke),
+      isWrite(invoke) && invoke.index < culprit.completion.index && haveSameKey(invoke, culprit.invoke),
   );
   return applyRules(OUTCOME_RULES, earlierWritesToKey.toReversed(), context);
 }

@@ -7,7 +7,7 @@
  * describes the bug that the rule looks for.
  */
 import { tryParseJson } from '../../../base/attempt.ts';
-import { canonical, equal, listScalars } from '../../../base/json.ts';
+import { type Json, canonical, equal, isJsonObject, listScalars } from '../../../base/json.ts';
 import { plural } from '../../../base/words.ts';
 import {
   CUT,
@@ -16,16 +16,18 @@ import {
   hasResponse,
   isBlank,
 } from '../../../history/external/exchange.ts';
-import { show, showKey } from '../../../history/words.ts';
+import { keyText, show, showKey } from '../../../history/words.ts';
 import {
   type RecordedCall,
   type RuleContext,
   type Rule,
   CACHE_HINT,
   hasIndex,
-  hasArgument,
   haveSameKey,
+  isAccepted,
   isHttp,
+  isWrite,
+  listCallsOfFunction,
   hasCustomHeader,
 } from './hint-rule.ts';
 
@@ -46,52 +48,120 @@ export const DATA_RULES: readonly Rule[] = [
  * The culprit's response has the value that the checker expected, but the function did not return it. The value counts
  * only in a field whose name the writes use for their values, so that a version number does not match by chance.
  */
-function findDroppedValue(call: RecordedCall, { problem, calls }: RuleContext): string | undefined {
-  const { completion, exchanges } = call;
+function findDroppedValue(call: RecordedCall, context: RuleContext): string | undefined {
+  const { problem, calls } = context;
+  const { invoke, completion, exchanges } = call;
   const response = tryParseJson(exchanges.findLast(hasResponse)?.response ?? '');
-  if (!hasIndex(call, problem.culprit) || response === undefined) return undefined;
+  // With an argument, as in `cas` or `contains`, the result is not the stored value.
+  if (!hasIndex(call, problem.culprit) || invoke.value !== null || response === undefined) return undefined;
+  // The function has had to choose, among the responses of several replicas or the values of several keys.
+  const isForSeveralKeys = listTwins(call, context).some((twin) => !haveSameKey(twin.invoke, invoke));
+  if (exchanges.filter(isAccepted).length > 1 || isForSeveralKeys) return undefined;
   // The expected value is the argument of the write that the culprit has missed, or else what the problem states.
   const missedValue = calls.find((otherCall) => hasIndex(otherCall, problem.missed))?.invoke.value;
   const expected = typeof missedValue === 'number' ? String(missedValue) : problem.mismatch?.expected;
   if (expected === undefined) return undefined;
   const wasReturned = listScalars(completion.value).some(([, text]) => text === expected);
   if (wasReturned) return undefined;
-  const valueFields = new Set(calls.flatMap(listFieldsWithArgument));
-  const isInResponse = listScalars(response).some(
-    ([name, text]) => text === expected && valueFields.has(name),
-  );
-  if (!isInResponse) return undefined;
+  const valueFields = findValueFields(calls);
+  const values = listScalars(response).flatMap(([name, text]) => (valueFields.has(name) ? text : []));
+  // A response may have the previous value beside the current one.
+  if (!values.includes(expected) || values.includes(show(completion.value))) return undefined;
   return `returned ${show(completion.value)}, but the response has ${expected}. Return the value from the response.`;
 }
 
+/** Returns the fields in which all calls of a function send their argument. In one call, the key may equal it. */
+function findValueFields(calls: readonly RecordedCall[]): Set<string> {
+  const writes = calls.filter(({ invoke, exchanges }) => isWrite(invoke) && exchanges.some(isAccepted));
+  const writesByFunction = Map.groupBy(writes, ({ invoke }) => invoke.f).values();
+  return new Set(
+    writesByFunction.flatMap((group) =>
+      group.map(findFieldsWithArgument).reduce((a, b) => a.intersection(b)),
+    ),
+  );
+}
+
 /** Returns the names of the fields in which the call's request bodies have the operation's argument. */
-function listFieldsWithArgument({ invoke, exchanges }: RecordedCall): string[] {
+function findFieldsWithArgument({ invoke, exchanges }: RecordedCall): Set<string> {
   const fields = exchanges.flatMap(({ body = '' }) => listScalars(tryParseJson(body) ?? null));
-  return fields.filter(([, text]) => text === show(invoke.value)).map(([name]) => name);
+  return new Set(fields.filter(([, text]) => text === show(invoke.value)).map(([name]) => name));
 }
 
 /** The function leaves its key or its argument out of the request: it sent the same request for different inputs. */
-function findUnsentInput(call: RecordedCall, { calls }: RuleContext): string | undefined {
+function findUnsentInput(call: RecordedCall, context: RuleContext): string | undefined {
   const { invoke } = call;
   const request = findOnlyRequest(call);
   if (request === undefined || hasCustomHeader(request)) return undefined;
-  const hasSameRequest = (otherCall: RecordedCall): boolean => {
-    const { method, path, body } = findOnlyRequest(otherCall) ?? {};
-    return method === request.method && path === request.path && body === request.body;
-  };
-  // The calls of the same function that have sent exactly the same request. They include `call`.
-  const twins = calls.filter((otherCall) => otherCall.invoke.f === invoke.f && hasSameRequest(otherCall));
-  const otherKey = twins.find((twin) => !haveSameKey(twin.invoke, invoke))?.invoke.key;
-  const otherValue = twins.find((twin) => !equal(twin.invoke.value, invoke.value))?.invoke.value;
+  const twins = listTwins(call, context);
   const sent = `sent the same request, ${describeRequest(request)} ${request.body ?? ''}`.trimEnd();
-  // A correct read may fetch all data, and pick its key from the response.
-  const picksKeyFromResponse = !hasArgument(invoke) && haveDifferentResultsForOneResponse(twins);
-  if (otherKey !== undefined && !picksKeyFromResponse) {
-    const keys = `${showKey(invoke.key ?? null)} and ${showKey(otherKey)}`;
+  const twinOnOtherKey = twins.find((twin) => !haveSameKey(twin.invoke, invoke));
+  // A correct read may fetch all data, and look for its key or its argument in the response.
+  const picksKeyFromResponse =
+    !isWrite(invoke) && (twins.some(hasKeyInResponse) || haveDifferentResultsForOneResponse(twins));
+  const sendsId = (twin: RecordedCall): boolean => sendsIdFromServer(twin, request, context);
+  if (twinOnOtherKey !== undefined && !picksKeyFromResponse && ![call, twinOnOtherKey].some(sendsId)) {
+    const keys = `${showKey(invoke.key ?? null)} and ${showKey(twinOnOtherKey.invoke.key ?? null)}`;
     return `${sent}, for the keys ${keys}. Put the key into the request.`;
   }
+  if (!isWrite(invoke) || !isMeantForServer(invoke.value, request)) return undefined;
+  const otherValue = twins
+    .map((twin) => twin.invoke.value)
+    .find((value) => isMeantForServer(value, request) && !equal(value, invoke.value));
   if (otherValue === undefined) return undefined;
   return `${sent}, for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
+}
+
+/** Returns the calls of the same function whose only request is exactly that of `call`. They include `call`. */
+function listTwins(call: RecordedCall, context: RuleContext): RecordedCall[] {
+  const request = findOnlyRequest(call);
+  if (request === undefined) return [];
+  return listCallsOfFunction(call, context).filter((otherCall) => {
+    const { method, path, body } = findOnlyRequest(otherCall) ?? {};
+    return method === request.method && path === request.path && body === request.body;
+  });
+}
+
+/**
+ * Whether the request should have this argument. The fields of an object may be instructions for the client, such as
+ * `{ think }` and `{ dies }` for the holder of a lock. So an object counts only if the function has tried to send it.
+ */
+function isMeantForServer(argument: Json, { path, body }: Exchange): boolean {
+  return isJsonObject(argument) ? /object(?: |%20)Object/.test(`${path} ${body}`) : argument !== null;
+}
+
+/** Whether the response names the call's key, as in `{ "7": 1 }` or `[{ "key": 7, "value": 1 }]`. */
+function hasKeyInResponse({ invoke: { key = null }, exchanges: [{ response = '' }] }: RecordedCall): boolean {
+  // A long response is cut, so it cannot be parsed.
+  const quotedKey = RegExp.escape(JSON.stringify(keyText(key)).slice(1, -1));
+  return new RegExp(`"${quotedKey}"\\s*:|"(?:key|name|id)"\\s*:\\s*"?${quotedKey}["\\s,}]`).test(response);
+}
+
+/**
+ * Whether the request has an id that the server has given to another function for this key, such as a receipt or the id
+ * of a lease. The id stands for the key, and a broken server may give it out for two keys.
+ */
+function sendsIdFromServer(
+  { invoke }: RecordedCall,
+  { path, body }: Exchange,
+  { calls }: RuleContext,
+): boolean {
+  const argument = isJsonObject(invoke.value) ? '' : JSON.stringify(invoke.value);
+  const sentWords = findWords(`${path} ${body}`).difference(findWords(argument));
+  const givesId = (exchange: Exchange): boolean => {
+    // A response may repeat a part of its request, which is then not the server's own.
+    const candidates = sentWords.difference(findWords(exchange.path ?? ''));
+    const texts = listScalars(tryParseJson(exchange.response ?? '') ?? exchange.response ?? null);
+    return texts.some(([, text]) => /\d/.test(text) && findWords(text).isSubsetOf(candidates));
+  };
+  return calls
+    .filter((other) => other.invoke.f !== invoke.f && other.completion.index < invoke.index)
+    .filter((other) => haveSameKey(other.invoke, invoke))
+    .some(({ exchanges }) => exchanges.filter(isAccepted).some(givesId));
+}
+
+/** Returns the words and numbers of a text, such as `keys` and `7` for `/keys/7`. */
+function findWords(text: string): Set<string> {
+  return new Set(text.match(/\w+/g));
 }
 
 /** Whether two of the calls have got the same response, and have returned different results. */
@@ -105,16 +175,17 @@ function haveDifferentResultsForOneResponse(calls: readonly RecordedCall[]): boo
 }
 
 /** The function reported a success without any request, although it sends HTTP requests in other operations. */
-function findMissingRequest(
-  { invoke, completion, exchanges }: RecordedCall,
-  { calls }: RuleContext,
-): string | undefined {
-  if (completion.type !== 'ok' || exchanges.length > 0) return undefined;
-  const functionExchanges = calls.flatMap((call) => (call.invoke.f === invoke.f ? call.exchanges : []));
+function findMissingRequest(call: RecordedCall, context: RuleContext): string | undefined {
+  const { invoke, completion } = call;
+  if (completion.type !== 'ok' || call.exchanges.length > 0) return undefined;
+  const functionExchanges = listCallsOfFunction(call, context).flatMap(({ exchanges }) => exchanges);
   // A function that never sends anything may work on a resource of the test, such as the one that a lock guards.
   if (functionExchanges.length === 0) return undefined;
   // With another protocol than HTTP, a request may have gone unrecorded.
   if (!functionExchanges.every(isHttp)) return undefined;
+  // A client may send several operations in one request, which is recorded for only one of them.
+  const mayBeInBatch = functionExchanges.some(({ end = -1 }) => invoke.time < end && end <= completion.time);
+  if (mayBeInBatch) return undefined;
   return `reported a success without sending a request. ${CACHE_HINT}`;
 }
 
@@ -131,11 +202,16 @@ function findBlankResults(
   // A key is rightly empty until it has been written.
   const toKey = ({ invoke }: RecordedCall): string => canonical(invoke.key ?? null);
   const writes = Map.groupBy(
-    successes.filter(({ invoke }) => hasArgument(invoke)),
+    successes.filter(({ invoke }) => isWrite(invoke)),
     toKey,
   );
+  // A read with an argument, such as `contains`, asks for only that value.
   const followsWrite = (read: RecordedCall): boolean =>
-    (writes.get(toKey(read))?.[0].completion.index ?? Infinity) < read.invoke.index;
+    (writes.get(toKey(read)) ?? []).some(
+      ({ invoke, completion }) =>
+        completion.index < read.invoke.index &&
+        (read.invoke.value === null || equal(read.invoke.value, invoke.value)),
+    );
   if (reads.filter(followsWrite).length < BLANK_RESULTS_MIN) return undefined;
   return (
     `returned ${show(results[0])} in all of its ${plural(results.length, 'success', 'successes')}. Compare its ` +

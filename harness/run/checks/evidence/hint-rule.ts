@@ -9,8 +9,9 @@ import type { Signatures } from '../../../client/signature.ts';
 import type { Problem } from '../../../history/checker.ts';
 import type { Exchange } from '../../../history/external/exchange.ts';
 import type { Operation } from '../../../history/operation.ts';
+import { isRead } from '../../../history/reads.ts';
 
-/** A finished operation with its exchanges. */
+/** A finished operation with its exchanges. Its argument and its result are without the mark of a final read. */
 export interface RecordedCall {
   readonly invoke: Operation;
   readonly completion: Operation;
@@ -23,6 +24,7 @@ export interface RuleContext {
   readonly signatures: Signatures;
   /** All operations whose exchanges were kept. */
   readonly calls: readonly RecordedCall[];
+  readonly callsByFunction: ReadonlyMap<string, readonly RecordedCall[]>;
 }
 
 /** Returns the text of a hint, which follows the name of the call's function. Undefined if the rule sees no sign. */
@@ -36,9 +38,14 @@ export function hasIndex({ invoke, completion }: RecordedCall, index: number | u
   return invoke.index === index || completion.index === index;
 }
 
-/** Reads have no argument, so the rules take an operation with an argument for a write. */
-export function hasArgument(invoke: Operation): boolean {
-  return invoke.value !== null;
+/** Whether the operation is known to write. One without an argument, such as `dequeue`, may have nothing to change. */
+export function isWrite(invoke: Operation): boolean {
+  return invoke.value !== null && !isRead(invoke);
+}
+
+/** Returns the calls of the same function, with `call` among them. */
+export function listCallsOfFunction({ invoke }: RecordedCall, context: RuleContext): readonly RecordedCall[] {
+  return context.callsByFunction.get(invoke.f) ?? [];
 }
 
 export function haveSameKey(a: Operation, b: Operation): boolean {
@@ -48,6 +55,11 @@ export function haveSameKey(a: Operation, b: Operation): boolean {
 /** For other protocols, an exchange has only the amount of its `traffic`. */
 export function isHttp({ traffic }: Exchange): boolean {
   return traffic === undefined;
+}
+
+/** Whether the request is an HTTP request that got a status of success. */
+export function isAccepted({ status }: Exchange): boolean {
+  return status !== undefined && status < 300;
 }
 
 /** Whether the request has an unusual header, which may hold a condition, an id or a key. Only names are recorded. */

@@ -164,6 +164,21 @@ describe('the client of a server', () => {
     },
   });
 
+  const LOG = `test ./log-target.ts --runtime sim --time-limit 2s --nemesis none ${LOAD}`;
+  testCases('clients', {
+    'should not blame the client for the mark of a final read @full': {
+      command: LOG,
+      exit: 1,
+      says: /^(?!.*Check the client).*missed message \d+ at the end of the test/,
+    },
+    'should point at a client that publishes without the value @full': {
+      command: LOG,
+      edits: [['log-target.ts', '{ value }', '{ value: 0 }']],
+      exit: 1,
+      says: /Check the client first: function "publish" .* Put the value into the request/,
+    },
+  });
+
   const hints = {
     'ignored-status': /"write" \S+ \S+ reported a success after PUT \/\d+ to n1 → 400/,
     'ignored-field': /"cas" \S+ \S+ reported a success, but the response has "swapped": false/,

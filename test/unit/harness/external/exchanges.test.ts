@@ -50,14 +50,15 @@ describe('the detector of misreports', () => {
   const LOST = { isSent: true, error: 'timed out' };
   const status = (code) => ({ isSent: true, status: code });
 
-  /** Each call is its function, its outcome, its result, and its exchanges. */
+  /** Each call is its function, its outcome, its result, and its exchanges. `read final` is a final read. */
   function detect(...calls) {
     const detector = new MisreportDetector({}, 1);
-    const entries = calls.flatMap(([f, type, result, ...exchanges], place) => {
+    const entries = calls.flatMap(([name, type, result, ...exchanges], place) => {
+      const [f, mark = null] = name.split(' ');
       const log = new OperationLog(CONTEXT, 2 * place);
       for (const fields of exchanges)
         Object.assign(log.begin('n1', f === 'read' ? 'GET' : 'PUT', '/a'), fields);
-      const value = f === 'write' ? 1 : null;
+      const value = f === 'write' ? 1 : mark;
       detector.add({ f, value }, { type, value: result }, log, undefined);
       return [
         [0, 'invoke', f, value],
@@ -89,6 +90,7 @@ describe('the detector of misreports', () => {
       [isCertain('read', LOST), isCertain('write', LOST), isCertain('poll', LOST)],
       [true, true, false],
     );
+    assert.equal(isCertain('dequeue final', LOST), false);
     assert.equal(isCertain('write', { ...LOST, traffic: { sent: 9, received: 0, roundTrips: 1 } }), false);
   });
 
@@ -97,6 +99,10 @@ describe('the detector of misreports', () => {
     'an empty result from a cache': [
       ['read', 'ok', null, status(404)],
       ['read', 'ok', null, LOST],
+    ],
+    'an empty final result from a cache': [
+      ['read', 'ok', null, status(404)],
+      ['read final', 'ok', null, LOST],
     ],
     'a success at the second node': [['write', 'ok', 1, LOST, status(200)]],
     'a refusal by the server': [WRITTEN, ['write', 'fail', 1, status(503)]],
