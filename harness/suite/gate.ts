@@ -61,6 +61,8 @@ export interface Telling {
   readonly cause?: readonly string[] | undefined;
   /** A sentence that names the event after which nearly all reruns fail. */
   readonly event?: string | undefined;
+  /** The size of the shrunk run in words, with settings such as late messages. Absent if the run was not shrunk. */
+  readonly shrunkSize?: string | undefined;
   /** The line of code at which the failure was detected. */
   readonly place?: CodePlace | undefined;
 }

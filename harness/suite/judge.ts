@@ -10,8 +10,8 @@ import { formatDuration } from '../base/time.ts';
 import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
 import { type FailedRuns, applyShares, findingsOf, groupFailures } from '../findings/gate/findings.ts';
-import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
-import type { Header } from './journal.ts';
+import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate, type GateFinding } from './gate.ts';
+import type { Header, RunLine } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
 import { hasFailure, judgeShare, measureShares } from '../findings/gate/known-shares.ts';
 import { assertionsOf, listNeverTested, unreachedNotes } from './reach.ts';
@@ -19,17 +19,29 @@ import { assertionsOf, listNeverTested, unreachedNotes } from './reach.ts';
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 const FAULTS_NAMED_MAX = 5;
 
+/** A gate, with the evidence that its pages list. */
+export interface Judgement {
+  readonly gate: Gate;
+  readonly joined: Joined;
+  /** For each of the gate's findings, in their order, its runs among `joined.runs`. */
+  readonly runsOfFindings: readonly (readonly RunLine[])[];
+}
+
 /** @param store where the runs of the journals are */
-export function judgeSuite(joined: Joined, store: string, { shard }: Expected = {}): Gate {
+export function judgeSuite(joined: Joined, store: string, expected: Expected = {}): Gate {
+  return judgeJournals(joined, store, expected).gate;
+}
+
+export function judgeJournals(joined: Joined, store: string, { shard }: Expected = {}): Judgement {
   const header = joined.own.at(-1)?.header;
-  const { entries, findings, notes, untested, unreached } =
+  const { entries, findings, notes, untested, unreached, runsOfFindings } =
     header === undefined ? NOTHING : judgeOwn(joined, header, store, shard);
   const { problems } = joined;
   const verdicts = entries.map(({ state }) => ENTRY_STATES[state].valid);
   const valid = worst([...verdicts, problems.length === 0 || 'unknown', !isBrokenElsewhere(joined, store)]);
   const has = (wanted: EntryState): boolean => entries.some(({ state }) => state === wanted);
   const doubt = has('refused') ? EXIT.usage : has('harness') ? EXIT.harness : EXIT.unknown;
-  return {
+  const gate: Gate = {
     valid,
     exitCode: valid === 'unknown' ? doubt : valid ? EXIT.valid : EXIT.invalid,
     headline: headlineOf(entries, joined, shard),
@@ -42,16 +54,17 @@ export function judgeSuite(joined: Joined, store: string, { shard }: Expected = 
     effort: effortOf(entries, joined),
     ...originOf(joined),
   };
+  return { gate, joined, runsOfFindings };
 }
 
-const NOTHING = { entries: [], findings: [], notes: [], untested: [], unreached: [] };
+const NOTHING = { entries: [], findings: [], notes: [], untested: [], unreached: [], runsOfFindings: [] };
 
 function judgeOwn(
   { own, whole, runs: all }: Joined,
   header: Header,
   store: string,
   shard: number | undefined,
-): Pick<Gate, keyof typeof NOTHING> {
+): Pick<Gate & Judgement, keyof typeof NOTHING> {
   const runs = all.map(({ run }) => run);
   const lines = own.flatMap((journal) => journal.lines.filter(({ line }) => line !== 'run'));
   const runsOf = Map.groupBy(runs, ({ entry }) => entry);
@@ -83,9 +96,11 @@ function judgeOwn(
     isOutdated ? `The ${name} ${OUTDATED_NOTE}` : [],
   );
   const unreached = unreachedNotes(header, assertions);
+  const findings = findingsOf(header, groups, lines, store);
   return {
     entries,
-    findings: findingsOf(header, groups, lines, store),
+    findings,
+    runsOfFindings: findings.map((finding) => linesOf(finding, groups, header)),
     notes: [
       ...(header.warnings ?? []),
       ...(header.leftOut === 0 ? [] : [leftOut]),
@@ -96,6 +111,17 @@ function judgeOwn(
     untested: listNeverTested(header, runs),
     unreached,
   };
+}
+
+function linesOf(finding: GateFinding, groups: readonly FailedRuns[], { entries }: Header): RunLine[] {
+  const own = groups.filter(
+    (group) =>
+      finding.entries.includes(entries[group.entry].name) &&
+      (group.finding?.name ?? group.failure) === (finding.name ?? finding.failure) &&
+      group.status === finding.status &&
+      group.blocks === finding.blocks,
+  );
+  return own.flatMap(({ runs }) => runs.map((run) => run.whole ?? run));
 }
 
 function goneFailures(

@@ -14,11 +14,11 @@ import { NOT_COVERED, limitLines, listUnusualNotes } from '../terminal/limits.ts
 import { formatAssertionName } from '../../harness/explore/coverage/tally.ts';
 import { sum } from '../../harness/base/collections.ts';
 import { plural, printable } from '../../harness/base/words.ts';
-import { describeFollowers, describeNeeds, describeSize, listCauses } from '../findings/finding.ts';
+import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { type ListItem, fitList } from '../findings/list-lines.ts';
 import { describeLeaderChanges } from '../words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
-import { targetLabel } from './suite.ts';
+import { describeShrunk, targetLabel } from './suite.ts';
 
 const FINDINGS_MAX = 3;
 const ITEMS_MAX = 5;
@@ -99,7 +99,7 @@ function toListItem(finding: GateFinding): ListItem {
     `${plural(runs, 'run')} of ${targetLabel(targetName, variant)}`,
     ...(finding.shares ?? []).map((share) => share.replace(/\.$/, '')),
     faults === undefined ? '' : describeNeeds(faults),
-    `repro: ${describeSize(finding)}`,
+    `repro: ${describeShrunk(finding) ?? 'not shrunk'}`,
     note,
     ...describeFollowers(finding),
   ];

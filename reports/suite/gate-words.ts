@@ -4,7 +4,7 @@ import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
 import { capitalized, formatList, plural } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds } from '../findings/finding.ts';
 import { describeLeaderChanges } from '../words.ts';
-import { targetLabel } from './suite.ts';
+import { describeShrunk, targetLabel } from './suite.ts';
 
 /** `likes: linearizable: stale read, in 37 runs`. */
 export function findingTitle({ targetName, variant, failure, name = failure, runs }: GateFinding): string {
@@ -13,10 +13,10 @@ export function findingTitle({ targetName, variant, failure, name = failure, run
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
 export function findingLines(finding: GateFinding): string[] {
-  const { claim, sentence, cause = [], also, note, shares = [], shrunk, seed, faults } = finding;
-  const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
+  const { claim, sentence, cause = [], also, note, shares = [], seed, faults } = finding;
+  const shrunk = describeShrunk(finding);
   // The cause of a shrunk run begins with its size.
-  const size = sizes.length === 0 || cause.length > 0 ? '' : `, shrunk to ${sizes.join(', ')}`;
+  const size = shrunk === undefined || cause.length > 0 ? '' : `, shrunk to ${shrunk}`;
   return [
     ...(claim === undefined ? [] : [claim]),
     sentence,

@@ -7,13 +7,23 @@ import { type RunKindMark, findRunTraits } from '../../harness/history/external/
 /** `other`: the directory of a command that is no test, such as `cap` or `job`. It is listed, and never counted. */
 export type RunState = 'fail' | 'unknown' | 'running' | 'pass' | 'other';
 
+/** What a gate has made of a failure. All but the first two let the gate pass. */
+export type FailureStatus = 'new' | 'blocking' | 'old' | 'known' | 'expected' | 'tolerated';
+
+export interface RunFailure {
+  readonly name: string;
+  /** Absent if no gate has judged the run. */
+  readonly status?: FailureStatus | undefined;
+}
+
 export interface SuiteRun extends RunKindMark {
-  /** The directory, relative to the store. Empty for simulated runs of a suite, which are not stored. */
+  /** The directory, relative to the store. Empty if the run is not stored. */
   readonly path: string;
   /** With its variant: `raft`, `raft / local-reads`. */
   readonly target: string;
   readonly state: RunState;
   readonly sentence: string;
+  readonly isSentenceShrunk?: boolean | undefined;
   /** ISO 8601, or empty. */
   readonly started: string;
   /** The columns in which the run counts: the families of its confirmed faults, or NO_FAULTS. */
@@ -24,15 +34,36 @@ export interface SuiteRun extends RunKindMark {
   readonly runtime?: string | undefined;
   /** Abbreviated, with a `+` if files differed from it. */
   readonly commit?: string | undefined;
-  /** Equal for runs that failed in the same way. */
-  readonly failure?: string | undefined;
-  /** How many runs this row stands for, in all and by family. Runs that are not stored share one row. */
-  readonly count?: number;
-  readonly byFamily?: Readonly<Record<string, number>>;
+  /** The distinct failures that count this run. */
+  readonly failures?: readonly RunFailure[] | undefined;
+  /** The id of the suite that made the run. */
+  readonly suite?: string | undefined;
+  /** Repeats a run that has not passed and has no page. */
+  readonly command?: string | undefined;
 }
 
-export function countOf(runs: readonly SuiteRun[]): number {
-  return runs.reduce((sum, { count = 1 }) => sum + count, 0);
+/** The value of the filter `suite` for runs that belong to no suite. */
+export const NO_SUITE = 'none';
+
+/** A suite may have 100,000 runs that differ only in their seeds, so its page carries the other fields once. */
+export type PackedRuns = readonly (readonly [run: SuiteRun, seeds: readonly (string | null)[]])[];
+
+export function packRuns(runs: readonly SuiteRun[]): PackedRuns {
+  const alike = Map.groupBy(runs, (run) => JSON.stringify({ ...run, seed: undefined }));
+  return [...alike.values()].map((same) => [same[0], same.map(({ seed }) => seed ?? null)]);
+}
+
+export function unpackRuns(packed: PackedRuns): SuiteRun[] {
+  return packed.flatMap(([run, seeds]) => seeds.map((seed) => ({ ...run, seed: seed ?? undefined })));
+}
+
+export function isExcused({ status }: RunFailure): boolean {
+  return status !== undefined && status !== 'new' && status !== 'blocking';
+}
+
+/** Whether the run has failed, but only in ways that let its gate pass. */
+export function isExcusedRun({ failures = [] }: Pick<SuiteRun, 'failures'>): boolean {
+  return failures.length > 0 && failures.every(isExcused);
 }
 
 export const NO_FAULTS = 'no faults';
@@ -43,17 +74,60 @@ export const NOT_TESTED = '·';
 
 const STATE_WORDS = { fail: 'failed', unknown: 'unknown', running: 'running', pass: 'passed' } as const;
 
-/** The filters that name a field of a run. `family` and `text` are the other two. */
-const FIELDS = ['target', 'state', 'runtime', 'commit', 'failure'] as const;
+export const FILTERS = {
+  target: 'Target',
+  family: 'Fault',
+  state: 'Verdict',
+  failure: 'Failure',
+  status: 'Status',
+  runtime: 'Runtime',
+  commit: 'Commit',
+  suite: 'Suite',
+  seed: 'Seed',
+  text: 'Text',
+} as const;
 
-export function matches(run: SuiteRun, filter: URLSearchParams): boolean {
-  const family = filter.get('family');
-  const text = filter.get('text')?.toLowerCase();
+export type FilterName = keyof typeof FILTERS;
+export type Filter = Readonly<Partial<Record<FilterName, string | undefined>>>;
+
+export function readFilter(query: URLSearchParams): Filter {
+  const fields = Object.keys(FILTERS).map((name) => [name, query.get(name) ?? '']);
+  return Object.fromEntries(fields.filter(([, value]) => value.trim() !== '')) as Filter;
+}
+
+/** The link to the list of the runs that match. */
+export function filterLink(filter: Filter): string {
+  const fields = Object.entries(filter).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, value]],
+  );
+  return `?${new URLSearchParams(fields).toString()}#runs`;
+}
+
+/** The values of a filter that select this run. */
+export function listFilterValues(run: SuiteRun, name: Exclude<FilterName, 'text'>): readonly string[] {
+  const { families, failures = [], suite = NO_SUITE } = run;
+  if (name === 'family') return families;
+  if (name === 'suite') return [suite];
+  if (name === 'failure') return failures.map((failure) => failure.name);
+  if (name === 'status') return failures.flatMap(({ status }) => status ?? []);
+  return run[name] === undefined ? [] : [run[name]];
+}
+
+export function matches(run: SuiteRun, { text, failure, status, ...fields }: Filter): boolean {
+  const isWanted = (own: RunFailure): boolean =>
+    (failure ?? own.name) === own.name && (status ?? own.status) === own.status;
+  const hasText = (wanted: string): boolean =>
+    [run.path, run.target, run.seed, run.sentence, ...listFilterValues(run, 'failure')]
+      .join(' ')
+      .toLowerCase()
+      .includes(wanted.trim().toLowerCase());
   return (
-    FIELDS.every((field) => !filter.has(field) || filter.get(field) === run[field]) &&
-    (family === null || run.families.includes(family)) &&
-    (text === undefined ||
-      [run.path, run.target, run.seed, run.sentence].join(' ').toLowerCase().includes(text))
+    Object.entries(fields).every(
+      ([name, value]) =>
+        value === undefined || listFilterValues(run, name as keyof typeof fields).includes(value),
+    ) &&
+    ((failure ?? status) === undefined || (run.failures ?? []).some(isWanted)) &&
+    (text === undefined || hasText(text))
   );
 }
 
@@ -66,10 +140,7 @@ export function byTarget(runs: readonly SuiteRun[]): Map<string, SuiteRun[]> {
 
 /** The runs in this family's column. Without a family, all runs, as in the first column. */
 export function under(family: string | undefined, runs: readonly SuiteRun[]): readonly SuiteRun[] {
-  if (family === undefined) return runs;
-  return runs
-    .filter(({ families }) => families.includes(family))
-    .map((run) => (run.byFamily === undefined ? run : { ...run, count: run.byFamily[family] }));
+  return family === undefined ? runs : runs.filter(({ families }) => families.includes(family));
 }
 
 export interface Tally {
@@ -81,17 +152,21 @@ export interface Tally {
   readonly words: string;
 }
 
-export function tallyOf(runs: readonly SuiteRun[]): Tally {
+export function tallyOf(runs: readonly Pick<SuiteRun, 'state' | 'failures'>[], noun = 'run'): Tally {
   const counts = (Object.keys(SIGNS) as (keyof typeof SIGNS)[])
-    .map((state) => ({ state, count: countOf(runs.filter((run) => run.state === state)) }))
+    .map((state) => ({ state, count: runs.filter((run) => run.state === state).length }))
     .filter(({ count }) => count > 0);
   if (counts.length === 0) return { state: 'untested', signs: NOT_TESTED, words: 'not tested' };
   const all = counts.reduce((sum, { count }) => sum + count, 0);
-  const parts = counts.map(({ state, count }) => `${count} ${STATE_WORDS[state]}`);
+  const excused = runs.filter(isExcusedRun).length;
+  const remark = excused === 0 ? '' : ` (${excused} expected or tolerated)`;
+  const parts = counts.map(
+    ({ state, count }) => `${count} ${STATE_WORDS[state]}${state === 'fail' ? remark : ''}`,
+  );
   return {
     state: counts[0].state,
     signs: counts.map(({ state, count }) => `${SIGNS[state]}${count}`).join(' '),
-    words: `${all} ${all === 1 ? 'run' : 'runs'}: ${parts.join(', ')}`,
+    words: `${all} ${noun}${all === 1 ? '' : 's'}: ${parts.join(', ')}`,
   };
 }
 
@@ -99,17 +174,21 @@ export function tallyOf(runs: readonly SuiteRun[]): Tally {
 export function cellAttributes(
   runs: readonly SuiteRun[],
   family: string | undefined,
-  filter: URLSearchParams,
+  filter: Filter,
   served: boolean,
 ): Record<string, string> {
   const { state, signs, words } = tallyOf(runs);
-  const named = { class: `cell is-${state}`, title: words, 'aria-label': `${signs} (${words})` };
+  const isTolerable = state === 'fail' && runs.every((run) => run.state !== 'fail' || isExcusedRun(run));
+  const style = isTolerable ? 'excused' : state;
+  const named = { class: `cell is-${style}`, title: words, 'aria-label': `${signs} (${words})` };
   if (runs.length === 0) return { ...named, role: 'img' };
-  if (runs.length === 1 && runs[0].path !== '') return { ...named, href: reportLink(runs[0], served) };
-  const narrower = new URLSearchParams(filter);
-  narrower.set('target', runs[0].target);
-  if (family !== undefined) narrower.set('family', family);
-  return { ...named, href: `?${narrower.toString()}#runs` };
+  if (runs.length === 1 && hasPage(runs[0])) return { ...named, href: reportLink(runs[0], served) };
+  return { ...named, href: filterLink({ ...filter, target: runs[0].target, family }) };
+}
+
+/** A run of a suite that has only its repro is better off in the list, which has the command. */
+function hasPage({ path, command }: SuiteRun): boolean {
+  return path !== '' && command === undefined;
 }
 
 export function serverLink(route: 'run' | 'file' | 'archive' | 'delete', path: string): string {
@@ -120,12 +199,20 @@ export function fileLink(path: string, name: string, served: boolean): string {
   return served ? `${serverLink('file', path)}&name=${encoded(name)}` : encoded(`${path}/${name}`);
 }
 
-/**
- * The link to a run's report. It leads to the files if there is no report, and to the list if the run is not stored.
- */
-export function reportLink({ path, report, target }: SuiteRun, served: boolean): string {
-  if (path === '') return `?${new URLSearchParams({ target }).toString()}#runs`;
+/** The link to a run's report. It leads to the files if there is no report, or else to the run's row in the list. */
+export function reportLink(run: SuiteRun, served: boolean): string {
+  const { path, report, target, suite, seed } = run;
+  if (!hasPage(run)) return filterLink({ target, suite, seed });
   return served && report === undefined ? serverLink('run', path) : fileLink(path, report ?? '', served);
+}
+
+export function suiteLink(id: string, served: boolean): string {
+  return served ? `/suite?id=${encodeURIComponent(id)}` : filterLink({ suite: id });
+}
+
+/** The page of a search links to its runs by relative paths, so its address on the server mirrors the store. */
+export function searchLink(path: string, served: boolean): string {
+  return `${served ? '/file/' : ''}${encoded(path)}`;
 }
 
 function encoded(path: string): string {
@@ -138,7 +225,11 @@ export function describeSeed(run: SuiteRun): string {
   return hasClients ? `seed ${run.seed ?? 'not recorded'}` : name;
 }
 
+export function describeOutcome({ sentence, isSentenceShrunk }: SuiteRun): string {
+  return isSentenceShrunk === true ? `In the shrunk run: ${sentence}` : sentence;
+}
+
 /** `2026-03-01 12:00:00`, in UTC like the names of directories. */
-export function startedWords({ started }: SuiteRun): string {
+export function startedWords({ started }: Pick<SuiteRun, 'started'>): string {
   return started.slice(0, 19).replace('T', ' ');
 }

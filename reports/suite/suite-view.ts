@@ -19,12 +19,20 @@ import {
 import { plural } from '../../harness/base/words.ts';
 import { listEntryRemarks } from './gate-words.ts';
 import {
+  FILTERS,
   NOT_TESTED,
+  NO_SUITE,
   SIGNS,
   byTarget,
   cellAttributes,
   describeSeed,
   fileLink,
+  filterLink,
+  isExcused,
+  isExcusedRun,
+  packRuns,
+  searchLink,
+  suiteLink,
   reportLink,
   serverLink,
   startedWords,
@@ -32,21 +40,24 @@ import {
   under,
   type SuiteRun,
 } from './runs.ts';
-import { headlineOf, originWords, reproWords, splitFamilies, type Suite } from './suite.ts';
+import { headlineOf, originWords, splitFamilies, toState, type Suite } from './suite.ts';
 import { banner, factList, type View } from './view.ts';
+
+const FIRST_PAGES = 6;
 
 export function suiteView(suite: Suite, served: boolean): View {
   const { state, counts, found } = headlineOf(suite);
   // Without a "<", no text can end the element.
-  const data = trusted(pageJson(suite.runs).replaceAll('<', '\\u003c'));
+  const data = trusted(pageJson(packRuns(suite.runs)).replaceAll('<', '\\u003c'));
   return {
-    title: 'all runs',
+    title: suite.suites === undefined ? 'a suite' : 'all runs',
     regions: {
       verdict: banner(state, counts, found),
       failures: failuresSection(suite, served),
-      ...(suite.gate === undefined ? {} : { entries: entriesSection(suite.gate, suite, served) }),
+      entries: markup`${suite.gate && entriesSection(suite.gate)}`,
+      pages: pagesSection(suite, served),
       running: runningSection(served ? suite.runs.filter((run) => run.state === 'running') : []),
-      filters: filterForm(suite),
+      filters: filterForm(),
       matrix: matrixSection(suite, served),
       runs: runsSection(served),
       data: markup`<script type="application/json" id="suite-data">${data}</script>`,
@@ -63,13 +74,12 @@ function foldNotes(notes: readonly string[]): Child {
   return notes.length === 0 ? '' : fold(plural(notes.length, 'note'), markup`<ul class="hint">${items}</ul>`);
 }
 
-function entriesSection({ entries, problems, notes }: Gate, { failures }: Suite, served: boolean): Markup {
+function entriesSection({ entries, problems, notes }: Gate): Markup {
   const table = (label: string, own: typeof entries): Markup => {
     const rows = own.map((entry) => {
       const { word, valid } = ENTRY_STATES[entry.state];
-      const style = valid === 'unknown' ? 'unknown' : valid ? 'pass' : 'fail';
       const command = entry.command === undefined ? '' : markup`<pre>${entry.command}</pre>`;
-      return markup`<tr><td><span class="badge is-${style}">${word}</span></td><th scope="row">${entry.name}</th>
+      return markup`<tr><td><span class="badge is-${toState(valid)}">${word}</span></td><th scope="row">${entry.name}</th>
         <td>${entry.words}${command}${foldNotes(listEntryRemarks(entry))}</td></tr>`;
     });
     return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
@@ -77,17 +87,36 @@ function entriesSection({ entries, problems, notes }: Gate, { failures }: Suite,
   const fine = entries.filter(({ state }) => state === 'caught' || state === 'passed');
   const others = entries.filter((entry) => !fine.includes(entry));
   const fineTable = fine.length === 0 ? '' : table('Entries with the expected result', fine);
-  const excused = failures
-    .filter(({ isExcused }) => isExcused)
-    .map((failure) => failureItem(failure, served));
   return section('entries', 'Entries', [
     problems.map((problem) => markup`<p class="alert">${problem}</p>`),
     others.length === 0 ? '' : table('Entries that need attention', others),
     others.length === 0 || fine.length === 0
       ? fineTable
       : fold(`${plural(fine.length, 'entry', 'entries')} as expected`, fineTable),
-    excused.length === 0 ? '' : fold(plural(excused.length, 'expected or tolerated failure'), excused),
     foldNotes(notes),
+  ]);
+}
+
+function pagesSection({ suites = [], searches = [] }: Suite, served: boolean): Markup {
+  const row = (page: { readonly started: string }, href: string, name: string, result: Child): Markup =>
+    markup`<tr><th scope="row"><a href="${href}">${name}</a></th><td>${startedWords(page)}</td><td>${result}</td></tr>`;
+  const rows = [
+    ...suites.map((suite) => {
+      const state = toState(suite.gate.valid);
+      const result = markup`<span class="badge is-${suite.isEarlier ? 'other' : state}">${state.toUpperCase()}</span>
+        ${suite.gate.headline}${suite.isEarlier ? ' It has run again since.' : ''}`;
+      return row(suite, suiteLink(suite.id, served), suite.name, result);
+    }),
+    ...searches.map((search) =>
+      row(search, searchLink(search.path, served), 'Findings of a search', search.title),
+    ),
+  ];
+  if (rows.length === 0) return markup``;
+  const table = (label: string, own: Child): Markup => scrollingTable(label, ['Page', 'Time', 'Result'], own);
+  const rest = rows.slice(FIRST_PAGES);
+  return section('pages', 'Suites and searches', [
+    table('Pages of suites and searches', rows.slice(0, FIRST_PAGES)),
+    rest.length === 0 ? '' : fold(plural(rest.length, 'more page'), table('More pages', rest)),
   ]);
 }
 
@@ -100,38 +129,45 @@ function runningSection(runs: readonly SuiteRun[]): Markup {
   return section('running', 'Running now', lines);
 }
 
-function filterForm(suite: Suite): Markup {
-  const { runs } = suite;
-  const choice = (label: string, name: string, values: readonly (string | undefined)[]): Markup => {
-    const options = [...new Set(values)]
-      .filter((value) => value !== undefined)
-      .map((value) => markup`<option value="${value}">${value}</option>`);
-    return markup`<label>${label} <select name="${name}"><option value="">all</option>${options}</select></label>`;
-  };
-  const field = (label: string, name: 'target' | 'state' | 'failure' | 'runtime' | 'commit'): Markup =>
-    choice(label, name, runs.map((run) => run[name]).sort());
-  return markup`<div id="filters" class="controls" role="search">
-    ${field('Target', 'target')}${choice('Fault', 'family', splitFamilies(suite).tested)}${field('Verdict', 'state')}
-    ${field('Failure', 'failure')}${field('Runtime', 'runtime')}${field('Commit', 'commit')}
-    <label>Text <input type="search" name="text"></label><a href="?" id="clear" hidden>Clear filters</a></div>`;
+/** The script adds the options. So the server never replaces a control, in which the reader may be typing. */
+function filterForm(): Markup {
+  const controls = Object.entries(FILTERS).map(([name, label]) => {
+    const control =
+      name === 'text' || name === 'seed'
+        ? markup`<input type="search" name="${name}" autocomplete="off">`
+        : markup`<select name="${name}" autocomplete="off"><option value="">all</option></select>`;
+    return markup`<label>${label} ${control}</label>`;
+  });
+  return markup`<div id="filters" class="controls" role="search">${controls}
+    <a href="?" id="clear" hidden>Clear filters</a></div>`;
 }
 
-function failuresSection(suite: Suite, served: boolean): Markup {
-  const failures = suite.failures.filter(({ isExcused }) => !isExcused);
+function failuresSection({ failures, suites = [] }: Suite, served: boolean): Markup {
   if (failures.length === 0) return markup``;
-  const content = markup`<p class="hint" id="failures-shown"></p>
-    ${failures.map((failure) => failureItem(failure, served))}
-    <button type="button" id="more-failures" hidden>Show all failures</button>`;
+  const {
+    open = [],
+    excused = [],
+    earlier = [],
+  } = Object.groupBy(failures, (one) => (one.isEarlier ? 'earlier' : isExcused(one) ? 'excused' : 'open'));
+  const draw = (own: Suite['failures']): Child =>
+    own.map((one) => failureItem(one, suites.length > 0, served));
+  const folded = (own: Suite['failures'], noun: string): Child =>
+    own.length === 0 ? '' : fold(plural(own.length, noun), draw(own));
+  const content = markup`<p class="hint" id="failures-shown"></p>${draw(open)}
+    <button type="button" id="more-failures" hidden>Show all failures</button>
+    ${folded(excused, 'expected or tolerated failure')}${folded(earlier, 'earlier failure')}`;
   return section('failures', 'Failures', content);
 }
 
-function failureItem(failure: Suite['failures'][number], served: boolean): Markup {
+function failureItem(failure: Suite['failures'][number], hasSuites: boolean, served: boolean): Markup {
   const {
     name,
     count,
     first,
     example,
     isNew,
+    status,
+    size,
     novelty,
     claim,
     sentence,
@@ -139,21 +175,23 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
     event,
     command,
   } = failure;
-  const filter = new URLSearchParams({ target: first.target, failure: name }).toString();
+  const suite = hasSuites ? (first.suite ?? NO_SUITE) : undefined;
+  const runs = filterLink({ target: first.target, failure: name, status, suite });
+  const [style, mark] = isExcused(failure) ? ['excused', status] : ['fail', isNew ? 'new' : undefined];
   const file = markup`<a href="${fileLink(example.path, 'repro.json', served)}">repro.json</a>`;
   const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
   const facts = factList({
     ...(failure.place && { Code: markup`<code>${placeWords(failure.place)}</code>` }),
     ...(failure.needs !== undefined && { Faults: failure.needs }),
-    'Seen in': markup`<a href="?${filter}#runs">${plural(count, 'run')}</a>`,
+    'Seen in': markup`<a href="${runs}">${plural(count, 'run')}</a>`,
     ...(failure.shares && { Share: failure.shares.join(' ') }),
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
-    'Smallest repro': [place, reproWords(example)],
+    'Smallest repro': [place, size],
     New: novelty,
     ...(command === undefined ? {} : { Repeat: markup`<code>${command}</code>` }),
   });
-  return markup`<article class="failure" data-target="${first.target}" data-failure="${name}"><div>
-    <p class="hint">${isNew ? markup`<span class="badge is-fail">NEW</span>` : ''}
+  return markup`<article class="failure" data-runs="${runs}"><div>
+    <p class="hint">${mark && markup`<span class="badge is-${style}">${mark.toUpperCase()}</span>`}
       <strong>${first.target}</strong>${first.mistake === undefined ? '' : ' (wrong on purpose)'} · ${name}</p>
     <h3><a href="${reportLink(example, served)}">${sentence}</a></h3>
     <p>${[claim, ...cause, event].filter(Boolean).join(' ')}</p>
@@ -165,7 +203,7 @@ function matrixSection(suite: Suite, served: boolean): Markup {
   const { tested: families, untested } = splitFamilies(suite);
   const cell = (row: readonly SuiteRun[], family?: string): Markup => {
     const own = under(family, row);
-    const attributes = Object.entries(cellAttributes(own, family, new URLSearchParams(), served));
+    const attributes = Object.entries(cellAttributes(own, family, {}, served));
     const written = attributes.map(([name, value]) => markup` ${name}="${value}"`);
     return markup`<td><a${written}>${tallyOf(own).signs}</a></td>`;
   };
@@ -183,9 +221,11 @@ function matrixSection(suite: Suite, served: boolean): Markup {
     <p class="hint">A run counts under each fault type that was confirmed in it. That fault need not be the
       cause of its failure.</p>
     <div class="controls">${key('fail', SIGNS.fail, 'failed')}${key('unknown', SIGNS.unknown, 'unknown')}
+      ${runs.some(isExcusedRun) ? key('excused', SIGNS.fail, 'failed, but expected or tolerated') : ''}
       ${key('pass', SIGNS.pass, 'passed')}${key('running', SIGNS.running, 'running')}
       ${key('untested', NOT_TESTED, 'not tested')}</div>
     ${scrolling('Runs of each target under each fault type', table)}
+    <p class="hint" id="matrix-shown"></p>
     ${untested.length === 0 ? '' : fold(`${plural(untested.length, 'fault type')} that no run had`, absent)}`;
   return section('matrix', 'Targets and faults', content);
 }

@@ -1,23 +1,29 @@
 /**
- * What a store says as a whole: its runs, and its distinct failures. Runs fail in the same way if target, variant,
- * checker and kind of the deciding problem are equal. The faults are no part of that: each seed draws others, and one
- * bug would be listed once for each seed. Nothing here needs a history.
+ * The model of a suite, or of a whole store: its runs, its distinct failures and its verdict. The failures of a suite
+ * are the findings of its gate. Other runs fail in the same way if target, variant and name of the failure are equal.
+ * The faults are no part of that: each seed picks others, and one bug would be listed once for each seed.
  */
 import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
 import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { describeRecipe } from '../recipe.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
-import { findHeadline } from '../../harness/store/headline.ts';
+import type { Validity } from '../../harness/history/checker.ts';
 import type { RunRepro } from '../../harness/store/reporter.ts';
-import {
-  confirmedFamilies,
-  symptomsOf,
-  type RunResults,
-  type TestPlan,
-} from '../../harness/store/results.ts';
-import type { Gate, Telling } from '../../harness/suite/gate.ts';
+import type { TestPlan } from '../../harness/store/results.ts';
+import { type RunModel, type RunSize, describeRunSize } from '../../harness/store/run-model.ts';
+import type { Gate, GateFinding, Telling } from '../../harness/suite/gate.ts';
 import { plural } from '../../harness/base/words.ts';
-import { NO_FAULTS, byTarget, countOf, describeSeed, tallyOf, under, type SuiteRun } from './runs.ts';
+import {
+  type RunFailure,
+  type SuiteRun,
+  NO_FAULTS,
+  SIGNS,
+  byTarget,
+  describeSeed,
+  isExcused,
+  tallyOf,
+  under,
+} from './runs.ts';
 
 /** A run with the facts that only the list of failures needs. */
 export interface ListedRun extends SuiteRun {
@@ -26,10 +32,10 @@ export interface ListedRun extends SuiteRun {
   readonly mistake?: string | undefined;
   /** `stored` is true if the run's directory has `repro.json`. Otherwise only the run's report offers the repro. */
   readonly repro?: { readonly shrunk: RunRepro['shrunk']; readonly stored: boolean } | undefined;
+  readonly shrunk?: RunSize | undefined;
 }
 
-export interface DistinctFailure {
-  readonly name: string;
+export interface DistinctFailure extends RunFailure {
   /** The faults that it needs, in words. Only a search that keeps going finds that out. */
   readonly needs?: string | undefined;
   /** A line for each failure that follows from it. */
@@ -41,12 +47,34 @@ export interface DistinctFailure {
   /** The run with the smallest repro, or else the first. */
   readonly example: ListedRun;
   readonly isNew: boolean;
-  /** Whether the gate expects or tolerates it. */
-  readonly isExcused?: boolean;
+  /** Whether a later suite has replaced all its runs. */
+  readonly isEarlier?: boolean;
+  /** The size of the example's repro, in words. */
+  readonly size: string;
   /** The evidence for `isNew`, in words. */
   readonly novelty: string;
   /** The command that repeats the example. */
   readonly command?: string | undefined;
+}
+
+export type FindingRuns = Pick<DistinctFailure, 'first' | 'example'>;
+
+/** A suite in a store. */
+export interface ListedSuite {
+  readonly id: string;
+  readonly name: string;
+  readonly started: string;
+  readonly gate: Gate;
+  /** Whether the same suite has run again since. */
+  readonly isEarlier: boolean;
+}
+
+/** The page of a search with `--keep-going`. */
+export interface ListedSearch {
+  /** Relative to the store. */
+  readonly path: string;
+  readonly title: string;
+  readonly started: string;
 }
 
 export interface Suite {
@@ -55,8 +83,15 @@ export interface Suite {
   readonly failures: readonly (DistinctFailure & Telling)[];
   /** Those that are registered, and those of the runs. */
   readonly families: readonly string[];
-  /** Present if the runs are those of one `splitbrain suite` or `merge`. */
-  readonly gate?: Gate;
+  /** Present if one gate gives the verdict. */
+  readonly gate?: Gate | undefined;
+  /** Present for a whole store. The newest come first. */
+  readonly suites?: readonly ListedSuite[];
+  readonly searches?: readonly ListedSearch[];
+}
+
+export function toState(valid: Validity): 'pass' | 'fail' | 'unknown' {
+  return valid === 'unknown' ? valid : valid ? 'pass' : 'fail';
 }
 
 export function targetLabel(name: string, variant: string | undefined): string {
@@ -85,15 +120,18 @@ export function commitLabel(checkout: TestPlan['checkout']): string | undefined 
 }
 
 export function resultFacts(
-  results: RunResults,
-): Pick<SuiteRun, 'state' | 'sentence' | 'families' | 'failure'> {
-  const isQuiet = results.faults.every(({ family }) => family === PROGRESS);
-  const families = isQuiet ? [NO_FAULTS] : confirmedFamilies(results.faults);
-  const facts = { families, sentence: results.summary };
-  if (results.valid !== false) return { ...facts, state: results.valid === true ? 'pass' : 'unknown' };
-  const { kinds = ['no problem named'] } = symptomsOf(results) ?? {};
-  const { sentence = results.summary } = findHeadline(results) ?? {};
-  return { ...facts, state: 'fail', sentence, failure: kinds[0] };
+  model: RunModel,
+): Pick<ListedRun, 'state' | 'sentence' | 'isSentenceShrunk' | 'families' | 'failures' | 'shrunk'> {
+  const { valid, failure = 'no problem named', sentence, isSentenceShrunk, faults, shrunk } = model;
+  const isQuiet = [...faults.byFamily.keys()].every((family) => family === PROGRESS);
+  return {
+    state: toState(valid),
+    sentence,
+    isSentenceShrunk,
+    families: isQuiet ? [NO_FAULTS] : faults.families,
+    failures: valid === false ? [{ name: failure }] : undefined,
+    shrunk,
+  };
 }
 
 /** The registered families, and after them the families that only the runs know. */
@@ -107,19 +145,36 @@ export function splitFamilies({ runs, families }: Suite): Record<'tested' | 'unt
   return { tested, untested: families.filter((family) => family !== NO_FAULTS && !tested.includes(family)) };
 }
 
-/** `runs` come newest first. Other failures are sorted before those of deliberate bugs, and new before old. */
-export function distinctFailures(
-  runs: readonly ListedRun[],
-  baseline?: readonly SuiteRun[],
-): DistinctFailure[] {
-  const before = baseline && byTarget(baseline.filter(isDecided));
-  const targets = Map.groupBy(runs.filter(isDecided), ({ target }) => target);
-  const failures = [...targets].flatMap(([target, own]) =>
-    [...Map.groupBy(own, ({ failure }) => failure)].flatMap(([name, alike]) => {
+/** Says whether a failure of this target is new. Any of the names may stand for it. */
+export type AgeRule = (target: string, names: readonly string[]) => Age;
+
+/** `runs` come newest first. */
+export function createAgeRule(runs: readonly SuiteRun[], baseline?: readonly SuiteRun[]): AgeRule {
+  const targets = byTarget((baseline ?? runs).filter(isDecided));
+  return (target, names) => {
+    const isAlike: IsAlike = ({ failures = [] }) => failures.some(({ name }) => names.includes(name));
+    return (baseline ? againstBaseline : againstCommits)(isAlike, targets.get(target) ?? []);
+  };
+}
+
+/**
+ * The failures of runs that no gate has judged. `runs` come newest first. Other failures are sorted before those of
+ * deliberate bugs, and new before old.
+ */
+export function distinctFailures(runs: readonly ListedRun[], findAge: AgeRule): DistinctFailure[] {
+  const failures = [...byTarget(runs)].flatMap(([target, own]) =>
+    [...Map.groupBy(own, (run) => run.failures?.[0].name)].flatMap(([name, alike]) => {
       if (name === undefined) return [];
-      const age = before ? againstBaseline(name, before.get(target) ?? []) : againstCommits(name, own);
       const example = alike.reduce((best, run) => (reproSize(run) <= reproSize(best) ? run : best));
-      return [{ name, count: countOf(alike), first: alike[alike.length - 1], example, ...age }];
+      const first = alike[alike.length - 1];
+      return {
+        name,
+        count: alike.length,
+        first,
+        example,
+        size: reproWords(example),
+        ...findAge(target, [name]),
+      };
     }),
   );
   const rank = ({ first, isNew }: DistinctFailure): number =>
@@ -127,104 +182,145 @@ export function distinctFailures(
   return failures.sort((left, right) => rank(left) - rank(right));
 }
 
-/** The failures of a suite, from the findings of its gate. The gate knows which are new, and the smallest repros. */
-export function gateFailures(gate: Gate, runs: readonly ListedRun[]): Suite['failures'] {
-  return listCauses(gate).flatMap((finding) => {
-    const {
-      targetName,
-      variant,
-      failure,
-      name = failure,
-      faults,
-      status,
-      note,
-      directory,
-      command,
-    } = finding;
-    const alike = runs.filter(
-      (run) => run.target === targetLabel(targetName, variant) && run.failure === name,
-    );
-    const example = alike.find(({ path }) => path === directory) ?? alike.at(0);
-    if (example === undefined) return [];
-    const novelty =
-      note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit');
-    const { claim, sentence, cause, event, place } = finding;
+/** The name and the status under which all pages list a finding and its runs. */
+export function labelFinding({ failure, name = failure, status, blocks }: GateFinding): RunFailure {
+  if (blocks) return { name, status: status === 'new' ? status : 'blocking' };
+  return {
+    name,
+    status: status === 'caught' ? 'expected' : status === 'old' || status === 'known' ? status : 'tolerated',
+  };
+}
+
+/**
+ * The failures of a suite, from the findings of its gate.
+ *
+ * @param examples in the order of the findings
+ * @param findAge for the findings that were not compared with a base commit
+ */
+export function gateFailures(
+  gate: Gate,
+  examples: readonly FindingRuns[],
+  findAge?: AgeRule,
+): Suite['failures'] {
+  return listCauses(gate).map((finding) => {
+    const { claim, sentence, cause, event, place, faults, status, note, shares, command } = finding;
+    const { first, example } = examples[gate.findings.indexOf(finding)];
+    const label = labelFinding(finding);
+    const age =
+      status === 'failed' && note === ''
+        ? findAge?.(example.target, [label.name, finding.failure])
+        : undefined;
     return {
       claim,
       sentence,
       cause,
       event,
       place,
-      name,
+      ...label,
       needs: faults && describeNeeds(faults),
       followers: describeFollowers(finding),
-      shares: finding.shares,
+      shares,
       count: finding.runs,
-      first: example,
+      first,
       example,
+      size: describeShrunk(finding) ?? reproWords(example),
       isNew: status === 'new',
-      isExcused: !finding.blocks,
-      novelty,
+      novelty: note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit'),
+      ...age,
       command,
     };
   });
+}
+
+/** The size of the finding's shrunk run. The journal's numbers stand in for a run that cannot be read. */
+export function describeShrunk({ shrunkSize, shrunk }: GateFinding): string | undefined {
+  return (
+    shrunkSize ??
+    (shrunk && describeRunSize({ ...shrunk, faults: { injected: shrunk.faults, settings: [] } }))
+  );
 }
 
 function isDecided({ state }: SuiteRun): boolean {
   return state === 'pass' || state === 'fail';
 }
 
-function reproSize({ repro, path }: ListedRun): number {
-  if (repro === undefined) return path === '' ? Infinity : Number.MAX_VALUE;
-  return repro.shrunk === undefined
-    ? Number.MAX_SAFE_INTEGER
-    : repro.shrunk.operations + repro.shrunk.faults.length;
+function reproSize({ repro, shrunk }: ListedRun): number {
+  if (shrunk !== undefined) return shrunk.operations + shrunk.faults.injected;
+  return repro === undefined ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER;
 }
 
 type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
+type IsAlike = (run: SuiteRun) => boolean;
 
-function againstBaseline(name: string, earlier: readonly SuiteRun[], where = 'in the baseline'): Age {
+function againstBaseline(isAlike: IsAlike, earlier: readonly SuiteRun[], where = 'in the baseline'): Age {
   if (earlier.length === 0)
     return { isNew: false, novelty: `unknown: the target has no passed or failed run ${where}` };
-  if (earlier.some(({ failure }) => failure === name)) return { isNew: false, novelty: `no: seen ${where}` };
-  return { isNew: true, novelty: `yes: not seen in ${plural(countOf(earlier), 'run')} ${where}` };
+  if (earlier.some(isAlike)) return { isNew: false, novelty: `no: seen ${where}` };
+  return { isNew: true, novelty: `yes: not seen in ${plural(earlier.length, 'run')} ${where}` };
 }
 
-/**
- * Says whether a failure is new. The current commit is that of the target's newest run; all others are the baseline.
- */
-function againstCommits(name: string, all: readonly SuiteRun[]): Age {
-  if (all.findLast(({ failure }) => failure === name)?.commit === undefined) {
+/** The current commit is that of the target's newest run; all others are the baseline. */
+function againstCommits(isAlike: IsAlike, all: readonly SuiteRun[]): Age {
+  if (all.findLast(isAlike)?.commit === undefined) {
     return { isNew: false, novelty: 'unknown: its first run names no commit' };
   }
   const runs = all.filter(({ commit }) => commit !== undefined);
   const present = runs[0].commit;
   const earlier = runs.filter(({ commit }) => commit !== present);
-  const age = againstBaseline(name, earlier, 'at an earlier commit');
-  const persists = runs.some(({ commit, failure }) => commit === present && failure === name);
+  const age = againstBaseline(isAlike, earlier, 'at an earlier commit');
+  const persists = runs.some((run) => run.commit === present && isAlike(run));
   return persists ? age : { ...age, novelty: `${age.novelty}, and not at the newest` };
 }
 
-/** The verdict of the whole store, and a sentence. Only a store in which every run passed is a pass. */
-export function headlineOf({ runs, failures, gate }: Suite): {
+/** Whether a run outside the suites counts for the verdict of its store. A suite replaces the runs before it. */
+export function isLater(run: SuiteRun, suites: readonly ListedSuite[]): boolean {
+  const isTest = run.suite === undefined && run.state !== 'other';
+  return isTest && (suites.length === 0 || run.started === '' || run.started > suites[0].started);
+}
+
+/** The verdict, and a sentence. A store passes only if its suites and all later runs have passed. */
+export function headlineOf({ runs, failures, gate, suites = [] }: Suite): {
   state: SuiteRun['state'];
   counts: string;
   found: string;
 } {
-  if (gate !== undefined) {
-    const state = gate.valid === 'unknown' ? 'unknown' : gate.valid ? 'pass' : 'fail';
-    return { state, counts: gate.headline, found: `${gate.effort} ${gate.origin}` };
-  }
-  const { state, words } = tallyOf(runs);
-  if (state === 'untested') return { state: 'unknown', counts: 'No test has run yet', found: '' };
-  const fresh = failures.filter(({ isNew }) => isNew).length;
-  const wanted = failures.filter(({ first }) => first.mistake !== undefined).length;
+  const current = suites.filter(({ isEarlier }) => !isEarlier);
+  const ids = new Set(current.map(({ id }) => id));
+  const later = runs.filter((run) => isLater(run, suites));
+  const earlier =
+    runs.filter(({ state, suite = '' }) => state !== 'other' && !ids.has(suite)).length - later.length;
+  const rest =
+    suites.length === 0 || earlier === 0 ? '' : ` The tables also have ${plural(earlier, 'earlier run')}.`;
+  if (gate !== undefined)
+    return {
+      state: toState(gate.valid),
+      counts: gate.headline,
+      found: `${gate.effort} ${gate.origin}${rest}`,
+    };
+  const tallies = [
+    tallyOf(
+      current.map(({ gate: { valid } }) => ({ state: toState(valid) })),
+      'suite',
+    ),
+    tallyOf(later, suites.length === 0 ? 'run' : 'later run'),
+  ].filter(({ state }) => state !== 'untested');
+  const state = (Object.keys(SIGNS) as (keyof typeof SIGNS)[]).find((one) =>
+    tallies.some((tally) => tally.state === one),
+  );
+  if (state === undefined) return { state: 'unknown', counts: 'No test has run yet', found: '' };
+  const open = failures.filter((failure) => !isExcused(failure) && !failure.isEarlier);
+  const fresh = open.filter(({ isNew }) => isNew).length;
+  const wanted = open.filter(({ first }) => first.mistake !== undefined).length;
   const found = [
-    plural(failures.length, 'distinct failure'),
+    plural(open.length, 'distinct failure'),
     ...(fresh === 0 ? [] : [`${fresh} new`]),
     ...(wanted === 0 ? [] : [`${wanted} in variants with deliberate bugs`]),
   ];
-  return { state, counts: words, found: `${found.join(', ')}.` };
+  return {
+    state,
+    counts: tallies.map(({ words }) => words).join('; '),
+    found: `${found.join(', ')}.${rest}`,
+  };
 }
 
 /** `seed 7, commit 6287a86f00`. */
@@ -233,13 +329,11 @@ export function originWords(run: SuiteRun): string {
 }
 
 export function reproWords(run: ListedRun): string {
-  const { repro } = run;
+  const { repro, shrunk } = run;
   const { search } = findRunTraits(run);
   if (repro === undefined) return 'none';
   if (search !== undefined) return search.words.repro;
-  if (repro.shrunk === undefined) return 'not known to be shrunk';
-  if (repro.shrunk.unchanged) return 'not shrunk';
-  const { operations, faults, nodes, recipe } = repro.shrunk;
-  if (recipe !== undefined) return describeRecipe(recipe);
-  return [plural(operations, 'operation'), plural(faults.length, 'fault'), plural(nodes, 'node')].join(', ');
+  if (repro.shrunk?.unchanged) return 'not shrunk';
+  if (repro.shrunk?.recipe !== undefined) return describeRecipe(repro.shrunk.recipe);
+  return shrunk === undefined ? 'not known to be shrunk' : describeRunSize(shrunk);
 }

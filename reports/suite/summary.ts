@@ -7,8 +7,8 @@ import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
 import { escaped } from '../markdown-text.ts';
 import { plural } from '../../harness/base/words.ts';
 import { entryWords } from './gate-words.ts';
-import { NOT_TESTED, SIGNS, byTarget, tallyOf, under } from './runs.ts';
-import { headlineOf, originWords, reproWords, splitFamilies, type Suite } from './suite.ts';
+import { NOT_TESTED, SIGNS, byTarget, isExcused, tallyOf, under } from './runs.ts';
+import { headlineOf, originWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
 /** How many failures, and how many runs without a verdict, the summary names. */
@@ -25,7 +25,7 @@ export function suiteSummary(suite: Suite): string {
   const blocks = [
     `## ${state.toUpperCase()}: ${suite.gate === undefined ? counts : escaped(counts)}`,
     suite.gate === undefined ? found : escaped(found),
-    ...list('Distinct failures', suite.failures.map(failureItem)),
+    ...list('Distinct failures', suite.failures.filter(({ isEarlier }) => !isEarlier).map(failureItem)),
     ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
     ...list('Runs with an unknown verdict', undecided),
     ...matrix(suite),
@@ -51,7 +51,8 @@ function list(title: string, items: readonly string[]): string[] {
 
 function failureItem(failure: Suite['failures'][number]): string {
   const { name, needs, followers = [], count, first, example, novelty, place, command } = failure;
-  const { claim, cause = [], event } = failure;
+  const { claim, cause = [], event, size, status } = failure;
+  const mark = isExcused(failure) ? ` (${status})` : '';
   const facts = [
     ...(claim === undefined ? [] : [claim]),
     ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
@@ -61,11 +62,11 @@ function failureItem(failure: Suite['failures'][number]): string {
     ...(failure.shares ?? []),
     ...followers,
     ...(needs === undefined ? [] : [`Faults: ${needs}`]),
-    `Smallest repro: ${reproWords(example)}. Run: ${example.path || 'not stored'}`,
+    `Smallest repro: ${size}. Run: ${example.path || 'not stored'}`,
     ...(command === undefined ? [] : [`Repeat: ${command}`]),
   ];
   return [
-    `- **${escaped(first.target)}**: ${escaped(failure.sentence)}`,
+    `- **${escaped(first.target)}**${mark}: ${escaped(failure.sentence)}`,
     ...facts.map((fact) => `  - ${escaped(fact)}`),
   ].join('\n');
 }

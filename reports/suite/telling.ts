@@ -10,6 +10,7 @@ import { formatFailure, parseName } from '../../harness/findings/key.ts';
 import { problemKind } from '../../harness/history/problem-kind.ts';
 import { isSearchName } from '../../harness/history/external/run-traits.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
+import { buildRunModel, describeRunSize } from '../../harness/store/run-model.ts';
 import type { GateFinding, Telling } from '../../harness/suite/gate.ts';
 import {
   type Story,
@@ -32,11 +33,13 @@ export function tellFailure(record: RunRecord, failure: string): Partial<Telling
   if (story === undefined) return {};
   const { group, problem, cause } = story;
   const checks = record.results.checks.filter(({ checker }) => checker === group.foundBy);
+  const { shrunk } = buildRunModel(record);
   return {
     claim: describeBrokenClaim({ ...record, results: { ...record.results, checks } }),
     sentence: attribute(story.sentence, group.foundBy, check),
     cause,
     event: describeDecidingEvent(story).at(0),
+    shrunkSize: shrunk && describeRunSize(shrunk),
     place: problem.place,
   };
 }

@@ -6,35 +6,40 @@
  * followed, and no target is loaded.
  */
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join, sep } from 'node:path';
+import { basename, dirname, join, posix, sep } from 'node:path';
 import { html } from '../../../reports/html/report.ts';
 import {
+  createAgeRule,
   distinctFailures,
   familiesOf,
   gateFailures,
+  isLater,
   planFacts,
   resultFacts,
   targetLabel,
+  type AgeRule,
   type ListedRun,
   type Suite,
 } from '../../../reports/suite/suite.ts';
+import { matches } from '../../../reports/suite/runs.ts';
 import { retellFindings, tellFailure } from '../../../reports/suite/telling.ts';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
 import { readRepro } from '../../run/repro/repro.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
+import { countShrunkFaults } from '../../store/fault-count.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { entriesOf, listStore, timeInName } from '../../store/list.ts';
 import { isRunning, loadOutline, loadRun, type LoadedRun } from '../../store/load.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { readPlan } from '../../store/shapes.ts';
-import type { Joined } from '../../suite/attempts.ts';
+import { buildRunModel } from '../../store/run-model.ts';
 import type { Gate, GateFinding, Telling } from '../../suite/gate.ts';
-import { findJournals, readJournal } from '../../suite/journal.ts';
+import type { Judgement } from '../../suite/judge.ts';
 import { faults } from '../../../nemesis/index.ts';
-import { placeRuns, unstoredRows } from './unstored.ts';
-import { attempt } from '../../base/attempt.ts';
+import { type FindRun, type JournalRuns, listJournalRuns } from './journal-runs.ts';
+import { listSearches } from './searches.ts';
+import { type StoredSuite, StoredSuites } from './stored-suites.ts';
 
 export interface CatalogueOptions {
   /** Another store. A failure is new if that store lacks it. */
@@ -44,6 +49,8 @@ export interface CatalogueOptions {
 }
 
 type Facts = Pick<ListedRun, 'state' | 'sentence'> & Partial<ListedRun>;
+type Progress = (line: string) => void;
+type ReadSuite = StoredSuite & JournalRuns & { readonly findRun: FindRun };
 
 export class Catalogue {
   /** The store's path with links resolved. */
@@ -51,8 +58,8 @@ export class Catalogue {
   readonly #served: boolean;
   readonly #baseline: Catalogue | undefined;
   readonly #cache = new Map<string, { readonly version: string; readonly run: ListedRun }>();
-  readonly #tellings = new WeakMap<ListedRun, Promise<Partial<Telling>[]>>();
-  #unstored: { readonly version: string; readonly rows: readonly ListedRun[] } | undefined;
+  readonly #tellings = new WeakMap<ListedRun, Map<string, Promise<Partial<Telling>[]>>>();
+  readonly #suites: StoredSuites;
 
   /** Throws a UsageError if the store or the baseline is no directory. */
   constructor(store: string, { baseline, served = false }: CatalogueOptions = {}) {
@@ -63,30 +70,57 @@ export class Catalogue {
     }
     this.store = realpathSync(store);
     this.#served = served;
+    this.#suites = new StoredSuites(this.store);
     this.#baseline = baseline === undefined ? undefined : new Catalogue(baseline);
   }
 
-  async suite(progress?: (line: string) => void): Promise<Suite> {
-    const runs = this.#runs(progress);
-    const distinct = distinctFailures(runs, this.#baseline && this.#baseline.#runs(progress));
+  /** The whole store: its suites as their gates have judged them, and the runs that belong to none. */
+  async suite(progress?: Progress): Promise<Suite> {
+    const { runs, suites } = this.#read(progress);
+    const findAge = createAgeRule(runs, this.#baseline && this.#baseline.#read(progress).runs);
     const failures = [];
-    for (const failure of distinct) {
-      progress?.(`explaining failure ${failures.length + 1} of ${distinct.length}`);
+    for (const suite of suites) failures.push(...(await this.#listFailures(suite, findAge, progress)));
+    const others = runs.filter(({ suite }) => suite === undefined);
+    const later = others.filter((run) => isLater(run, suites));
+    const distinct = distinctFailures(others, findAge);
+    for (const [place, failure] of distinct.entries()) {
+      progress?.(`explaining failure ${place + 1} of ${distinct.length}`);
       const { example, name } = failure;
-      const [telling] = await getOrInsert(this.#tellings, example, () => this.#tell(example, [name]));
-      failures.push({ ...failure, sentence: example.sentence, ...telling });
+      const [telling] = await this.#tell(example, [name]);
+      const isEarlier = !later.some((run) => matches(run, { target: example.target, failure: name }));
+      failures.push({ ...failure, sentence: example.sentence, ...telling, isEarlier });
     }
-    return { runs, failures, families: listFamilies(runs) };
+    const current = suites.filter(({ isEarlier }) => !isEarlier);
+    const gate = current.length === 1 && later.length === 0 ? current[0].gate : undefined;
+    return { runs, failures, families: listFamilies(runs), gate, suites, searches: listSearches(this.store) };
   }
 
-  /** Gives the gate's findings the words of their stored runs. That changes no verdict. */
-  async tellGate(gate: Gate, progress?: (line: string) => void): Promise<Gate> {
+  /** One suite of the store, as its own command has shown it. */
+  async findSuite(id: string): Promise<Suite | undefined> {
+    const suite = this.#read().suites.find((one) => one.id === id);
+    if (suite === undefined) return undefined;
+    const { runs, gate } = suite;
+    const failures = await this.#listFailures({ ...suite, isEarlier: false });
+    return { runs, failures, families: listFamilies(runs), gate };
+  }
+
+  /**
+   * Gives the gate's findings the words of their stored runs. That changes no verdict.
+   *
+   * @param findRun finds a directory that a journal names
+   */
+  async tellGate(
+    gate: Gate,
+    progress?: Progress,
+    findRun: FindRun = (path) => this.#run(path),
+  ): Promise<Gate> {
     const told = new Map<GateFinding, Partial<Telling>>();
     for (const [directory, own] of Map.groupBy(gate.findings, (finding) => finding.directory)) {
-      if (directory === undefined) continue;
+      const run = directory === undefined ? undefined : findRun(directory);
+      if (run === undefined) continue;
       progress?.(`explaining failure ${told.size + 1} of ${gate.findings.length}`);
       const tellings = await this.#tell(
-        this.#run(directory),
+        run,
         own.map(({ failure }) => failure),
       );
       for (const [place, finding] of own.entries()) told.set(finding, tellings[place]);
@@ -97,21 +131,15 @@ export class Catalogue {
   /**
    * Lists only the runs that the gate judged. The store may also have older ones.
    *
-   * @param gate from `tellGate`
+   * @param judgement with the gate from `tellGate`
    */
-  readGateSuite(gate: Gate, { runs: all, own }: Joined, progress?: (line: string) => void): Suite {
-    const placed = placeRuns(all, own);
-    const stored = placed.flatMap(({ directory, failure, run }, place) => {
-      progress?.(`reading run ${place + 1} of ${placed.length}`);
-      if (directory === undefined) return [];
-      const told = gate.findings.find(
-        (finding) => finding.directory === directory && (finding.name ?? finding.failure) === failure,
-      );
-      const sentence = told?.sentence ?? (run.findings && run.sentence);
-      return { ...this.#run(directory), failure, ...defined({ sentence }) };
+  readGateSuite(judgement: Judgement, progress?: Progress): Suite {
+    const { gate } = judgement;
+    const { runs, examples } = listJournalRuns(judgement, (path) => {
+      progress?.(`reading ${path}`);
+      return this.#run(path);
     });
-    const runs = [...stored, ...unstoredRows(placed)].sort(newestFirst);
-    return { runs, failures: gateFailures(gate, runs), families: listFamilies(runs), gate };
+    return { runs, failures: gateFailures(gate, examples), families: listFamilies(runs), gate };
   }
 
   /** Looks the path up in the store's listing, so it is safe to pass a path from a request. */
@@ -126,32 +154,29 @@ export class Catalogue {
     return withRepro(await loadRun(directory));
   }
 
-  #runs(progress?: (line: string) => void): ListedRun[] {
+  #read(progress?: Progress): { runs: ListedRun[]; suites: ReadSuite[] } {
     const paths = new Set(listStore(this.store));
     for (const path of this.#cache.keys()) if (!paths.has(path)) this.#cache.delete(path);
-    const runs = [...paths].map((path, place) => {
+    const stored = [...paths].map((path, place) => {
       progress?.(`reading run ${place + 1} of ${paths.size}`);
       return this.#run(path);
     });
-    return [...runs, ...this.#unstoredRows()].sort(newestFirst);
+    const { suites: found, others } = this.#suites.read(stored);
+    const suites = found.map((suite) => {
+      const findRun: FindRun = (directory) => {
+        const path = posix.join(suite.home, directory);
+        return paths.has(path) ? this.#run(path) : undefined;
+      };
+      return { ...suite, ...listJournalRuns(suite, findRun), findRun };
+    });
+    return { runs: [...others, ...suites.flatMap(({ runs }) => runs)].sort(newestFirst), suites };
   }
 
-  #unstoredRows(): readonly ListedRun[] {
-    const files = findJournals(this.store);
-    const version = files
-      .map((file) => `${file} ${String(statSync(file, { throwIfNoEntry: false })?.size)}`)
-      .join();
-    if (this.#unstored?.version !== version) {
-      // Count each journal once. A merged store may lie beside its shards' stores, and has copies of their journals.
-      // The page of a store gives no verdict on shards, so it can do without a damaged journal.
-      const readable = files.flatMap((file) => attempt(() => readJournal(file)) ?? []);
-      const journals = [...new Map(readable.map((journal) => [journal.header.id, journal])).values()];
-      const runs = journals.flatMap(({ header, lines }) =>
-        lines.flatMap((run) => (run.line === 'run' ? { header, run } : [])),
-      );
-      this.#unstored = { version, rows: unstoredRows(placeRuns(runs, journals)) };
-    }
-    return this.#unstored.rows;
+  /** The failures of a suite that has run again keep the words of its journals, which saves loading their histories. */
+  async #listFailures(suite: ReadSuite, findAge?: AgeRule, progress?: Progress): Promise<Suite['failures']> {
+    const { gate, isEarlier, findRun, examples } = suite;
+    const told = isEarlier ? gate : await this.tellGate(gate, progress, findRun);
+    return gateFailures(told, examples, findAge).map((failure) => ({ ...failure, isEarlier }));
   }
 
   #run(path: string): ListedRun {
@@ -172,9 +197,13 @@ export class Catalogue {
   }
 
   /** Tells each of these failures of one run. */
-  async #tell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
+  #tell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
+    const told = getOrInsert(this.#tellings, run, () => new Map());
+    return getOrInsert(told, JSON.stringify(failures), () => this.#loadAndTell(run, failures));
+  }
+
+  async #loadAndTell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
     const sayOfAll = (why: string): Partial<Telling>[] => failures.map(() => ({ cause: [why] }));
-    if (run.path === '') return failures.map(() => ({}));
     if (run.report === RUN_FILES.repro)
       return sayOfAll(
         'Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.',
@@ -230,32 +259,34 @@ function readFacts(directory: string, served: boolean): Facts {
 function readRunFacts(directory: string, names: readonly string[]): Facts {
   // Test this before loading. Otherwise a run that ends during the load would look as if it was killed.
   const running = isRunning(directory);
-  const { plan, results, repro } = withRepro(loadOutline(directory));
+  const outline = withRepro(loadOutline(directory));
+  const { plan, results, repro } = outline;
   if (running) return { ...planFacts(plan), state: 'running', sentence: 'The test is running.' };
   const facts = {
     ...planFacts(plan),
     report: names.find((name) => name === html.file),
     repro: repro && { shrunk: repro.shrunk, stored: names.includes(RUN_FILES.repro) },
   };
-  if (results !== undefined) return { ...facts, ...resultFacts(results) };
+  if (results !== undefined) return { ...facts, ...resultFacts(buildRunModel({ ...outline, results })) };
   const sentence = 'The run ended before its history was checked. "splitbrain report <run>" checks it.';
   return { ...facts, state: 'unknown', sentence };
 }
 
 /** The facts of a directory with only a repro, as `cap` and `clusterProperty` leave. A repro records no probes. */
 function readReproFacts(directory: string): Facts {
-  const {
-    scenario: { variant, seed },
-    failure,
-    shrunk,
-  } = readRepro(join(directory, RUN_FILES.repro));
+  const { scenario, failure, shrunk } = readRepro(join(directory, RUN_FILES.repro));
+  const { variant, seed } = scenario;
   return {
     target: targetLabel(basename(dirname(directory)), variant),
     variant,
     seed,
     state: 'fail',
     sentence: failure.summary,
-    failure: failure.kind,
+    failures: [{ name: failure.kind }],
+    shrunk:
+      shrunk && !shrunk.unchanged
+        ? { ...shrunk, faults: countShrunkFaults(shrunk.faults, scenario) }
+        : undefined,
     report: RUN_FILES.repro,
     repro: { shrunk, stored: true },
   };

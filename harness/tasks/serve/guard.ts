@@ -35,7 +35,8 @@ export function checkRequest({ method, url, headers }: Request, listening: strin
   const isOwnOrigin = origin === null ? method === 'GET' || method === 'HEAD' : origin === `http://${host}`;
   // Browsers mark the reload of a sandboxed report as cross-site. Allowing it is safe, because another site can open a
   // file in a tab but cannot read that tab.
-  const opensFile = new URL(url).pathname === '/file' && headers.get('sec-fetch-dest') === 'document';
+  const opensFile =
+    /^\/file(?:\/|$)/.test(new URL(url).pathname) && headers.get('sec-fetch-dest') === 'document';
   if (isOwnOrigin && (site === 'none' || site === 'same-origin' || opensFile)) return undefined;
   return 'The request does not come from a page of this server. Paste its address into the address bar.';
 }

@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { createReadStream, lstatSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { createAdaptorServer, type ServerType } from '@hono/node-server';
 import { Hono, type Context } from 'hono';
@@ -15,13 +15,14 @@ import { hashOf } from '../../../reports/html/markup.ts';
 import { html } from '../../stock/html-report.ts';
 import { compareView } from '../../../reports/suite/compare-view.ts';
 import { deleteView, goneView, runView, type StoredFile } from '../../../reports/suite/run-view.ts';
-import type { SuiteRun } from '../../../reports/suite/runs.ts';
+import { type SuiteRun, fileLink } from '../../../reports/suite/runs.ts';
 import { suiteView } from '../../../reports/suite/suite-view.ts';
 import { errorView, viewPage, type View } from '../../../reports/suite/view.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { listFiles, removeFromStore } from '../../store/list.ts';
 import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../pages/catalogue.ts';
+import { listSearches } from '../pages/searches.ts';
 import { createProgressPrinter } from '../pages/suite-page.ts';
 import { SAFE_HEADERS, STORED_FILE_POLICY, checkRequest } from './guard.ts';
 import { ProgressReader } from './progress.ts';
@@ -50,8 +51,10 @@ export async function startServer(
     return refusal === undefined ? next() : context.text(refusal, 403);
   });
   app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
+  app.get('/suite', (context) => serveSuite(context, catalogue));
   app.get('/run', (context) => watch(context, catalogue));
   app.get('/file', (context) => serveFile(context, catalogue));
+  app.get('/file/:path{.+}', (context) => serveByPath(context, catalogue, context.req.param('path')));
   app.get('/compare', (context) => compare(context, catalogue));
   app.get('/archive', (context) => serveArchive(context, catalogue));
   app.get('/delete', (context) =>
@@ -117,6 +120,15 @@ async function serveLive(context: Context, render: () => Promise<View>): Promise
   });
 }
 
+function serveSuite(context: Context, catalogue: Catalogue): Promise<Response> {
+  const id = context.req.query('id') ?? '';
+  return serveLive(context, async () => {
+    const suite = await catalogue.findSuite(id);
+    if (suite !== undefined) return suiteView(suite, true);
+    throw new HTTPException(404, { message: `The results directory has no suite "${id}".` });
+  });
+}
+
 function watch(context: Context, catalogue: Catalogue): Promise<Response> {
   const { path } = requireRun(catalogue, context.req.query('run'));
   const directory = join(catalogue.store, path);
@@ -141,15 +153,28 @@ function listVisibleFiles(directory: string): StoredFile[] {
 }
 
 /** Only HTML at the top of a run is a page. Everything else is text, whatever a node has named it. */
-async function serveFile(context: Context, catalogue: Catalogue): Promise<Response> {
-  const run = requireRun(catalogue, context.req.query('run'));
-  const directory = join(catalogue.store, run.path);
-  const name = context.req.query('name') ?? '';
-  const headers = {
+function describeFile(name: string): Record<string, string> {
+  return {
     'Content-Security-Policy': STORED_FILE_POLICY,
     'Content-Type': `text/${/^[^/]+\.html$/.test(name) ? 'html' : 'plain'}; charset=utf-8`,
     'Content-Disposition': `inline; filename="${safeName(name)}"`,
   };
+}
+
+/** Sends the page of a search, and follows its relative links: to a run's report, or to a run without one. */
+function serveByPath(context: Context, catalogue: Catalogue, path: string): Response {
+  if (listSearches(catalogue.store).some((search) => search.path === path))
+    return send(context, describeFile(basename(path)), () => createReadStream(join(catalogue.store, path)));
+  const run = catalogue.find(path);
+  if (run?.report !== undefined) return context.redirect(fileLink(path, run.report, true));
+  return context.redirect(fileLink(requireRun(catalogue, dirname(path)).path, basename(path), true));
+}
+
+async function serveFile(context: Context, catalogue: Catalogue): Promise<Response> {
+  const run = requireRun(catalogue, context.req.query('run'));
+  const directory = join(catalogue.store, run.path);
+  const name = context.req.query('name') ?? '';
+  const headers = describeFile(name);
   if (listFiles(directory).includes(name)) {
     return send(context, headers, () => createReadStream(join(directory, name)));
   }

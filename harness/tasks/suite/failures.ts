@@ -10,15 +10,15 @@ import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/new-run.ts';
 import { commandFor } from '../../findings/gate/findings.ts';
 import type { GateFinding } from '../../suite/gate.ts';
-import type { FindingLine, JournalWriter, KeptLine } from '../../suite/journal.ts';
+import type { FindingLine, JournalEntry, JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
-import { storeFailure } from '../failure/store.ts';
+import { keepRepro, storeFailure } from '../failure/store.ts';
 import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
 import { followUpFindings } from '../../findings/tasks/follow-up.ts';
 import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { inStore } from './lines.ts';
-import { linkLatest } from '../../store/directory.ts';
+import { createRunDirectory, linkLatest } from '../../store/directory.ts';
 
 /** An entry's first run with a given kind of failure. Its directory has only the repro so far. */
 export interface FirstFailure extends Pick<FailureGroup, 'scenario' | 'failure'> {
@@ -91,6 +91,17 @@ export async function journalFindings(
     shrinking,
   });
   for (const finding of listed) journal.add(findingLine(place, finding, store));
+}
+
+/** Stores only the repro of a failed run, and returns the directory for its line in the journal. */
+export function storeRepro(
+  store: string,
+  { targetName, runtime }: JournalEntry,
+  { scenario, failure }: Pick<FailureGroup, 'scenario' | 'failure'>,
+  directory = createRunDirectory(store, targetName, new Date(), scenario.seed),
+): string {
+  keepRepro(directory, { scenario, failure, runtime });
+  return inStore(store, directory);
 }
 
 export function findingLine(entry: number, found: SearchFinding, store: string): FindingLine {

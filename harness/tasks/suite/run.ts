@@ -13,19 +13,18 @@ import { type Rerun, Triage } from '../../findings/search/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { createRun } from '../../run/new-run.ts';
-import { leadOf } from '../../findings/gate/findings.ts';
+import { commandFor, leadOf } from '../../findings/gate/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { createSplitter } from '../../findings/gate/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type Watch, prepareSimulator } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
-import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
 import { tryOnBase } from './base.ts';
-import { type FirstFailure, followUpFirstFailures, journalFindings } from './failures.ts';
+import { type FirstFailure, followUpFirstFailures, journalFindings, storeRepro } from './failures.ts';
 import { launch } from './launch.ts';
-import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
+import { type RunFacts, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
 import { writeReplay } from '../repro/suite-entry.ts';
 import { isSimulator } from '../../base/simulators.ts';
@@ -232,13 +231,19 @@ class ShardRun {
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });
     // The replay of a regression is its best example, even if a neighbour has ended first.
     const key = `${place} ${lead.failure} ${String(seed === about.kept?.seed)}`;
-    if (failure === undefined || entry.kind === 'caught' || this.#firsts.has(key)) return facts;
+    if (failure === undefined) return facts;
+    const isFirst = entry.kind !== 'caught' && !this.#firsts.has(key);
+    // The entry's command avoids no faults, and its run ends at the first failure.
+    const isSteered = scenario !== drawn || (entry.isTriaged === true && scenario.known !== undefined);
+    const mayEndEarlier =
+      scenario.known !== undefined && lead.status !== 'known' && facts.failures?.length !== 1;
+    if (!isFirst && !isSteered && !mayEndEarlier && commandFor(about, seed) !== undefined) return facts;
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
-      const run = createRun(store, entry.about.targetName, seed);
-      keepRepro(run.directory, { scenario, failure, runtime: about.runtime });
-      this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
-      return { ...facts, directory: inStore(store, run.directory) };
+      const run = isFirst ? createRun(store, about.targetName, seed) : undefined;
+      const directory = storeRepro(store, about, { scenario, failure }, run?.directory);
+      if (run !== undefined) this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
+      return { ...facts, directory };
     } catch (error) {
       this.#say(`could not save the failed run: ${messageOf(error)}`);
       return facts;

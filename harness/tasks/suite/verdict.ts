@@ -13,15 +13,16 @@ import { hideInTexts } from '../../base/secrets/hide.ts';
 import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
-import { judgeSuite } from '../../suite/judge.ts';
+import { judgeJournals } from '../../suite/judge.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
+import { GATE_FILE } from '../pages/stored-suites.ts';
 import { PAGE_FILES, requireSigned, createProgressPrinter, writePage } from '../pages/suite-page.ts';
 import { LCOV, writeCoverage } from '../common/coverage-files.ts';
 import type { Selection } from './plan.ts';
 
-const FILES = { junit: 'junit.xml', gate: 'gate.json', durations: 'durations.json' } as const;
+const FILES = { junit: 'junit.xml', gate: GATE_FILE, durations: 'durations.json' } as const;
 
 /**
  * Removes the verdict of an earlier suite, which a suite that is killed would otherwise leave behind as its own. Throws
@@ -50,7 +51,8 @@ export async function writeVerdict(
 ): Promise<WrittenVerdict> {
   const catalogue = new Catalogue(store);
   const progress = createProgressPrinter();
-  const judged = await catalogue.tellGate(judgeSuite(joined, store, expected), progress);
+  const judgement = judgeJournals(joined, store, expected);
+  const judged = await catalogue.tellGate(judgement.gate, progress);
   const header = joined.own.at(-1)?.header;
   const runs = joined.runs.map(({ run }) => run);
   const files = header === undefined ? [] : coverageOf(header, runs);
@@ -60,12 +62,13 @@ export async function writeVerdict(
   const reached =
     coverage === undefined ? [] : [`Code coverage: the runs reached ${sharesWords(coverage)}${where}.`];
   const gate = hideInTexts({ ...judged, notes: [...reached, ...judged.notes] });
-  const data = { madeBy: SIGNATURE, ...gate, coverage };
+  const journals = joined.own.map((journal) => journal.header.id);
+  const data = { madeBy: SIGNATURE, ...gate, coverage, journals, shard: expected.shard };
   try {
     writeRunJson(store, FILES.gate, data);
     writeRunFile(store, FILES.junit, gateJunit(gate));
     writeRunJson(store, FILES.durations, measureDurations(judged, joined));
-    const { page } = writePage(store, catalogue.readGateSuite(gate, joined, progress));
+    const { page } = writePage(store, catalogue.readGateSuite({ ...judgement, gate }, progress));
     return { gate: data, page: fromHere(page) };
   } catch (error) {
     process.stderr.write(`note: ${messageOf(error)}\n`);

@@ -1,6 +1,7 @@
 /** The script of the suite page and of the server's pages: the theme, the filters, and the changes that are pushed. */
 import { watchTheme } from '../../html/page/buttons.ts';
 import { element } from '../../html/page/dom.ts';
+import { keepPlace } from './place.ts';
 import { SuitePage } from './suite-page.ts';
 
 const { mode } = element('view', HTMLElement).dataset;
@@ -18,14 +19,17 @@ function listen(): void {
     lost.hidden = true;
     const changed = (JSON.parse(data) as { name: string; hash: string; html: string }[])
       .map((sent) => ({ ...sent, region: element(`region-${sent.name}`, HTMLElement) }))
-      // A new connection sends all regions. Unchanged ones are skipped, so they keep focus and scroll position.
+      // A new connection sends all regions.
       .filter(({ region, hash }) => region.dataset.hash !== hash);
-    for (const { region, hash, html } of changed) {
-      region.dataset.hash = hash;
-      // The server makes regions with `markup`, which escapes all text.
-      region.innerHTML = html;
-    }
-    if (changed.length > 0) suite?.load();
+    if (changed.length === 0) return;
+    keepPlace(() => {
+      for (const { region, hash, html } of changed) {
+        region.dataset.hash = hash;
+        // The server makes regions with `markup`, which escapes all text.
+        region.innerHTML = html;
+      }
+      suite?.load();
+    });
   });
 }
 

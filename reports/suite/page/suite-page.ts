@@ -1,20 +1,24 @@
 /**
- * Applies the filters to failures, table and runs. The address is the only state of the filters, so a link, a reload
- * and the back button all show the same. Listeners are on the document, because the server replaces regions.
+ * Applies the filters to failures, table and runs. The query of the address is the only state of the view, so a link,
+ * a reload and the back button all show the same. Listeners are on the document, because the server replaces regions.
  */
 import { element, make } from '../../html/page/dom.ts';
 import {
+  FILTERS,
   byTarget,
   cellAttributes,
-  describeSeed,
+  listFilterValues,
   matches,
-  reportLink,
-  serverLink,
-  startedWords,
+  readFilter,
   tallyOf,
   under,
+  unpackRuns,
+  type Filter,
+  type FilterName,
+  type PackedRuns,
   type SuiteRun,
 } from '../runs.ts';
+import { RunList, link } from './run-list.ts';
 
 /** Failures shown at first: few enough to keep the table near the top of the page. */
 const FIRST_FAILURES = 5;
@@ -22,84 +26,108 @@ const FIRST_RUNS = 50;
 
 export class SuitePage {
   readonly #served: boolean;
-  /** The paths of the runs to compare. They stay while the filters change. */
-  readonly #ticked = new Set<string>();
+  readonly #list: RunList;
   #runs: readonly SuiteRun[] = [];
-  #failuresMax = FIRST_FAILURES;
-  #runsMax = FIRST_RUNS;
+  /** The field in which the reader is typing. Back undoes all its letters together. */
+  #typedField: string | undefined;
 
   constructor(served: boolean) {
     this.#served = served;
-    element('region-filters', HTMLElement).addEventListener('input', () => this.#filter());
+    this.#list = new RunList(served);
+    document.addEventListener('input', ({ target }) => {
+      if (target instanceof HTMLInputElement || target instanceof HTMLSelectElement) this.#take(target);
+    });
     document.addEventListener('click', ({ target }) => {
-      if (target instanceof HTMLButtonElement) this.#press(target.id);
+      if (target instanceof HTMLElement && target.id === 'more-failures') this.#go('failures', ['all']);
+      if (target instanceof HTMLElement && target.id === 'more-runs')
+        this.#go('rows', [String(4 * readRowsMax())]);
+      if (target instanceof HTMLElement && target.id === 'compare')
+        location.assign(
+          `/compare?${new URLSearchParams(this.#picked.map((path) => ['run', path])).toString()}`,
+        );
+    });
+    window.addEventListener('popstate', () => {
+      this.#typedField = undefined;
+      this.load();
     });
     this.load();
   }
 
-  /** Reads the runs from the page, and the filters from the address. */
+  /** Reads the runs from the page, and the view from the address. */
   load(): void {
-    this.#runs = JSON.parse(element('suite-data', HTMLElement).textContent) as SuiteRun[];
-    for (const path of this.#ticked)
-      if (!this.#runs.some((run) => run.path === path)) this.#ticked.delete(path);
-    for (const control of controls()) {
-      const value = new URLSearchParams(location.search).get(control.name) ?? '';
-      control.value = value;
-      // The address may name a value that no run has.
-      if (control.value !== value) control.append(new Option(value, value, false, true));
+    this.#runs = unpackRuns(JSON.parse(element('suite-data', HTMLElement).textContent) as PackedRuns);
+    for (const control of listControls()) {
+      const value = readQuery().get(control.name) ?? '';
+      if (control instanceof HTMLSelectElement) this.#offerValues(control, value);
+      // Setting the same text again would move the caret.
+      if (control.value !== value) control.value = value;
     }
     this.#show();
   }
 
-  #filter(): void {
-    const chosen = controls().flatMap(({ name, value }) => (value === '' ? [] : [[name, value]]));
-    history.replaceState(null, '', `?${new URLSearchParams(chosen).toString()}`);
-    this.#show();
+  /** The paths of the runs to compare. They stay while the filters change. */
+  get #picked(): string[] {
+    return [...new Set(readQuery().getAll('run'))].filter((path) =>
+      this.#runs.some((run) => run.path === path),
+    );
   }
 
-  #press(button: string): void {
-    if (button === 'compare') {
-      location.assign(
-        `/compare?${new URLSearchParams([...this.#ticked].map((path) => ['run', path])).toString()}`,
+  /** Only adds options, so that an open list stays as it is. The address may name a value that no run has. */
+  #offerValues(select: HTMLSelectElement, chosen: string): void {
+    const name = select.name as Exclude<FilterName, 'text'>;
+    const values = new Set([chosen, ...this.#runs.flatMap((run) => listFilterValues(run, name))]);
+    for (const value of values.difference(new Set([...select.options].map((option) => option.value))))
+      select.add(
+        new Option(value, value),
+        [...select.options].find((option) => option.value > value),
       );
-    }
-    if (button === 'more-failures') this.#failuresMax = Infinity;
-    if (button === 'more-runs') this.#runsMax *= 4;
+  }
+
+  #take(control: HTMLInputElement | HTMLSelectElement): void {
+    const { name, value, type } = control;
+    if (control instanceof HTMLInputElement && type === 'checkbox')
+      this.#go('run', [
+        ...this.#picked.filter((path) => path !== value),
+        ...(control.checked ? [value] : []),
+      ]);
+    else this.#go(name, value === '' ? [] : [value], type === 'search');
+  }
+
+  #go(field: string, values: readonly string[], isTyped = false): void {
+    const url = new URL(location.href);
+    url.searchParams.delete(field);
+    for (const value of values) url.searchParams.append(field, value);
+    history[isTyped && field === this.#typedField ? 'replaceState' : 'pushState'](null, '', url);
+    this.#typedField = isTyped ? field : undefined;
     this.#show();
   }
 
   #show(): void {
-    const filter = new URLSearchParams(location.search);
+    const filter = readFilter(readQuery());
     const runs = this.#runs.filter((run) => matches(run, filter));
-    element('clear', HTMLElement).hidden = filter.size === 0;
-    this.#showFailures(byTarget(runs));
+    const active = Object.entries(filter).map(([name, value]) => `${FILTERS[name as FilterName]}: ${value}`);
+    for (const { name, parentElement } of listControls())
+      parentElement?.classList.toggle('is-active', name in filter);
+    const clear = element('clear', HTMLAnchorElement);
+    clear.hidden = active.length === 0;
+    clear.search =
+      new URLSearchParams([...readQuery()].filter(([name]) => !(name in FILTERS))).toString() || '?';
+    showFailures(runs, filter);
     this.#showMatrix(byTarget(runs), filter);
-    const rows = runs.slice(0, this.#runsMax).map((run) => this.#row(run));
-    element('run-rows', HTMLElement).replaceChildren(...rows);
-    showCount('runs', rows.length, runs.length);
-    this.#offerComparison();
-  }
-
-  #showFailures(targets: ReadonlyMap<string, readonly SuiteRun[]>): void {
-    const items = [...document.querySelectorAll<HTMLElement>('#failures .failure')];
-    if (items.length === 0) return;
-    const matching = items.filter(({ dataset }) =>
-      targets.get(dataset.target ?? '')?.some(({ failure }) => failure === dataset.failure),
-    );
-    const shown = new Set(matching.slice(0, this.#failuresMax));
-    for (const item of items) item.hidden = !shown.has(item);
-    showCount('failures', shown.size, matching.length);
-    element('failures-shown', HTMLElement).hidden = shown.size === items.length;
+    const shown = runs.slice(0, readRowsMax());
+    this.#list.show(shown, this.#picked);
+    showCount('run', shown.length, runs.length, this.#runs.length);
+    if (active.length > 0)
+      element('runs-shown', HTMLElement).append(' ', make('strong', {}, active.join('; ')));
+    if (this.#served) element('compare', HTMLButtonElement).disabled = this.#picked.length !== 2;
   }
 
   /**
-   * Updates the table. Only the filters for commit and runtime change its counts. If the verdict filter did too, a cell
-   * that passed would read "not tested".
+   * Updates the table. Only the filters for commit, runtime and suite change its counts. If the verdict filter did too,
+   * a cell that passed would read "not tested".
    */
-  #showMatrix(targets: ReadonlyMap<string, unknown>, filter: URLSearchParams): void {
-    const scope = new URLSearchParams(
-      [...filter].filter(([name]) => name === 'commit' || name === 'runtime'),
-    );
+  #showMatrix(targets: ReadonlyMap<string, unknown>, { commit, runtime, suite, ...others }: Filter): void {
+    const scope = { commit, runtime, suite };
     const counted = byTarget(this.#runs.filter((run) => matches(run, scope)));
     const [head, ...rows] = document.querySelectorAll<HTMLTableRowElement>('#matrix tr');
     for (const row of rows) {
@@ -111,61 +139,46 @@ export class SuitePage {
         cell.replaceChildren(link(tallyOf(runs).signs, cellAttributes(runs, family, scope, this.#served)));
       }
     }
-  }
-
-  #row(run: SuiteRun): HTMLElement {
-    const hint = (...parts: (Node | string)[]): Node => make('span', { className: 'hint' }, ...parts);
-    const badge = make('span', { className: `badge is-${run.state}` }, run.state.toUpperCase());
-    const files =
-      this.#served && run.path !== '' ? [' · ', link('files', { href: serverLink('run', run.path) })] : [];
-    const cells = [
-      this.#served ? [this.#checkbox(run), badge] : [badge],
-      [link(run.target, { href: reportLink(run, this.#served) }), hint(seedWords(run), ...files)],
-      [startedWords(run), hint([run.runtime, run.commit].filter(Boolean).join(' · '))],
-      [run.sentence],
-    ];
-    return make('tr', {}, ...cells.map((parts) => make('td', {}, ...parts)));
-  }
-
-  #checkbox({ path, runtime }: SuiteRun): HTMLElement {
-    const box = Object.assign(make('input'), {
-      type: 'checkbox',
-      ariaLabel: `Compare ${path}`,
-      checked: this.#ticked.has(path),
-      // Only a directory with a readable plan names its runtime.
-      disabled: runtime === undefined || path === '',
-    });
-    box.addEventListener('change', () => {
-      if (!this.#ticked.delete(path)) this.#ticked.add(path);
-      this.#offerComparison();
-    });
-    return box;
-  }
-
-  #offerComparison(): void {
-    if (this.#served) element('compare', HTMLButtonElement).disabled = this.#ticked.size !== 2;
+    const isPartlyFiltered = Object.keys(others).some((name) => name !== 'target');
+    const remark = isPartlyFiltered ? 'The counts obey only the filters for runtime, commit and suite.' : '';
+    element('matrix-shown', HTMLElement).textContent =
+      rows.length > 0 && targets.size === 0 ? 'No target matches the filters.' : remark;
   }
 }
 
-function seedWords(run: SuiteRun): string {
-  const { path, seed, count } = run;
-  if (seed === undefined) return path;
-  if (count === undefined) return describeSeed(run);
-  return `seed ${seed}${count === 1 ? '' : ` and ${count - 1} more`}, not stored`;
+/** Shows the failures that have one of these runs. The folded ones are in no way limited, because they take no room. */
+function showFailures(runs: readonly SuiteRun[], { failure, status }: Filter): void {
+  const items = [...document.querySelectorAll<HTMLElement>('#failures .failure')];
+  if (items.length === 0) return;
+  const matching = items.filter(({ dataset }) => {
+    const own = readFilter(new URL(dataset.runs ?? '', location.href).searchParams);
+    const isWanted = (failure ?? own.failure) === own.failure && (status ?? own.status) === own.status;
+    return isWanted && runs.some((run) => matches(run, own));
+  });
+  const unfolded = matching.filter((item) => item.closest('details') === null);
+  const cut = readQuery().has('failures') ? [] : unfolded.slice(FIRST_FAILURES);
+  for (const item of items) item.hidden = !matching.includes(item) || cut.includes(item);
+  showCount('failure', matching.length - cut.length, matching.length, items.length);
+  element('failures-shown', HTMLElement).hidden = items.every(({ hidden }) => !hidden);
 }
 
-function controls(): (HTMLInputElement | HTMLSelectElement)[] {
+function showCount(noun: 'run' | 'failure', shown: number, matching: number, all: number): void {
+  const counted = `${matching} ${noun}${matching === 1 ? '' : 's'}`;
+  const hidden = matching === all ? '' : ` The filters hide ${all - matching} more.`;
+  const nothing = all === 0 ? `No ${noun}s to show.` : `No ${noun} matches the filters.`;
+  element(`${noun}s-shown`, HTMLElement).textContent =
+    matching === 0 ? nothing : `Showing ${shown} of ${counted}.${hidden}`;
+  element(`more-${noun}s`, HTMLElement).hidden = shown === matching;
+}
+
+function readQuery(): URLSearchParams {
+  return new URLSearchParams(location.search);
+}
+
+function readRowsMax(): number {
+  return Math.max(FIRST_RUNS, Number(readQuery().get('rows')) || 0);
+}
+
+function listControls(): (HTMLInputElement | HTMLSelectElement)[] {
   return [...document.querySelectorAll<HTMLInputElement | HTMLSelectElement>('#filters [name]')];
-}
-
-function showCount(list: 'runs' | 'failures', shown: number, all: number): void {
-  element(`${list}-shown`, HTMLElement).textContent =
-    all === 0 ? 'No runs to show.' : `Showing ${shown} of ${all}.`;
-  element(`more-${list}`, HTMLElement).hidden = shown === all;
-}
-
-function link(text: string, attributes: Readonly<Record<string, string>>): HTMLElement {
-  const made = make('a', {}, text);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  return made;
 }

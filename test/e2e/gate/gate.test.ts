@@ -144,7 +144,7 @@ describe('splitbrain suite', () => {
     );
     assert.match(project.read('store/summary.md'), /\| oracle \| ✓8 \| ✓8 \|/);
     await project.run('report store');
-    assert.match(project.read('store/summary.md'), /^## PASS: 8 runs: 8 passed/);
+    assert.match(project.read('store/summary.md'), /^## PASS: 2 entries: 2 passed\.\n\n8 runs in/);
   });
 
   it('should repeat what failed, and keep a regression that blocks until it is mended @full', async () => {

@@ -112,7 +112,7 @@ describe('the reports of one failure', () => {
         await assertOneStory('store', texts, merge.stderr);
         // The list of runs travels as data.
         const page = readFileSync(join(project.path, 'store/index.html'), 'utf8');
-        const [{ sentence }] = JSON.parse(/id="suite-data">(.*?)<\/script>/s.exec(page)[1]);
+        const [[{ sentence }]] = JSON.parse(/id="suite-data">(.*?)<\/script>/s.exec(page)[1]);
         assert.ok(suite.stdout.includes(sentence), sentence);
       });
     });

@@ -148,9 +148,9 @@ describe('story of a run', () => {
     };
     assert.match(page({}), /\(shrunk to 9 operations/);
     assert.match(page({ unchanged: true }), /\(not shrunk;/);
-    const list = (unchanged) =>
-      reproWords({ repro: { shrunk: { operations: 9, nodes: 1, faults: [], unchanged } } });
-    assert.deepEqual([list(true), list()], ['not shrunk', '9 operations, 0 faults, 1 node']);
+    const shrunk = { operations: 9, nodes: 1, faults: { injected: 0, settings: [] } };
+    const list = (unchanged) => reproWords({ repro: { shrunk: { unchanged } }, shrunk });
+    assert.deepEqual([list(true), list()], ['not shrunk', '9 operations, 1 node, 0 faults']);
     assert.match(page({ recipe }), /generates load: workload bank, 25 clients .*; fails in 7 of 10 runs/);
   });
 

@@ -5,7 +5,7 @@ import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
 import { suiteView } from '../../../../reports/suite/suite-view.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
 import { type Journal, readJournal } from '../../../../harness/suite/journal.ts';
-import { judgeSuite } from '../../../../harness/suite/judge.ts';
+import { judgeJournals, judgeSuite } from '../../../../harness/suite/judge.ts';
 import { Catalogue } from '../../../../harness/tasks/pages/catalogue.ts';
 import { entryNamed, journalWith, runLine } from '../../../support/journals.ts';
 import { parseXml } from '../../../support/xml.ts';
@@ -145,7 +145,7 @@ describe('the verdict of a suite', () => {
   it('should begin the page with the failures that block, and fold those that are tolerated', () => {
     const render = (known) => {
       const joined = joinAttempts([journalWith([runLine(0), runLine(1, FAILED)], 1, 1, { known })]);
-      const suite = new Catalogue(import.meta.dirname).readGateSuite(judgeSuite(joined, 'store'), joined);
+      const suite = new Catalogue(import.meta.dirname).readGateSuite(judgeJournals(joined, 'store'));
       return suiteView(suite, false).regions;
     };
     const failing = render([]);
@@ -155,8 +155,11 @@ describe('the verdict of a suite', () => {
     const tolerated = render([
       { entries: [0], failures: FAILED.failures, reason: 'old', expires: '2099-01-01' },
     ]);
-    assert.equal(tolerated['failures'].html, '');
-    assert.match(tolerated['entries'].html, /<details><summary>1 expected or tolerated failure<.*>Lost\.</s);
+    assert.doesNotMatch(failing['failures'].html, /<details>|KNOWN/);
+    assert.match(
+      tolerated['failures'].html,
+      /<details><summary>1 expected or tolerated failure<.*>KNOWN<.*>Lost\.</s,
+    );
   });
 
   it('should name the claims that no run has tested', () => {

@@ -5,9 +5,9 @@ import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
 import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import type { Journal, Line } from '../../../../harness/suite/journal.ts';
-import { judgeSuite } from '../../../../harness/suite/judge.ts';
+import { judgeJournals, judgeSuite } from '../../../../harness/suite/judge.ts';
 import { WHOLE } from '../../../../harness/suite/shards.ts';
-import { placeRuns } from '../../../../harness/tasks/pages/unstored.ts';
+import { listJournalRuns } from '../../../../harness/tasks/pages/journal-runs.ts';
 import { planSuite } from '../../../../harness/tasks/suite/plan.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { entryNamed, journalWith, runLine } from '../../../support/journals.ts';
@@ -106,10 +106,10 @@ describe('the verdict of a suite with races', () => {
       gate.findings.map(({ sentence, command }) => [sentence, command.split(' --finding ')[1]]),
       [LOST, TWICE].map((name) => [`Saw ${name}.`, `'${name}'`]),
     );
-    const rows = placeRuns(joinAttempts([journal]).runs, [journal]);
+    const { runs } = listJournalRuns(judgeJournals(joinAttempts([journal]), 'store'), () => undefined);
     assert.deepEqual(
-      rows.map(({ failure }) => failure),
-      [LOST, TWICE],
+      runs.map(({ failures }) => failures.map(({ name }) => name)),
+      [[LOST, TWICE]],
     );
   });
 

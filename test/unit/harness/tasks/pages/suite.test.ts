@@ -15,7 +15,7 @@ import { Catalogue } from '../../../../../harness/tasks/pages/catalogue.ts';
 import { writeSuite } from '../../../../../harness/tasks/pages/suite-page.ts';
 import { listStore, removeFromStore } from '../../../../../harness/store/list.ts';
 import { tallyOf, under } from '../../../../../reports/suite/runs.ts';
-import { distinctFailures, headlineOf } from '../../../../../reports/suite/suite.ts';
+import { createAgeRule, distinctFailures, headlineOf } from '../../../../../reports/suite/suite.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { sampleRecord } from '../../../../support/run-record.ts';
 import { storeRun } from '../../../../support/store.ts';
@@ -70,10 +70,11 @@ describe('the suite of a store', () => {
   it('should take the run with the smallest repro as the example', () => {
     const runs = [9, 2, undefined].map((operations) => ({
       state: 'fail',
-      failure: 'f',
-      repro: { shrunk: operations && { operations, faults: [] } },
+      failures: [{ name: 'f' }],
+      repro: {},
+      shrunk: operations && { operations, nodes: 1, faults: { injected: 0, settings: [] } },
     }));
-    assert.equal(distinctFailures(runs)[0].example, runs[1]);
+    assert.equal(distinctFailures(runs, createAgeRule(runs))[0].example, runs[1]);
   });
 
   it('should call a failure new only if runs with a verdict at an earlier commit lack it', async () => {

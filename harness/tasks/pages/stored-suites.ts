@@ -1,0 +1,209 @@
+/**
+ * Finds the suites in a store. A suite is the journals that a `gate.json` names, or else one journal alone: that of an
+ * earlier suite, of `verify`, of `explore --shard`, or of a suite that is still running. Each is judged by the code that
+ * gave its verdict. `gate.json` adds what no journal knows, such as a shard that tested the wrong commit.
+ */
+import { lstatSync, readFileSync } from 'node:fs';
+import { join, posix, relative, sep } from 'node:path';
+import { z } from 'zod';
+import type { ListedRun, ListedSuite } from '../../../reports/suite/suite.ts';
+import { attempt, tryParseJson } from '../../base/attempt.ts';
+import { timeInName } from '../../store/list.ts';
+import { identityOf, joinAttempts } from '../../suite/attempts.ts';
+import { type Journal, type Line, findJournals, readJournal } from '../../suite/journal.ts';
+import { type Judgement, judgeJournals } from '../../suite/judge.ts';
+
+export const GATE_FILE = 'gate.json';
+
+const UNFINISHED =
+  'The suite is still running, or it was stopped. Its finished runs count toward the verdict.';
+/** The name of a run's directory has whole seconds. */
+const STAMP_MS = 1000;
+
+const texts = z.array(z.string());
+const verdictShape = z.object({
+  valid: z.union([z.boolean(), z.literal('unknown')]),
+  headline: z.string(),
+  problems: texts,
+  notes: texts,
+  seeds: texts,
+  journals: texts.optional(),
+  shard: z.int().optional(),
+});
+
+type Verdict = z.infer<typeof verdictShape>;
+
+export interface StoredSuite extends ListedSuite, Judgement {
+  /** The suite's own results directory, relative to the store. */
+  readonly home: string;
+}
+
+interface Evidence {
+  readonly store: string;
+  /** The oldest first. Empty if `merge` has found no shard. */
+  readonly journals: readonly Journal[];
+  /** Undefined if all shards are judged. */
+  readonly shard: number | undefined;
+  readonly verdict?: Verdict;
+  readonly started: string;
+}
+
+export class StoredSuites {
+  readonly #store: string;
+  #files = new Map<string, { readonly version: string; readonly journal: Journal | undefined }>();
+  #judged: { readonly version: string; readonly suites: readonly StoredSuite[] } | undefined;
+
+  constructor(store: string) {
+    this.#store = store;
+  }
+
+  /** The suites, the newest first, and those of the store's directories that no suite has made. */
+  read(stored: readonly ListedRun[]): { suites: readonly StoredSuite[]; others: ListedRun[] } {
+    const journals = this.#readJournals();
+    const isFromSuite = journals.map((journal) => createOwnerTest(journal, this.#locate(journal)));
+    const { suite = [], others = [] } = Object.groupBy(stored, (run) =>
+      isFromSuite.some((test) => test(run)) ? 'suite' : 'others',
+    );
+    const paths = new Set(suite.map(({ path }) => path));
+    const verdicts = [...new Set(journals.map(({ store }) => join(store, GATE_FILE)))].map(readVersion);
+    const version = JSON.stringify([
+      [...this.#files.values()].map((file) => file.version),
+      verdicts,
+      [...paths],
+    ]);
+    if (this.#judged?.version !== version) {
+      const present = journals.map((journal) =>
+        withoutDeleted(journal, (directory) => paths.has(posix.join(this.#locate(journal), directory))),
+      );
+      this.#judged = { version, suites: this.#judge(groupJournals(present)) };
+    }
+    return { suites: this.#judged.suites, others };
+  }
+
+  /** A journal whose header is damaged is left out. If `merge` has met it, `gate.json` says so. */
+  #readJournals(): Journal[] {
+    const files = findJournals(this.#store).map((file) => {
+      const version = readVersion(file);
+      const known = this.#files.get(file);
+      return [
+        file,
+        known?.version === version ? known : { version, journal: attempt(() => readJournal(file)) },
+      ] as const;
+    });
+    this.#files = new Map(files);
+    return files.flatMap(([, { journal }]) => journal ?? []);
+  }
+
+  #locate({ store }: Pick<Journal, 'store'>): string {
+    return relative(this.#store, store).split(sep).join('/');
+  }
+
+  #judge(found: readonly Evidence[]): StoredSuite[] {
+    const newestFirst = found.toSorted((left, right) => right.started.localeCompare(left.started));
+    return newestFirst.map((evidence, place) => {
+      const home = this.#locate(evidence);
+      return {
+        ...judgeEvidence(evidence),
+        id: evidence.journals.at(0)?.header.id ?? posix.join(home, GATE_FILE),
+        name: `${nameSuite(evidence)}${home === '' ? '' : ` in ${home}`}`,
+        started: evidence.started,
+        home,
+        isEarlier: newestFirst.slice(0, place).some((later) => replaces(later, evidence)),
+      };
+    });
+  }
+}
+
+function readVersion(file: string): string {
+  const stats = lstatSync(file, { throwIfNoEntry: false });
+  return `${file} ${stats?.ctimeMs} ${stats?.size}`;
+}
+
+/**
+ * Tests whether the journal's suite has made a directory. The journal does not name all of them: a suite may be stopped
+ * while it stores the rerun of a failure, or may join that failure with another.
+ */
+function createOwnerTest({ header, lines, end }: Journal, home: string): (run: ListedRun) => boolean {
+  const named = new Set<string>();
+  const failed = new Set<string>();
+  for (const line of lines) {
+    if (line.line !== 'base' && line.directory !== undefined) named.add(posix.join(home, line.directory));
+    if (line.line === 'run' && line.valid === false) failed.add(line.seed);
+  }
+  const startMs = Date.parse(header.started);
+  return ({ path, seed = '' }) => {
+    if (!failed.has(seed) || named.has(path)) return named.has(path);
+    const sinceMs = Date.parse(timeInName(path)) - startMs;
+    const isMeanwhile = sinceMs > -STAMP_MS && sinceMs <= (end?.elapsedMs ?? Infinity);
+    return isMeanwhile && posix.join(path, '../..') === posix.normalize(home);
+  };
+}
+
+/** The gate must not offer the report or the repro of a run that was deleted. */
+function withoutDeleted(journal: Journal, isPresent: (directory: string) => boolean): Journal {
+  const lines = journal.lines.flatMap((line): Line | [] => {
+    if (line.line === 'base' || line.directory === undefined || isPresent(line.directory)) return line;
+    return line.line === 'kept' ? [] : { ...line, directory: undefined };
+  });
+  return { ...journal, lines };
+}
+
+/** Each journal counts once. A merged store may lie beside the stores of its shards, and has copies of their journals. */
+function groupJournals(journals: readonly Journal[]): Evidence[] {
+  const all = journals.toSorted((left, right) => left.header.started.localeCompare(right.header.started));
+  const judged = [...Map.groupBy(all, ({ store }) => store)].flatMap(([store, own]): Evidence | [] => {
+    const file = join(store, GATE_FILE);
+    const stats = lstatSync(file, { throwIfNoEntry: false });
+    const text = stats?.isFile() ? attempt(() => readFileSync(file, 'utf8')) : undefined;
+    const verdict = verdictShape.safeParse(tryParseJson(text ?? '')).data;
+    if (stats === undefined || verdict === undefined) return [];
+    const matched = matchJournals(verdict, own);
+    const started = matched.journals.at(-1)?.header.started ?? stats.mtime.toISOString();
+    return { store, verdict, started, ...matched };
+  });
+  const merged = judged.toSorted((left, right) => (left.shard ?? 0) - (right.shard ?? 0));
+  const alone = all.map((journal) => {
+    const { store, header } = journal;
+    return { store, journals: [journal], shard: header.shard.index, started: header.started };
+  });
+  const seen = new Set<string>();
+  return [...merged, ...alone].filter(({ journals: own }) => {
+    if (own.length > 0 && own.every(({ header }) => seen.has(header.id))) return false;
+    for (const { header } of own) seen.add(header.id);
+    return true;
+  });
+}
+
+function matchJournals(verdict: Verdict, all: readonly Journal[]): Pick<Evidence, 'journals' | 'shard'> {
+  const { journals: ids, shard, seeds, problems } = verdict;
+  if (ids !== undefined) return { shard, journals: all.filter(({ header }) => ids.includes(header.id)) };
+  // The gate.json of 0.5.0 and before names neither its journals nor its shard.
+  const seeded = all.filter(({ header }) => seeds.includes(header.seed));
+  const alike = seeded.filter(
+    ({ header }) => identityOf(header) === identityOf(seeded[seeded.length - 1].header),
+  );
+  const shards = new Set(alike.map(({ header }) => header.shard.index));
+  const isOneShard = shards.size === 1 && problems.length === 0;
+  return isOneShard ? { shard: [...shards][0], journals: alike.slice(-1) } : { shard, journals: alike };
+}
+
+function judgeEvidence({ store, journals, shard, verdict }: Evidence): Judgement {
+  const joined = joinAttempts(journals, { shard });
+  const problems = verdict?.problems ?? (joined.whole.length === 0 ? [UNFINISHED] : joined.problems);
+  const judgement = judgeJournals({ ...joined, problems }, store, { shard });
+  const { valid, headline, notes } = verdict ?? judgement.gate;
+  return { ...judgement, gate: { ...judgement.gate, valid, headline, notes } };
+}
+
+function nameSuite({ journals }: Evidence): string {
+  const { config, profile, entries } = journals.at(0)?.header ?? {};
+  // `verify` and `explore` have no configuration file.
+  if (config === undefined) return entries?.map(({ name }) => name).join('; ') ?? 'Suite without results';
+  return `Suite ${config}${profile === undefined ? '' : `, profile ${profile}`}`;
+}
+
+function replaces(later: Evidence, earlier: Evidence): boolean {
+  const isPart = later.shard !== undefined && later.journals.some(({ header }) => header.shard.count > 1);
+  const isSame = nameSuite(later) === nameSuite(earlier) || earlier.journals.length === 0;
+  return later.store === earlier.store && isSame && !(isPart && later.shard !== earlier.shard);
+}
