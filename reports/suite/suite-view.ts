@@ -79,8 +79,8 @@ function entriesSection({ entries, problems, notes }: Gate): Markup {
     const rows = own.map((entry) => {
       const { word, valid } = ENTRY_STATES[entry.state];
       const command = entry.command === undefined ? '' : markup`<pre>${entry.command}</pre>`;
-      return markup`<tr><td><span class="badge is-${toState(valid)}">${word}</span></td><th scope="row">${entry.name}</th>
-        <td>${entry.words}${command}${foldNotes(listEntryRemarks(entry))}</td></tr>`;
+      return markup`<tr><td><span class="badge is-${toState(valid)}">${word}</span></td>
+        <th scope="row">${entry.name}</th><td>${entry.words}${command}${foldNotes(listEntryRemarks(entry))}</td></tr>`;
     });
     return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
   };

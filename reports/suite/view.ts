@@ -61,7 +61,8 @@ main .links { flex-wrap: wrap; margin: 0 0 16px; } button.danger { color: var(--
 #filters { display: grid; grid-template-columns: repeat(auto-fit, minmax(150px, 1fr)); gap: 6px 10px; align-items: end;
   margin: 0 0 16px; } #filters label { display: block; color: var(--muted); font-size: 13px; }
 #filters [name] { width: 100%; min-width: 0; height: 30px; } #clear { line-height: 30px; }
-#filters .is-active { color: var(--text); font-weight: 700; } #filters .is-active > * { border: 2px solid var(--accent); }
+#filters .is-active { color: var(--text); font-weight: 700; }
+#filters .is-active > * { border: 2px solid var(--accent); }
 .failure { display: grid; grid-template-columns: minmax(0, 4fr) minmax(0, 3fr); gap: 4px 32px; padding: 12px 0;
   border-top: 1px solid var(--line); align-items: start; }
 .failure p, .failure h3 { margin: 0 0 3px; } .failure dl { font-size: 13px; } .failure .badge { min-width: 0; }
@@ -81,7 +82,8 @@ main .links { flex-wrap: wrap; margin: 0 0 16px; } button.danger { color: var(--
   font-size: 12px; line-height: 16px; font-weight: 700; text-align: center; text-decoration: none; color: var(--edge);
   background: color-mix(in srgb, var(--edge) 12%, var(--panel)); }
 .cell.is-fail { color: var(--panel); background: var(--edge); } .cell.is-untested { background: none; }
-.cell:is(.is-unknown, .is-excused) { box-shadow: inset 0 0 0 1px var(--edge); } .cell[href]:hover { outline: 2px solid var(--text); }
+.cell:is(.is-unknown, .is-excused) { box-shadow: inset 0 0 0 1px var(--edge); }
+.cell[href]:hover { outline: 2px solid var(--text); }
 #runs td:last-child { width: 45%; overflow-wrap: anywhere; } #runs td .hint { display: block; font-size: 13px; }
 #runs input { width: 18px; height: 18px; margin: 0 10px 0 0; vertical-align: middle; }
 #runs td:first-child { white-space: nowrap; } #runs code { display: block; white-space: pre-wrap; user-select: all; }

@@ -1,7 +1,7 @@
 /**
  * Finds the suites in a store. A suite is the journals that a `gate.json` names, or else one journal alone: that of an
- * earlier suite, of `verify`, of `explore --shard`, or of a suite that is still running. Each is judged by the code that
- * gave its verdict. `gate.json` adds what no journal knows, such as a shard that tested the wrong commit.
+ * earlier suite, of `verify`, of `explore --shard`, or of a suite that is still running. Each is judged by the code
+ * that gave its verdict. `gate.json` adds what no journal knows, such as a shard that tested the wrong commit.
  */
 import { lstatSync, readFileSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
@@ -148,7 +148,7 @@ function withoutDeleted(journal: Journal, isPresent: (directory: string) => bool
   return { ...journal, lines };
 }
 
-/** Each journal counts once. A merged store may lie beside the stores of its shards, and has copies of their journals. */
+/** Each journal counts once. A merged store may lie beside those of its shards, with copies of their journals. */
 function groupJournals(journals: readonly Journal[]): Evidence[] {
   const all = journals.toSorted((left, right) => left.header.started.localeCompare(right.header.started));
   const judged = [...Map.groupBy(all, ({ store }) => store)].flatMap(([store, own]): Evidence | [] => {

@@ -1,4 +1,4 @@
-/** The rows of the list of runs. A row stays in the page while its run is unchanged, so a selected command stays too. */
+/** The rows of the list of runs. A row stays while its run is unchanged, so a selected command stays selected. */
 import { element, make } from '../../html/page/dom.ts';
 import {
   describeOutcome,

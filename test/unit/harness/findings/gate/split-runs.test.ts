@@ -131,7 +131,7 @@ describe('the findings of shards', () => {
     assert.ok(text.split('\n').length <= 24, text);
     assert.match(
       text,
-      /^Failure +safe: rule 0 under kill\n +1 run of raft; needs kill; repro: 5 operations, 1 fault$/m,
+      /^Failure +safe: rule 0 under kill\n +1 run of raft; needs kill; repro: 5 operations, 3 nodes, 1 fault$/m,
     );
     assert.match(text, /… and 2\d more findings/);
   });
