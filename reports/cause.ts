@@ -114,8 +114,9 @@ export function describeSuspects(
   suspects: readonly FaultRecord[],
   { results }: RunRecord,
 ): string[] {
-  const { period, nodes } = scene;
+  const { period, lasted, nodes } = scene;
   if (period === undefined) return [];
+  const where = nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `;
   const exposure = findExposure(scene) ?? period;
   const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, exposure));
   // A fault that was still being injected, or being healed, was not active.
@@ -123,7 +124,9 @@ export function describeSuspects(
   const hasBegun = results.faults.some(({ start, masked }) => start <= exposure[1] && masked !== true);
   return [
     describeResponse(scene) ??
-      `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`,
+      (lasted === undefined
+        ? `It happened ${where}${periodWords(period)}.`
+        : `It began ${where}${periodWords([lasted[0], lasted[0]])}.`),
     ...(during.length > 0 ? [] : [hasBegun ? 'No fault was active then.' : 'No fault had begun by then.']),
     ...suspects.map((fault) => (isDuring(fault, exposure) ? '' : 'Earlier: ') + faultSentence(fault, nodes)),
     ...suspects.flatMap((fault) => describeLostBytes(fault, LOSSES_MAX)),

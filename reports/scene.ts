@@ -27,7 +27,10 @@ export interface Scene {
   readonly labels?: Problem['labels'];
   readonly key: Json | undefined;
   readonly nodes: readonly string[];
+  /** When the problem arose. Only what happened by its end can be a cause. */
   readonly period: Period | undefined;
+  /** Present if the problem is a state that began then, such as an outage: how long it lasted. */
+  readonly lasted?: Period | undefined;
   readonly figures: readonly Figure[];
   readonly remark?: string | undefined;
 }
@@ -74,9 +77,18 @@ export function buildScene(problem: Problem, run: Run): Scene {
     key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
     nodes: problem.nodes ?? [...new Set(answering)],
     period: periodOf(times) ?? periodOf(timesOf(calls)),
+    lasted: culprit === undefined ? findLastingState(figures.at(0), window.at(1)) : undefined,
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
     remark: problem.remark,
   };
+}
+
+/** The period of the figure's wrong bars, if the first of them begins where the problem's window ends. */
+function findLastingState(figure: Figure | undefined, windowEnd: Moment | undefined): Period | undefined {
+  const marks = figure?.shape === 'lanes' ? figure.lanes.flatMap((lane) => lane.marks) : [];
+  const ends = marks.flatMap(({ look, from, to }) => (look === 'wrong' ? [from, to] : []));
+  const period = periodOf(ends.filter((end) => typeof end === 'number'));
+  return period !== undefined && period[0] === windowEnd && period[1] > period[0] ? period : undefined;
 }
 
 /** A client may follow a redirect or route to a leader, and the history then names the node that it was given. */

@@ -6,7 +6,7 @@ import type { Problem } from '../../harness/history/checker.ts';
 import { type FaultSpan, faultSpans } from '../../harness/history/faults.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import type { History } from '../../harness/history/operation.ts';
-import type { AuditResult, Outage, Marked } from '../../harness/history/recovery.ts';
+import { type AuditResult, type Outage, type Marked, groupOutages } from '../../harness/history/recovery.ts';
 import { showKey } from '../../harness/history/words.ts';
 
 const KEYS_NAMED_MAX = 5;
@@ -23,10 +23,8 @@ export type Finding = {
 /** At most one finding, since one bug causes many outages. */
 export function explainAudit(audit: Marked<AuditResult>, history: History): Finding[] {
   const { outages, unread } = audit.value;
-  // A key that no node serves also fails at each single node.
-  const everywhere = outages.filter(({ node }) => node === undefined);
-  const alike = everywhere.length > 0 ? everywhere : outages;
-  if (alike.length > 0) return [{ valid: false, problem: explainOutages(alike, audit, faultSpans(history)) }];
+  if (outages.length > 0)
+    return [{ valid: false, problem: explainOutages(groupOutages(outages), audit, faultSpans(history)) }];
   if (unread.length === 0) return [];
   const keys = listKeys(unread.map((key) => (key === null ? {} : { key })));
   const problem = {
@@ -38,31 +36,32 @@ export function explainAudit(audit: Marked<AuditResult>, history: History): Find
 }
 
 function explainOutages(
-  outages: readonly Outage[],
+  byNode: readonly (readonly Outage[])[],
   { time, value: { limitMs, stuckKeyCount, otherKeyCount } }: Marked<AuditResult>,
   faults: readonly FaultSpan[],
 ): Finding['problem'] {
+  const outages = byNode.flat();
   const [first] = outages;
   const nodes = [...new Set(outages.flatMap(({ node }) => node ?? []))].sort();
   const functions = [...new Set(outages.map(({ f }) => f))].sort().join(' and no ');
   const keys = listKeys(outages, stuckKeyCount);
   const who = nodes.length === 0 ? 'No node served' : `${formatList(nodes)} served no`;
   const what = nodes.length === 0 ? functions.replaceAll(' and no ', ' or ') : functions;
-  const error = first.error.length > ERROR_MAX ? `${first.error.slice(0, ERROR_MAX)}…` : first.error;
+  const error = shorten(first.error);
   const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
-  const firstOfEach = [...Map.groupBy(outages, ({ node }) => node).values()].map(([earliest]) => earliest);
-  const onsets = firstOfEach.map((one) =>
-    describeOnset(one, faults, nodes.length > 1 ? one.node : undefined),
-  );
-  const onset = first.away === undefined ? onsets.join('') : '';
-  const outage = `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * NANOS_PER_MS)}`;
+  const firstOfEach = byNode.map(([earliest]) => earliest);
+  const onset = first.away === undefined ? describeOnsets(firstOfEach, faults) : '';
+  const outage = `${who} ${what}${keys && ` on ${keys}`} for at least ${spanWords(limitMs * NANOS_PER_MS)}`;
   const others =
     otherKeyCount === undefined
       ? ''
       : ` At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`;
-  const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
-  const lanes: Lane[] =
-    nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));
+  const lanes = firstOfEach
+    .map(({ node, f, error: own, failedNs }): Lane => {
+      const marks = [{ from: failedNs, to: time, label: `${f}: ${shorten(own)}`, look: 'wrong' } as const];
+      return node === undefined ? { name: 'clients', marks } : { name: node, node, marks };
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
     title,
     kind,
@@ -74,6 +73,17 @@ function explainOutages(
     ...(nodes.length > 0 && { nodes }),
     figures: [{ shape: 'lanes', title: 'Retrying until the recovery limit', lanes }],
   };
+}
+
+const shorten = (error: string): string =>
+  error.length > ERROR_MAX ? `${error.slice(0, ERROR_MAX)}…` : error;
+
+/** Nodes that stopped after the same fault share a sentence. */
+function describeOnsets(outages: readonly Outage[], faults: readonly FaultSpan[]): string {
+  const groups = [...Map.groupBy(outages, (outage) => describeOnset(outage, faults)).values()];
+  const nameNodes = (alike: readonly Outage[]): string | undefined =>
+    groups.length === 1 ? undefined : formatList(alike.flatMap(({ node }) => node ?? []).sort());
+  return groups.map((alike) => describeOnset(alike[0], faults, nameNodes(alike))).join('');
 }
 
 function classify(

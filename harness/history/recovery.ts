@@ -64,7 +64,7 @@ export type Outage = {
   readonly operation?: number;
 };
 
-/** What a node did for clients. */
+/** What a node did for clients, as the verdict needs it. The counts include repeats, so reports do not show them. */
 export type NodeService = {
   readonly node: string;
   /** Its successful operations before the first fault, and after the last fault of the schedule. */
@@ -121,6 +121,13 @@ export function unhealthyIn(history: History): Marked<Unhealthy> | undefined {
 
 export function findAudit(history: History): Marked<AuditResult> | undefined {
   return history.findLast((entry): entry is Marked<AuditResult> => isMark(entry, AUDIT, 'outages'));
+}
+
+/** The outages that reports tell, by node. A key that no node serves also fails at each single node. */
+export function groupOutages(outages: readonly Outage[]): Outage[][] {
+  const byNode = Map.groupBy(outages, ({ node }) => node);
+  const everywhere = byNode.get(undefined);
+  return everywhere === undefined ? [...byNode.values()] : [everywhere];
 }
 
 /** The entries before the audit. */

@@ -27,7 +27,16 @@ import { planCluster, startFollower } from './setup.ts';
 /** What is known of a run when its cluster has stopped. */
 export interface Recording extends Pick<
   DriveOutcome,
-  'faults' | 'problems' | 'notes' | 'passNotes' | 'caveats' | 'stopped' | 'watched' | 'misreports' | 'leaders'
+  | 'faults'
+  | 'problems'
+  | 'notes'
+  | 'passNotes'
+  | 'caveats'
+  | 'stopped'
+  | 'watched'
+  | 'misreports'
+  | 'leaders'
+  | 'repeats'
 > {
   /** Milliseconds since the epoch at time 0 of the history. Absent if the test never began. */
   readonly startedMs?: number;

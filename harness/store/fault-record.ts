@@ -76,6 +76,10 @@ export function listDeaths(fault: FaultRecord): string[] {
   return deaths.map((clause) => clause.replace(/ with it$/, ' too'));
 }
 
+/** `kill:all`, as `--nemesis`, known failures and the checkers' sentences spell it. */
+export const nameFault = ({ family, kind }: Pick<FaultRecord, 'family' | 'kind'>): string =>
+  `${family}:${kind}`;
+
 /** A fault as a shrunk repro lists it. The label is all that the file has about the faults that occurred. */
 export const labelFault = (family: string, description: string): string => `${family}: ${description}`;
 export const familyInLabel = (label: string): string => label.split(/[: ]/, 1)[0];

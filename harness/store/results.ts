@@ -16,6 +16,8 @@ import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { LEADER_TERMS } from '../history/terms.ts';
 import { RECOVERY } from '../history/recovery.ts';
+import type { Successes } from '../history/service/phases.ts';
+import type { Repeats } from '../history/service/repeats.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import {
   type Misreport,
@@ -383,7 +385,7 @@ export type Gap = 'history' | 'logs';
 /** How well the system worked while it was attacked. */
 export interface Service {
   /** Successful operations: before the first confirmed fault, while one was in force, between two, after the last. */
-  readonly successes: Readonly<Record<'before' | 'during' | 'between' | 'after', number>>;
+  readonly successes: Readonly<Successes>;
   /** For how long the clients stalled before the time limit, on the function that stalled longest. */
   readonly stalledNs: number;
   /** Time by which stalls or a slow first response prolonged the run. */
@@ -443,6 +445,8 @@ export interface RunResults {
   readonly caveats?: readonly string[];
   /** The first leader, and each node that took over. Absent if no node was seen to lead. */
   readonly leaders?: readonly Leadership[] | undefined;
+  /** The operations that the audit has sent outside the history, if any. `counts` does not include them. */
+  readonly repeats?: Repeats | undefined;
   /** Nanoseconds from the first operation to the last. */
   readonly durationNs: number;
   /** Present if the run was stopped at a violation. */

@@ -274,6 +274,22 @@ export const shownShape = z.object({
   obstacles: z.record(z.string(), z.string()).optional(),
 });
 
+const repeatsShape = z.object({
+  nodes: z.array(z.object({ node: z.string().optional(), sent: z.number(), ok: z.number() })),
+  failed: z
+    .array(
+      z.object({
+        fromNs: z.number(),
+        toNs: z.number(),
+        type: z.enum(['fail', 'info']),
+        f: z.string(),
+        node: z.string().optional(),
+        error: z.string(),
+      }),
+    )
+    .optional(),
+});
+
 const resultsShape = z.object({
   valid: validity,
   summary: z.string(),
@@ -324,6 +340,7 @@ const resultsShape = z.object({
     .optional(),
   caveats: z.array(z.string()).optional(),
   leaders: z.array(z.object({ node: z.string(), time: z.number() })).optional(),
+  repeats: repeatsShape.optional(),
   shown: shownShape.optional(),
   durationNs: z.number(),
   stopped: z

@@ -13,14 +13,17 @@ import type { Evidence } from './recorded-run.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
 /** The facts about a run that its results only pass on. */
-type RunDetails = Pick<RunResults, 'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>;
+type RunDetails = Pick<
+  RunResults,
+  'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders' | 'repeats'
+>;
 
 /** Judges the run, and returns the content of its `results.json`. */
 export function buildResults(run: Evidence & RunDetails): RunResults {
   const { plan, target, history, faults, caveats, startedMs, watched, misreports, leaders, stopped } = run;
   const judgement = judgeRun(run);
   const { valid, checks, claims, service, shown } = judgement;
-  const { gaps = [], keyPrefix = '' } = run;
+  const { gaps = [], keyPrefix = '', repeats } = run;
   const notes = [...new Set([...(run.notes ?? []), ...judgement.notes])];
   const hasFailedOnRealNodes = valid === false && !isSimulator(plan.runtime);
   // A node program's run on real nodes can be tried again in the simulator, which reports point out.
@@ -33,7 +36,7 @@ export function buildResults(run: Evidence & RunDetails): RunResults {
     counts: countOutcomes(withoutFalseSuccesses(history, misreports)),
     service,
     shown,
-    ...defined({ startedMs, watched, misreports, caveats, leaders, stopped }),
+    ...defined({ startedMs, watched, misreports, caveats, leaders, repeats, stopped }),
     durationNs: history.at(-1)?.time ?? 0,
     ...(notes.length > 0 && { notes }),
     ...(gaps.length > 0 && { gaps }),

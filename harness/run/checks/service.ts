@@ -12,9 +12,9 @@
  * (`plan.steps`) has none: it injects a fault, waits until the system serves again, sends a few operations, and
  * repeats.
  */
-import { type History, isClient } from '../../history/operation.ts';
-import { PROGRESS } from '../../history/progress.ts';
+import type { History } from '../../history/operation.ts';
 import { waitsIn } from '../../history/recovery.ts';
+import { countSuccesses, listDividingFaults, sumSuccesses } from '../../history/service/phases.ts';
 import { ServiceRecord } from '../../history/service/record.ts';
 import {
   type Stall,
@@ -52,12 +52,10 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
   const plannedEndNs = plan.timeLimitMs * NANOS_PER_MS;
   // A run is prolonged while it waits for the system to recover, and each wait records the new limit.
   const endNs = waitsIn(history).at(-1)?.value.limit ?? plannedEndNs;
-  // The progress check injects a fault of its own, which does not count, because it comes after the workload.
-  const confirmedFaults = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  const hadFaults = confirmedFaults.length > 0;
+  const hadFaults = listDividingFaults(run.faults).length > 0;
   const record = new ServiceRecord(run.mayFail);
   for (const entry of history) record.add(entry);
-  const successes = countSuccessesByPhase(history, confirmedFaults);
+  const successes = sumSuccesses(countSuccesses(history, run.faults).values());
   const service = {
     successes,
     stalledNs: Math.max(...sumStalledTimes(record, plan, endNs).values()),
@@ -117,28 +115,4 @@ function sumStalledTimes(
   for (const stall of stalls)
     totals.set(stall.activity, (totals.get(stall.activity) ?? 0) + measureNs(stall));
   return totals;
-}
-
-/**
- * Counts the successful operations before the first fault, during a fault, between two faults, and after the last.
- *
- * @param faults in the order of their starts
- */
-function countSuccessesByPhase(history: History, faults: readonly FaultRecord[]): Service['successes'] {
-  const successes = { before: 0, during: 0, between: 0, after: 0 };
-  let begunFaultCount = 0;
-  let allHealedNs = 0;
-  for (const entry of history) {
-    if (entry.type !== 'ok' || !isClient(entry)) continue;
-    while (begunFaultCount < faults.length && faults[begunFaultCount].start <= entry.time) {
-      // A fault without an end was never healed.
-      allHealedNs = Math.max(allHealedNs, faults[begunFaultCount].end ?? Infinity);
-      begunFaultCount++;
-    }
-    if (begunFaultCount === 0) successes.before++;
-    else if (entry.time < allHealedNs) successes.during++;
-    else if (begunFaultCount < faults.length) successes.between++;
-    else successes.after++;
-  }
-  return successes;
 }

@@ -17,6 +17,7 @@ import { SERVICES } from '../../history/external/background.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { ServiceRecord } from '../../history/service/record.ts';
+import { RepeatLog, type Repeats } from '../../history/service/repeats.ts';
 import { LEADER_TERMS, type LeaderTerm } from '../../history/terms.ts';
 import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -68,6 +69,7 @@ export class LiveRun {
   /** Tracks the cluster's current members, and the nodes and links that active faults affect. */
   readonly ledger: FaultLedger;
   readonly service: ServiceRecord;
+  readonly repeatLog = new RepeatLog();
   readonly leaders: LeaderWatch;
   /** Tracks whether each instance has recovered. Undefined unless the system is an application. */
   readonly instances: Instances | undefined;
@@ -96,6 +98,8 @@ export class LiveRun {
   hasGivenUp = false;
   /** Whether the audit takes a minority of the nodes away. Undefined if the seed decides that. */
   wantsRemoval: boolean | undefined;
+  /** Undefined until the audit has ended. */
+  repeats: Repeats | undefined;
   /** When the clients' work is expected to end. */
   findLimitMs = (): number => this.request.plan.timeLimitMs;
   /** The names of the invariants on the nodes' statuses. Undefined until watcher.ts has tested them. */
@@ -192,13 +196,14 @@ export class LiveRun {
   /**
    * Adds an entry to the history, and tells every part that follows the history. Use it instead of `recorder`.
    *
-   * @param isRecorded if false, only the record of service and the watch on the leader get the entry
+   * @param isRecorded if false, only the record of service, the log of repeats and the leader's watch get the entry
    */
   record(entry: Omit<Operation, 'index'>, isRecorded = true): Operation {
     if (this.cut !== undefined) return this.#recordAfterCut(entry, this.cut.time);
     if (!isRecorded) {
       const unrecorded = { ...entry, index: UNRECORDED_INDEX };
       this.service.add(unrecorded);
+      this.repeatLog.add(unrecorded);
       this.leaders.add(unrecorded);
       return unrecorded;
     }

@@ -38,7 +38,12 @@ function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): Drive
     problems: [...run.problems],
     notes: listClusterNotes(run),
     keyPrefix: run.cluster.system?.keyPrefix ?? '',
-    ...defined({ lacks, watched: run.watchedInvariants, stopped: run.earlyStopper.violation }),
+    ...defined({
+      lacks,
+      repeats: run.repeats,
+      watched: run.watchedInvariants,
+      stopped: run.earlyStopper.violation,
+    }),
   };
 }
 

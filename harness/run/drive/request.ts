@@ -90,6 +90,8 @@ export interface DriveOutcome {
   readonly faults: readonly FaultRecord[];
   /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
   readonly leaders?: RunResults['leaders'];
+  /** The operations that the audit has sent outside the history. */
+  readonly repeats?: RunResults['repeats'];
   /** The injected faults, with their actual times and nodes, as a schedule that can be given to another run. */
   readonly actualSchedule: readonly GivenFault[];
   /** The reasons why the harness could not run the test properly, such as an interruption. */

@@ -18,7 +18,7 @@ const FOLDERS = {
 const SAYS = {
   'followers-stay-broken test': /n2 and n3 served no read .* "status 503: .*after the fault partition/,
   'followers-stay-broken suite': /recovery: node did not recover/,
-  'stuck-majority test': /n1 and n3 served no dequeue and no enqueue for 60 s/,
+  'stuck-majority test': /n1 and n3 served no dequeue and no enqueue for at least 60 s/,
   'stuck-majority replay': /n1, n2 and n3 were cut off from each other/,
   'loss-behind-404': /after acknowledged writes: "status 404.*after the fault \w+:/,
   'violation-before-kill': /violated its claim "linearizable"/,

@@ -66,7 +66,9 @@ export class Audit {
       limitMs === 0 ? NO_DAMAGE : describeUnread(run, this.#final.listUnread(), this.#nodes, beganNs + 1);
     if (damage.outages.length === 0 && repeatsOperations) damage = await this.#repeatOperations();
     const hadRemoval = run.nemesis.records.length > faultsBefore;
-    run.recordMarker(AUDIT, { beganNs, hadRemoval, ...this.#describeResult(damage) });
+    const result = this.#describeResult(damage);
+    run.repeats = run.repeatLog.summarize({ hasOutage: result.outages.length > 0 });
+    run.recordMarker(AUDIT, { beganNs, hadRemoval, ...result });
   }
 
   #describeResult(damage: Damage): Omit<AuditResult, 'beganNs' | 'hadRemoval'> {

@@ -49,7 +49,7 @@ describe('the outcome of an audit', () => {
     assert.deepEqual([valid, problems[0].kind], [false, 'key did not recover']);
     assert.match(
       summary,
-      /^No node served write on the keys 4 and 12 for 60 s, .*"locked".* kill:all at [^,]*\.$/,
+      /^No node served write on the keys 4 and 12 for at least 60 s, .*"locked".* kill:all at [^,]*\.$/,
     );
   });
 
