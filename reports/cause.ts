@@ -9,6 +9,7 @@ import { capitalized, formatList, listFew, plural } from '../harness/base/words.
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
+import { describeFaultSettings } from '../harness/store/fault-count.ts';
 import {
   findRestart,
   readEffect,
@@ -219,13 +220,15 @@ function spanOf(fault: FaultRecord): string {
 }
 
 /** Says which faults the failure needs, according to shrinking. */
-export function describeShrunk({ faults, finished }: NonNullable<RunRepro['shrunk']>): string {
+export function describeShrunk({ faults, settings = [], finished }: NonNullable<RunRepro['shrunk']>): string {
   if (faults.length === 0) return 'Shrinking showed that the check fails without any fault.';
-  const list = faults.length > 3 ? `${faults.slice(0, 3).join('; ')}; …` : faults.join('; ');
-  const count = plural(faults.length, 'fault');
+  const injected = faults.filter((label) => !settings.includes(label));
+  const list = injected.length > 3 ? `${injected.slice(0, 3).join('; ')}; …` : injected.join('; ');
+  const counted = `${plural(injected.length, 'fault')} (${finished ? 'in the repro, ' : ''}${list})`;
+  const needs = injected.length === 0 ? formatList(settings) : counted + describeFaultSettings(settings);
   return finished
-    ? `Shrinking showed that it needs ${count} (in the repro, ${list}).`
-    : `Shrinking left ${count} (${list}), but the failure may need fewer.`;
+    ? `Shrinking showed that it needs ${needs}.`
+    : `Shrinking left ${needs}, but the failure may need fewer.`;
 }
 
 const endOf = ({ end }: FaultRecord): number => end ?? Number.MAX_SAFE_INTEGER;

@@ -3,6 +3,8 @@
  * claims the run leaves open. The terminal, the page and the Markdown summary all tell it from here.
  */
 import { judgedWords, leftOutWords } from '../harness/history/examined.ts';
+import { buildAuditModel } from '../harness/store/audit-model.ts';
+import type { RunRecord } from '../harness/store/reporter.ts';
 import type { ClaimResult, RunResults } from '../harness/store/results.ts';
 import { formatDuration, NANOS_PER_MS } from '../harness/base/time.ts';
 import { formatCount } from '../harness/base/words.ts';
@@ -41,15 +43,19 @@ export function frequentErrors({ checks }: RunResults): string {
 }
 
 /** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for an unchecked run. */
-export function describeService({ service }: RunResults): string {
+export function describeService(record: RunRecord): string {
+  const { service } = record.results;
   if (service === undefined) return '';
   const { successes, stalledNs, prolongedNs } = service;
   const { before, during, between, after } = successes;
-  const served =
+  const audited =
+    buildAuditModel(record)?.calls.filter(({ completion }) => completion?.type === 'ok').length ?? 0;
+  const counts =
     during + between + after === 0
       ? `${formatCount(before)} successes, all before any fault`
       : `${formatCount(during)} successes during faults, ${formatCount(between)} between them, ` +
         `${formatCount(after)} after them`;
+  const served = audited === 0 ? counts : `${counts} (${formatCount(audited)} of these in the audit)`;
   const span = (ns: number): string => formatDuration(ns / NANOS_PER_MS);
   const prolonged = `the run was prolonged by ${span(prolongedNs)}`;
   if (stalledNs < 1e9) return prolongedNs > 0 ? `${served}; ${prolonged}` : served;

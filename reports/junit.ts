@@ -10,12 +10,16 @@ import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { RUN_FILES } from '../harness/store/directory.ts';
 import type { CheckResult, FaultRecord, RunResults } from '../harness/store/results.ts';
-import { narrowToHeld } from '../harness/store/fault-record.ts';
+import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/run-model.ts';
+import { defined } from '../harness/base/json.ts';
+import { nameFault, narrowToHeld } from '../harness/store/fault-record.ts';
 import { plural, printable } from '../harness/base/words.ts';
 import { type DescribedFinding, type RunDescription, describeRun } from './run-kinds.ts';
 import {
   faultWords,
   claimWords,
+  describeCounts,
+  describeSource,
   isDecisive,
   setupWords,
   confirmationWords,
@@ -58,19 +62,21 @@ type ToldCheck = CheckResult & { readonly file: string };
 function renderJunit(record: RunRecord): string {
   const { plan, results } = record;
   const search = describeRun(record);
+  const model = buildRunModel(record);
   return junitText({
     name: `splitbrain.${plan.targetName}.${plan.workload}`,
     started: plan.started,
     seconds: results.durationNs / 1e9,
     cases: testCases(
       results,
+      model,
       search,
       search === undefined && results.valid === false ? buildStory(record) : undefined,
     ),
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
-      ...(search?.properties ?? { nemesis: plan.nemesis, seed: plan.seed }),
+      ...(search?.properties ?? { nemesis: plan.nemesis, ...listRunProperties(model) }),
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
       ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
       command: plan.command,
@@ -79,6 +85,15 @@ function renderJunit(record: RunRecord): string {
       node: plan.versions.node,
     },
   });
+}
+
+function listRunProperties(model: RunModel): Record<string, string> {
+  const { seed, failure, shrunk } = model;
+  return {
+    seed,
+    counts: describeCounts(model),
+    ...defined({ failure, shrunk: shrunk && describeRunSize(shrunk) }),
+  };
 }
 
 interface TestSuite {
@@ -114,6 +129,7 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
 /** The cases are those of the original run, which has judged every claim. The story tells the check that decides. */
 function testCases(
   results: RunResults,
+  model: RunModel,
   search: RunDescription | undefined,
   story: Story | undefined,
 ): TestCase[] {
@@ -128,7 +144,7 @@ function testCases(
     const { problems } = story.run.results.checks.find(({ checker }) => checker === check.checker) ?? check;
     return {
       ...check,
-      summary: story.sentence,
+      summary: describeSource(model) + story.sentence,
       problems,
       file: isShrunk ? `${RUN_FILES.shrunk}/${RUN_FILES.history}` : RUN_FILES.history,
     };
@@ -154,7 +170,8 @@ function testCases(
     return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
   });
   const doubts = search?.doubts.map(({ sentence }) => sentence) ?? [];
-  const lines = story === undefined ? [...new Set([results.summary, ...doubts])] : listStoryLines(story);
+  const lines =
+    story === undefined ? [...new Set([results.summary, ...doubts])] : listStoryLines(story, model);
   const verdict = outcomeOf(results.valid, true, lines[0], lines.join('\n'));
   return [
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
@@ -167,11 +184,11 @@ function testCases(
   ];
 }
 
-function listStoryLines(story: Story): string[] {
+function listStoryLines(story: Story, model: RunModel): string[] {
   const { sentence, mismatch, cause, run } = story;
   const others = describeOtherViolations(story);
   return [
-    `${describeBrokenClaim(run)} ${sentence}`,
+    `${describeBrokenClaim(run)} ${describeSource(model)}${sentence}`,
     ...(mismatch === undefined ? [] : [mismatch]),
     ...(cause.length === 0
       ? []
@@ -206,7 +223,7 @@ function faultsOutcome(faults: readonly FaultRecord[]): Outcome {
     const start = (narrowToHeld(fault).start / 1e9).toFixed(3);
     const { done, how } = faultWords(fault);
     const seen = `injected: ${fault.evidence}; healed: ${fault.healEvidence}`;
-    return `${fault.family} ${fault.kind} at ${start} s (${done}; ${how}): ${seen}`;
+    return `${nameFault(fault)} at ${start} s (${done}; ${how}): ${seen}`;
   });
   const message = `${unseen.length} of ${plural(faults.length, 'fault')}: no probe confirmed the start or the end`;
   return { kind: 'error', message, text: text.join('\n') };

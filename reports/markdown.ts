@@ -4,6 +4,7 @@ import { placeLines } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
+import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/run-model.ts';
 import { ROWS_MAX, TEXT_MAX, escaped, paragraph } from './markdown-text.ts';
 import { describeRun } from './run-kinds.ts';
 import {
@@ -20,7 +21,16 @@ import {
 } from './story.ts';
 import { formatExchanges } from './terminal/exchange-lines.ts';
 import { labelCall, labelNode } from './scene.ts';
-import { claimsInOrder, claimWords, seconds, setupWords, targetWords, verdictWords } from './words.ts';
+import {
+  claimsInOrder,
+  claimWords,
+  describeCounts,
+  describeSource,
+  seconds,
+  setupWords,
+  targetWords,
+  verdictWords,
+} from './words.ts';
 import { toShownRecord } from './shown-record.ts';
 
 const DEBUG =
@@ -49,6 +59,7 @@ function render(record: RunRecord): string {
 function testBlocks(record: RunRecord): string[] {
   const { results } = record;
   const story = buildStory(record);
+  const model = buildRunModel(record);
   const claims = claimsInOrder(results).map((claim) => {
     const { word, note } = claimWords(claim);
     return [word, claim.property, note];
@@ -61,7 +72,7 @@ function testBlocks(record: RunRecord): string[] {
     .map(({ foundBy, problems }) => `${foundBy}: ${problemSentence(problems[0])}`);
   return [
     escaped(results.valid === false && story !== undefined ? describeBrokenClaim(record) : results.summary),
-    ...(story === undefined ? [] : storyBlocks(story)),
+    ...(story === undefined ? [] : storyBlocks(story, model)),
     paragraph(
       `Other problems${isShrunk ? ' of the original run' : ''}`,
       results.valid === true ? [] : others.slice(0, ROWS_MAX),
@@ -70,12 +81,15 @@ function testBlocks(record: RunRecord): string[] {
       'Evidence',
       reasonsToBelieve(record, story).map(({ words }) => words),
     ),
+    paragraph('Name of the failure', model.failure === undefined ? [] : [model.failure]),
+    paragraph(model.shrunk === undefined ? 'The run' : 'The original run', [`${describeCounts(model)}.`]),
+    paragraph('The shrunk run', model.shrunk === undefined ? [] : [`${describeRunSize(model.shrunk)}.`]),
     paragraph('Notes', results.notes ?? []),
     table(['Verdict', 'Claim', 'Note'], claims),
   ];
 }
 
-function storyBlocks(story: Story): string[] {
+function storyBlocks(story: Story, model: RunModel): string[] {
   const { sentence, mismatch, problem, scene, cause, also } = story;
   const { place, lead = '' } = findCode(story);
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
@@ -91,7 +105,7 @@ function storyBlocks(story: Story): string[] {
   });
   const exchanges = formatExchanges(scene.exchanges, TEXT_MAX, ROWS_MAX);
   return [
-    `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
+    `${describeSource(model)}**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
     escaped(problem.clientHint ?? ''),
     table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
     exchanges.length === 0 ? '' : `Requests of the operation marked ✗:\n\n${codeBlock(exchanges.join('\n'))}`,

@@ -4,9 +4,10 @@
  */
 import { getOrInsert } from '../harness/base/collections.ts';
 import { defined } from '../harness/base/json.ts';
-import { countOutcomes, isClient, type History, type Operation } from '../harness/history/operation.ts';
+import { countOutcomes, type Operation } from '../harness/history/operation.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
+import { type RunFaults, type RunModel, buildRunModel, sumOperations } from '../harness/store/run-model.ts';
 import { SIM, isSimulator } from '../harness/base/simulators.ts';
 
 export interface ToldRun extends RunRecord {
@@ -14,6 +15,8 @@ export interface ToldRun extends RunRecord {
   readonly original?: RunRecord;
   /** Present if this is that original run. */
   readonly isOriginal?: true;
+  /** Present if the shrunk run's own files are missing, so that its history may lack operations. */
+  readonly isSketch?: true;
 }
 
 /** A reader can follow a run of this size step by step. */
@@ -52,8 +55,16 @@ function withoutDiagnosis({ shrunk: _shrunk, results, ...record }: RunRecord): R
   return { ...record, results: rest };
 }
 
-export function countOperations(history: History): number {
-  return history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length;
+/** The model of the run that the user started, also if the report tells its shrunk run. */
+export function modelStartedRun(run: ToldRun): RunModel {
+  return buildRunModel(run.original ?? run);
+}
+
+/** The faults of the run that is told. The repro lists the settings that a shrunk run still has. */
+export function countToldFaults(run: ToldRun): RunFaults {
+  const { faults } = buildRunModel(run);
+  const shrunk = run.original && buildRunModel(run.original).shrunk;
+  return shrunk === undefined ? faults : { ...faults, settings: shrunk.faults.settings };
 }
 
 /** Whether the diagnosis describes this very run. */
@@ -63,7 +74,7 @@ function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boo
     return entry?.time === time && entry.type === type && entry.f === f;
   };
   return (
-    countOperations(history) === diagnosis.operations &&
+    sumOperations(results.counts).all === diagnosis.operations &&
     results.faults.length === diagnosis.faults.length &&
     diagnosis.history.every(isInHistory) &&
     findDecidingCheck(results, false)?.kind === diagnosis.checker
@@ -71,7 +82,7 @@ function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boo
 }
 
 /** What the results alone know of a shrunk run, whose own files may be missing or damaged. */
-function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): RunRecord {
+function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): ToldRun {
   const { checker, problem, history, faults, startedMs, concurrency, nodes } = diagnosis;
   const runtime = diagnosis.runtime ?? (isSimulator(plan.runtime) ? plan.runtime : SIM);
   const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];
@@ -93,6 +104,7 @@ function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): RunRecor
     },
     history,
     logs: {},
+    isSketch: true,
   };
 }
 

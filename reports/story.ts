@@ -6,7 +6,7 @@ import { describeMismatch, type Problem, type Validity } from '../harness/histor
 import type { CodePlace } from '../harness/history/code-place.ts';
 import { attribute } from '../harness/history/failure-name.ts';
 import { countProblems, problemKind, problemSentence } from '../harness/history/problem-kind.ts';
-import { formatList, plural } from '../harness/base/words.ts';
+import { formatCount, formatList, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
 import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
@@ -23,8 +23,8 @@ import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { explainRecipe } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
-import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
-import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
+import { type ToldRun, countToldFaults, isLarge, modelStartedRun, selectToldRun } from './shrunk-run.ts';
+import { describeLeaderChanges, isDecisive } from './words.ts';
 import { isSimulator } from '../harness/base/simulators.ts';
 
 /** A node may log its times in whole milliseconds. */
@@ -135,7 +135,7 @@ function addNeeds(story: Story, diagnosis: Diagnosis): Story {
   if (needs === undefined) {
     // Trouble such as lost messages lasts for the whole run, and only the repro lists it.
     const { shrunk } = repro ?? {};
-    const hasTrouble = shrunk !== undefined && shrunk.faults.length > diagnosis.faults.length;
+    const hasTrouble = shrunk?.settings !== undefined;
     const cause = hasTrouble ? [...story.cause.slice(0, 1), describeShrunk(shrunk)] : story.cause;
     return { ...story, cause: [...describeAdded(added), ...cause] };
   }
@@ -152,7 +152,7 @@ function describeShrinking(run: ToldRun, { operations, nodes, faults }: Diagnosi
         ? ' in the simulator'
         : ` on ${plan.runtime}`;
   const verb =
-    operations < countOperations(original.history) ? `Shrunk${where} to` : `Shrinking${where} kept all`;
+    operations < modelStartedRun(run).operations.all ? `Shrunk${where} to` : `Shrinking${where} kept all`;
   const isEarly = repro?.shrunk?.stoppedEarly === true && isLarge({ operations, faults: faults.length });
   const remedy = isEarly ? ' Time ran out; "splitbrain shrink" continues.' : '';
   return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.${remedy}`;
@@ -244,20 +244,22 @@ export function describeOtherViolations({ run }: Story): string {
 }
 
 /** What supports the verdict, and what is missing. */
-export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
+export function reasonsToBelieve(record: RunRecord, story: Story | undefined): Reason[] {
+  const { results } = record;
   if (results.valid !== false)
-    return [...describeEvidence(results), describeProbes(results), ...describeOpenClaims(results)];
-  if (story === undefined) return [describeProbes(results)];
+    return [...describeEvidence(record), describeProbes(record), ...describeOpenClaims(results)];
+  if (story === undefined) return [describeProbes(record)];
   const told = story.run.results;
   // The cause says so already if a shrunk run has no fault.
-  const probes = told.faults.length === 0 && story.diagnosis !== undefined ? [] : [describeProbes(told)];
+  const probes = told.faults.length === 0 && story.diagnosis !== undefined ? [] : [describeProbes(story.run)];
   return [...probes, describeSecondOpinion(story, told), describeReplays(results)];
 }
 
-function describeEvidence(results: RunResults): Reason[] {
+function describeEvidence(record: RunRecord): Reason[] {
+  const { results } = record;
   const sections = {
     Checked: describeExamined(results),
-    Available: describeService(results),
+    Available: describeService(record),
     Errors: frequentErrors(results),
   };
   return Object.entries(sections).flatMap(([label, words]) =>
@@ -272,16 +274,17 @@ function describeOpenClaims(results: RunResults): Reason[] {
   });
 }
 
-function describeProbes({ faults, leaders, valid }: RunResults): Reason {
-  if (faults.length === 0) return { holds: 'unknown', words: 'No fault was injected.' };
-  const { confirmed, masked } = tallyFaults(faults);
-  const rest = masked === 0 ? '' : `; other faults masked ${masked}`;
+function describeProbes(run: ToldRun): Reason {
+  const { injected, confirmed, masked, settings } = countToldFaults(run);
+  const besides =
+    settings.length === 0 ? '' : ` The run ${injected === 0 ? '' : 'also '}had ${formatList(settings)}.`;
+  if (injected === 0) return { holds: 'unknown', words: `No fault was injected.${besides}` };
+  const where = run.original === undefined ? '' : ' in the shrunk run';
+  const rest = masked === 0 ? '' : `; other faults masked ${formatCount(masked)}`;
   // Failovers support a pass, and a violation needs none.
-  const changes = valid === false ? [] : describeLeaderChanges(countLeaderChanges({ leaders }));
-  return {
-    holds: confirmed + masked === faults.length,
-    words: `${[`Probes confirmed ${confirmed} of ${plural(faults.length, 'fault')}${rest}`, ...changes].join('; ')}.`,
-  };
+  const changes = run.results.valid === false ? [] : describeLeaderChanges(countLeaderChanges(run.results));
+  const probes = `Probes confirmed ${formatCount(confirmed)} of ${plural(injected, 'fault')}${where}${rest}`;
+  return { holds: confirmed + masked === injected, words: `${[probes, ...changes].join('; ')}.${besides}` };
 }
 
 function describeSecondOpinion({ problem, group }: Story, results: RunResults): Reason {

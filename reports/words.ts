@@ -2,9 +2,9 @@
  * The wording that all reports share: the verdict, the setup, the counts of operations and faults, and the order of
  * claims. Reports differ only in form, so two of them never contradict each other.
  */
-import type { OutcomeCounts } from '../harness/history/operation.ts';
-import { sum } from '../harness/base/collections.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
+import { describeFaultCount } from '../harness/store/fault-count.ts';
+import type { RunModel } from '../harness/store/run-model.ts';
 import { readEffect } from '../harness/store/fault-record.ts';
 import type { Validity } from '../harness/history/checker.ts';
 import { findRunTraits } from '../harness/history/external/run-traits.ts';
@@ -76,35 +76,20 @@ export function stoppedWords({ time, why }: EarlyStop): string {
   return `at ${formatDuration(time / NANOS_PER_MS)}: ${why}`;
 }
 
-/** Operations by outcome, summed over all functions. */
-export function totalsOf(counts: RunResults['counts']): OutcomeCounts & { readonly all: number } {
-  const [ok, fail, info] = (['ok', 'fail', 'info'] as const).map((type) =>
-    sum(Object.values(counts).map((own) => own[type])),
-  );
-  return { ok, fail, info, all: ok + fail + info };
-}
-
 /** `['2,551 ok', '372 fail', '69 info']`. */
 export function outcomeWords({ ok, fail, info }: RunResults['counts'][string]): string[] {
   return [`${formatCount(ok)} ok`, `${formatCount(fail)} fail`, `${formatCount(info)} info`];
 }
 
-export interface FaultTally {
-  injected: number;
-  /** A probe saw the fault's effect. */
-  confirmed: number;
-  /** No probe could see the effect, because other faults had stopped every node that could show it. */
-  masked: number;
+/** `526 operations (481 ok, 45 fail, 0 info), 10 faults`. */
+export function describeCounts({ operations, faults }: RunModel): string {
+  const outcomes = outcomeWords(operations).join(', ');
+  return `${plural(operations.all, 'operation')} (${outcomes}), ${describeFaultCount(faults)}`;
 }
 
-export function tallyFaults(faults: readonly FaultRecord[]): FaultTally {
-  const { yes = [], masked = [] } = Object.groupBy(faults, confirmationWords);
-  return { injected: faults.length, confirmed: yes.length, masked: masked.length };
-}
-
-export function faultsByFamily(faults: readonly FaultRecord[]): Map<string, FaultTally> {
-  const families = [...Map.groupBy(faults, ({ family }) => family)];
-  return new Map(families.map(([family, own]) => [family, tallyFaults(own)]));
+/** What precedes the sentence about a failure. Empty unless that is about the shrunk run. */
+export function describeSource({ isSentenceShrunk }: Pick<RunModel, 'isSentenceShrunk'>): string {
+  return isSentenceShrunk ? 'In the shrunk run: ' : '';
 }
 
 /** Whether a probe saw the fault's effect. */

@@ -13,6 +13,7 @@
  * Epochs may be missing between two that were logged. This does not matter, because the owner depends only on the
  * members, and not on how they came about.
  */
+import { formatCount } from '../../harness/base/words.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
@@ -227,7 +228,7 @@ export const placement: Checker = {
     const outcome = problems.length === 0 ? 'every key is where it belongs' : `${problems.length} problems`;
     return requireEvidence({
       valid: problems.length === 0,
-      summary: `${all.length} placements in ${epochs.length} epochs: ${outcome}.`,
+      summary: `${formatCount(all.length)} placements in ${epochs.length} epochs: ${outcome}.`,
       problems: firstProblems(problems, PROBLEMS_MAX),
       examined: {
         judged: all.length,

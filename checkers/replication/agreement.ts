@@ -13,6 +13,7 @@
  * The evidence for reads is in the history: a value that was read must have been requested earlier under the same
  * key. This check takes linear time, which linearizability does not, and it names the value.
  */
+import { formatCount } from '../../harness/base/words.ts';
 import { canonical, asList, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
@@ -168,9 +169,10 @@ export const agreement: Checker = {
     const nodes = new Set(notes.map(({ node }) => node)).size;
     // A cluster of one node has no other digests. Its node can only apply slots out of order.
     const judged = Object.keys(logs).length === 1 ? notes.length : compared.flat().length;
+    const digests = `${formatCount(judged)} digests of ${nodes} nodes`;
     return requireEvidence({
       valid: problems.length === 0,
-      summary: `${nodes} nodes logged ${notes.length} digests, compared at ${compared.length} indexes: ${outcome}.`,
+      summary: `${digests} were compared at ${formatCount(compared.length)} indexes: ${outcome}.`,
       problems,
       examined: {
         judged,

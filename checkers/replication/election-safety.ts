@@ -15,7 +15,7 @@ import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
-import { formatList } from '../../harness/base/words.ts';
+import { formatCount, formatList } from '../../harness/base/words.ts';
 import { figuresUntil } from '../common/sketch.ts';
 
 const EVENT = 'became-leader';
@@ -134,7 +134,7 @@ export const electionSafety: Checker = {
         : `more than one election won in ${problems.length} of them`;
     return requireEvidence({
       valid: problems.length === 0,
-      summary: `${terms.size} terms with a leader: ${outcome}.`,
+      summary: `${formatCount(terms.size)} terms with a leader: ${outcome}.`,
       problems,
       examined: {
         judged: terms.size,

@@ -283,7 +283,8 @@ function summaryOf(groups: readonly ErrorGroup[]): string {
   if (most === undefined) return 'No operation ended with an error.';
   const total = groups.reduce((sum, { operations }) => sum + operations.length, 0);
   const kinds = groups.length === 1 ? '1 kind' : `${groups.length} kinds`;
-  return `${total} operations ended with an error, of ${kinds}; most often ${errorWords(most.operations)}.`;
+  const ended = `${formatCount(total)} operations ended with an error`;
+  return `${ended}, of ${kinds}; most often ${errorWords(most.operations)}.`;
 }
 
 /**

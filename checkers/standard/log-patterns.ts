@@ -3,7 +3,7 @@
  * reports of race detectors and sanitizers.
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
-import { listFew, plural } from '../../harness/base/words.ts';
+import { formatCount, listFew, plural } from '../../harness/base/words.ts';
 import { isAssertion, isDeclaration } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
@@ -235,7 +235,7 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
         problems.length === 0
           ? 'no suspicious entries'
           : `${plural(new Set(problems.map(({ kind }) => kind)).size, 'kind')} of suspicious entries`;
-      const summary = `${lines} lines in the logs of ${plural(nodes.length, 'node')}: ${found}.`;
+      const summary = `${formatCount(lines)} lines in the logs of ${plural(nodes.length, 'node')}: ${found}.`;
       return {
         valid: problems.length === 0,
         summary,

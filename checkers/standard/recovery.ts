@@ -239,8 +239,6 @@ function summarizeRecovery(waits: readonly Marked<Wait>[], audit: AuditResult | 
     ...(waits.length === 0
       ? []
       : [`With all faults healed, the slowest recovery took ${spanWords(longest)}.`]),
-    ...(audit === undefined
-      ? []
-      : [`The audit found no outage in ${plural(audit.attempts, 'more operation')}${without}.`]),
+    ...(audit === undefined ? [] : [`The audit found no outage${without}.`]),
   ].join(' ');
 }

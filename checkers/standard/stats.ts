@@ -2,6 +2,7 @@
  * Counts client operations by kind and outcome. A kind of operation that clients tried and that never succeeded was
  * not tested, whatever the other checkers say, so the verdict is `unknown`.
  */
+import { formatCount } from '../../harness/base/words.ts';
 import { worst, type Checker, type Problem } from '../../harness/history/checker.ts';
 import { countOutcomes, type History, type OutcomeCounts } from '../../harness/history/operation.ts';
 import { commonestError } from './errors.ts';
@@ -9,7 +10,7 @@ import { commonestError } from './errors.ts';
 const NONE: OutcomeCounts = { ok: 0, fail: 0, info: 0 };
 
 const inWords = ({ ok, fail, info }: OutcomeCounts): string =>
-  `${ok} ok, ${fail} failed, ${info} indeterminate`;
+  `${formatCount(ok)} ok, ${formatCount(fail)} failed, ${formatCount(info)} indeterminate`;
 
 function neverSucceeded(f: string, count: OutcomeCounts, history: History): Problem {
   const error = commonestError(history.filter((operation) => operation.f === f));
@@ -46,7 +47,7 @@ export const stats: Checker = {
     }
     return {
       valid: worst(problems.map(() => 'unknown')),
-      summary: `${total.ok + total.fail + total.info} operations: ${inWords(total)}.`,
+      summary: `${formatCount(total.ok + total.fail + total.info)} operations: ${inWords(total)}.`,
       problems,
       examined: { judged: total.ok + total.fail + total.info },
       details: {

@@ -5,7 +5,7 @@ import { placeLines } from '../../harness/history/code-place.ts';
 import { describeFailureRate, describeRecipe, explainRecipe } from '../recipe.ts';
 import { debugLines, labelled, plain, wrap } from '../terminal/layout.ts';
 import { cut } from '../words.ts';
-import type { FoundFailure } from './finding.ts';
+import { type FoundFailure, describeSize } from './finding.ts';
 
 const LINES_MAX = { failures: 3, summary: 3, reason: 2, drawn: 4, code: 4, event: 4, cause: 4 } as const;
 const FAULTS_NAMED = 3;
@@ -79,8 +79,8 @@ function brokenWords(broken: readonly string[]): string {
 }
 
 function shrunkWords(shrunk: NonNullable<FoundFailure['shrunk']>): string {
-  const { operations, faults, nodes, tried, tookMs, finished, fails, recipe, unchanged } = shrunk;
-  const counts = `${plural(operations, 'operation')}, ${plural(faults, 'fault')}, ${plural(nodes, 'node')}`;
+  const { nodes, tried, tookMs, finished, fails, recipe, unchanged } = shrunk;
+  const counts = `${describeSize({ shrunk })}, ${plural(nodes, 'node')}`;
   const size = unchanged ? 'no smaller run failed' : `to ${recipe === undefined ? counts : 'a recipe'}`;
   const effort = `in ${formatDuration(tookMs)} (${plural(tried, fails === undefined ? 'scenario' : 'run')} tried)`;
   const share = (fails ?? recipe) === undefined ? '' : `; ${describeFailureRate(fails)}`;

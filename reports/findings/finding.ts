@@ -1,4 +1,5 @@
 /** What a search has found, as data, and the words for it that the terminal and the page share. */
+import { describeFaultCount } from '../../harness/store/fault-count.ts';
 import { quoted } from '../../harness/base/shell.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
@@ -59,6 +60,8 @@ export interface FoundFailure {
   readonly shrunk?: {
     readonly operations: number;
     readonly faults: number;
+    /** The fault settings that are left, such as late messages. `faults` does not count them. */
+    readonly settings?: readonly string[];
     /** Descriptions of the faults: `n2 killed`. */
     readonly broken: readonly string[];
     readonly nodes: number;
@@ -77,7 +80,10 @@ export interface FoundFailure {
   readonly further?: string;
 }
 
-type ReproSize = Pick<NonNullable<FoundFailure['shrunk']>, 'operations' | 'faults' | 'unchanged' | 'recipe'>;
+type ReproSize = Pick<
+  NonNullable<FoundFailure['shrunk']>,
+  'operations' | 'faults' | 'settings' | 'unchanged' | 'recipe'
+>;
 
 /** `needs kill and pause`. Without a proof it says only what was seen. */
 export function describeNeeds(finding: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>): string {
@@ -96,7 +102,8 @@ export function describeExample({ failure, example }: SearchFinding): string | u
 export function describeSize({ shrunk }: { readonly shrunk?: ReproSize | undefined }): string {
   if (shrunk === undefined || shrunk.unchanged) return 'not shrunk';
   if (shrunk.recipe !== undefined) return 'a recipe';
-  return `${plural(shrunk.operations, 'operation')}, ${plural(shrunk.faults, 'fault')}`;
+  const { operations, faults: injected, settings = [] } = shrunk;
+  return `${plural(operations, 'operation')}, ${describeFaultCount({ injected, settings })}`;
 }
 
 /** The findings of a suite that get an entry: one for each cause. */

@@ -6,6 +6,7 @@ import { findClientBug } from '../../harness/history/external/misreports.ts';
 import { problemSentence } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { findRunTraits } from '../../harness/history/external/run-traits.ts';
+import { describeFaultCount } from '../../harness/store/fault-count.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
 import {
   describeBrokenClaim,
@@ -20,7 +21,7 @@ import {
   type Story,
 } from '../story.ts';
 import { describeFailureRate, describeRecipe } from '../recipe.ts';
-import { type ToldRun, countOperations } from '../shrunk-run.ts';
+import { type ToldRun, modelStartedRun } from '../shrunk-run.ts';
 import { cut, setupWords, verdictWords } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
@@ -82,16 +83,17 @@ function clientHint(story: Story | undefined): Child {
 }
 
 /** Says which of the two runs of a shrunk failure the page shows, and links to the other. */
-function otherRun({ original, isOriginal, logs }: ToldRun): Child {
+function otherRun(run: ToldRun): Child {
+  const { original, isOriginal, isSketch } = run;
   if (isOriginal)
     return markup`<span id="other-run">This is the original run. <a href="${PAGES.main}">The shrunk run</a> is easier
       to read.</span>`;
   if (original === undefined) return '';
-  const operations = plural(countOperations(original.history), 'operation');
-  const faults = plural(original.results.faults.length, 'fault');
-  const gap = Object.keys(logs).length === 0 ? ', without its logs and perhaps some operations' : '';
+  const { seed, operations, faults } = modelStartedRun(run);
+  const size = `${plural(operations.all, 'operation')} and ${describeFaultCount(faults)}`;
+  const gap = isSketch ? ', without its logs and perhaps some operations' : '';
   return markup`<span id="other-run">This page shows the shrunk run${gap}.
-    <a href="${PAGES.original}">The original run</a> had ${operations} and ${faults}.</span>`;
+    <a href="${PAGES.original}">The original run</a> had ${size}, with seed ${seed}.</span>`;
 }
 
 function debugHint({ trace }: RunRecord): Markup {

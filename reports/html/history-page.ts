@@ -13,7 +13,8 @@ import { type History, countOutcomes } from '../../harness/history/operation.ts'
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { buildStory } from '../story.ts';
-import { cut, totalsOf, verdictWords } from '../words.ts';
+import { sumOperations } from '../../harness/store/run-model.ts';
+import { cut, verdictWords } from '../words.ts';
 import { SENTENCE_MAX, drawEvidence, linkToOthers } from './first-screen.ts';
 import { chartsSection, walkSection } from './live-sections.ts';
 import { type Markup, markup } from './markup.ts';
@@ -66,7 +67,7 @@ function drawBanner(record: RunRecord, { path, adjective, verdict: { examined } 
         <span class="word">${verdictWords(valid).word}</span>
         <h1>${cut(valid === false && story !== undefined ? story.sentence : summary, SENTENCE_MAX)}</h1>
         <p><strong>${basename(path)} ${claim[`${valid}`]}.</strong>
-          It has ${plural(totalsOf(counts).all, 'operation')}.${checked}</p>
+          It has ${plural(sumOperations(counts).all, 'operation')}.${checked}</p>
       </div>
       ${notes.map((note) => markup`<p class="caution">Note: ${cut(note, SENTENCE_MAX)}</p>`)}
       ${story && [drawEvidence(story), markup`<div class="elsewhere">${linkToOthers(story, record)}</div>`]}

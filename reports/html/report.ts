@@ -15,6 +15,7 @@ import { type PageParts, framedPage } from './frame.ts';
 import { chartsSection, walkSection } from './live-sections.ts';
 import { LIVE_STYLE } from './styles/live-style.ts';
 import { markup, trusted, type Child, type Markup } from './markup.ts';
+import { nodesSection } from './nodes-section.ts';
 import type { LogLine } from './page/columns.ts';
 import { PAYLOAD_ID } from './page/data.ts';
 import { encodePayload, logLines } from './payload.ts';
@@ -25,7 +26,6 @@ import {
   claimsSection,
   faultsSection,
   guideSection,
-  nodesSection,
   planSection,
   testedSection,
 } from './sections.ts';
@@ -35,7 +35,7 @@ import { VIEWER_STYLE } from './styles/viewer-style.ts';
 import { viewerSection } from './viewer/viewer.ts';
 import { type TracePart, tracePart } from './trace-part.ts';
 import { toShownRecord } from '../shown-record.ts';
-import { selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
+import { type ToldRun, modelStartedRun, selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
 
 /** A section that the caller adds to the page. It gets a tab after that of the problems. */
 export interface ExtraSection {
@@ -69,7 +69,7 @@ export const html = htmlWith([]);
 /** A tab without content is left out. `id` is that of its first section. */
 type Tab = readonly [id: string, title: string, content: Child];
 
-function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string {
+function renderPage(record: ToldRun, extras: readonly ExtraSection[]): string {
   const description = describeRun(record);
   if (description !== undefined) return description.renderPage();
   const { plan, results } = record;
@@ -90,7 +90,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
     ['guide', 'Help', guideSection()],
   ];
   return assemblePage(record, {
-    title: `${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}`,
+    title: describeTitle(record),
     about: `run ${plan.runId}`,
     banner: firstScreen(record),
     tabs,
@@ -99,6 +99,13 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
     lines,
     trace,
   });
+}
+
+function describeTitle(record: ToldRun): string {
+  const { targetName, workload } = (record.original ?? record).plan;
+  const { valid, seed } = modelStartedRun(record);
+  const which = record.original === undefined ? '' : ' (shrunk run)';
+  return `${verdictWords(valid).word}: ${targetName}, ${workload}, seed ${seed}${which}`;
 }
 
 interface PageContent extends Pick<PageParts, 'title' | 'about' | 'banner' | 'extraRules' | 'footer'> {

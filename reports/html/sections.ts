@@ -2,13 +2,16 @@
  * The sections of the page that need no script: what was tested, and the tables of claims, checks, nodes and
  * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
  */
-import { findAudit } from '../../harness/history/recovery.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
-import { narrowToHeld } from '../../harness/store/fault-record.ts';
+import { buildAuditModel } from '../../harness/store/audit-model.ts';
+import { describeFaultSettings } from '../../harness/store/fault-count.ts';
+import { sumOperations } from '../../harness/store/run-model.ts';
+import { type ToldRun, countToldFaults, modelStartedRun } from '../shrunk-run.ts';
+import { nameFault, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import {
@@ -21,9 +24,7 @@ import {
   seconds,
   confirmationWords,
   stoppedWords,
-  tallyFaults,
   targetWords,
-  totalsOf,
   verdictWords,
 } from '../words.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
@@ -32,12 +33,17 @@ import { isSimulator, SIM } from '../../harness/base/simulators.ts';
 
 const DETAILS_MAX = 20_000;
 
-export function testedSection({ plan, results }: RunRecord): Markup {
-  const totals = totalsOf(results.counts);
-  const { faults, stopped, notes = [] } = results;
-  const { confirmed, masked } = tallyFaults(faults);
-  const rest = masked === 0 ? '' : `, ${masked} masked by other faults`;
+export function testedSection(record: ToldRun): Markup {
+  const { plan, results, original } = record;
+  const { stopped, notes = [] } = results;
+  const started = modelStartedRun(record);
+  const totals = sumOperations(results.counts);
+  const { injected, confirmed, masked, settings } = countToldFaults(record);
+  const rest = masked === 0 ? '' : `, ${formatCount(masked)} masked by other faults`;
+  const probes = `${formatCount(confirmed)} of them confirmed by a probe${rest}`;
+  const isOtherSeed = plan.seed !== started.seed;
   const facts = [
+    ...(started.failure === undefined ? [] : [['Name of the failure', started.failure]]),
     ['Target', targetWords(plan)],
     ...(plan.mistake === undefined ? [] : [['Deliberate bug', plan.mistake]]),
     ['Workload', plan.workload],
@@ -51,13 +57,27 @@ export function testedSection({ plan, results }: RunRecord): Markup {
     ...(stopped === undefined ? [] : [['Stopped early', stoppedWords(stopped)]]),
     ...notes.map((note) => ['Note', note]),
     ['Operations', `${formatCount(totals.all)}: ${outcomeWords(totals).join(', ')}`],
-    ['Faults injected', `${faults.length}, ${confirmed} of them confirmed by a probe${rest}`],
-    ['Seed', plan.seed],
+    ...describeAudit(record).map((words) => ['Audit', words]),
+    ['Faults injected', `${formatCount(injected)}, ${probes}${describeFaultSettings(settings)}`],
+    ['Seed', isOtherSeed ? `${started.seed}; shrinking changed it to ${plan.seed}` : started.seed],
     ['Started', plan.started],
     ['Versions', `splitbrain ${plan.versions.splitbrain}, Node ${plan.versions.node}`],
   ];
   const rows = facts.map(([name, value]) => markup`<dt>${name}</dt><dd>${value}</dd>`);
-  return section('tested', 'What was tested', markup`<dl class="facts">${rows}</dl>`);
+  const title = original === undefined ? 'What was tested' : 'What the shrunk run tested';
+  return section('tested', title, markup`<dl class="facts">${rows}</dl>`);
+}
+
+function describeAudit(record: RunRecord): string[] {
+  const audit = buildAuditModel(record);
+  if (audit === undefined) return [];
+  const { fromNs, toNs, calls, repeatCount, result } = audit;
+  // Older versions did not count the repeats.
+  const repeats = repeatCount > 0 ? plural(repeatCount, 'repeat') : 'repeats';
+  const outside = result.repeatedNs === undefined ? '' : `, and ${repeats} outside the history`;
+  return [
+    `from ${seconds(fromNs)} to ${seconds(toNs)}: ${formatCount(calls.length)} of these operations${outside}`,
+  ];
 }
 
 /** An interval of 0 marks a recorded scenario. Its clients may replay recorded operations, so no pace is stated. */
@@ -113,26 +133,7 @@ function detailsText(details: JsonObject): string {
   return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}\n… results.json has the rest.`;
 }
 
-export function nodesSection({ history }: RunRecord): Markup | undefined {
-  const { nodes = [], keyCount = 0 } = findAudit(history)?.value ?? {};
-  if (nodes.length === 0) return undefined;
-  const rows = nodes.map(({ node, before, after, led, readBack }) => {
-    const counts = numberCells(formatCount(before), formatCount(after));
-    const data = keyCount === 0 ? 'no final reads' : `${formatCount(readBack)} of ${plural(keyCount, 'key')}`;
-    const role = led === undefined ? 'no leader seen' : led ? 'Yes' : 'No';
-    return markup`<tr><th scope="row">${node}</th>${counts}<td>${role}</td><td>${data}</td></tr>`;
-  });
-  const table = scrollingTable(
-    'Table of nodes',
-    ['Node', '#Served before', '#Served after', 'Led', 'Data read back'],
-    rows,
-    'The operations that each node served before the first fault and after the last fault, and its final reads. ' +
-      'A follower may rightly serve nothing.',
-  );
-  return section('nodes', 'Nodes', table);
-}
-
-export function faultsSection({ results }: RunRecord): Markup | undefined {
+export function faultsSection({ results, original }: ToldRun): Markup | undefined {
   if (results.faults.length === 0) return undefined;
   const table = scrollingTable(
     'Table of faults',
@@ -141,7 +142,7 @@ export function faultsSection({ results }: RunRecord): Markup | undefined {
     'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
       'could have seen it. A fault that is neither seen nor masked makes the verdict unknown.',
   );
-  return section('faults', 'Faults', table);
+  return section('faults', original === undefined ? 'Faults' : 'Faults of the shrunk run', table);
 }
 
 /** A storm of restarts loses bytes many times. results.json has them all. */
@@ -153,7 +154,7 @@ function faultRow(fault: FaultRecord, place: number): Markup {
   const lost = describeLostBytes(fault, LOSSES_MAX).map((sentence) => markup`<br>${sentence}`);
   const hidden = ` ${fault.family} at ${seconds(fault.start)} on the timeline`;
   return markup`<tr${link}>
-    <th scope="row">${fault.family}: ${fault.kind}</th><td class="wide">${done}${lost}</td><td>${how}</td>
+    <th scope="row">${nameFault(fault)}</th><td class="wide">${done}${lost}</td><td>${how}</td>
     ${numberCells(seconds(fault.start), fault.end === undefined ? 'never' : seconds(fault.end))}
     ${answer(SIGHT[confirmationWords(fault)], fault.evidence)}${answer(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
     <td>${showButton(link, 'Show', hidden)}</td></tr>`;

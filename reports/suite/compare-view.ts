@@ -9,10 +9,11 @@ import { markup, section, tableHead, type Markup } from '../html/markup.ts';
 import { placeCalls } from '../html/page/calls.ts';
 import { QUANTILES, bucketOf, byCompletion } from '../html/page/stats.ts';
 import { buildStory } from '../story.ts';
-import { claimWords, claimsInOrder, faultsByFamily, outcomeWords } from '../words.ts';
+import { claimWords, claimsInOrder, outcomeWords } from '../words.ts';
 import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
 import { originWords } from './suite.ts';
 import type { View } from './view.ts';
+import { buildRunModel } from '../../harness/store/run-model.ts';
 import { withoutSecrets } from '../../harness/store/secrets.ts';
 
 export interface Side {
@@ -91,8 +92,8 @@ function fieldsOf(object: object): Facts {
   return Object.entries(object).map(([name, value]) => [name, JSON.stringify(value)]);
 }
 
-function faultFacts({ results }: RunRecord): Facts {
-  return [...faultsByFamily(results.faults)].map(([family, { injected, confirmed }]) => [
+function faultFacts(record: RunRecord): Facts {
+  return [...buildRunModel(record).faults.byFamily].map(([family, { injected, confirmed }]) => [
     family,
     `${injected} injected, ${confirmed} confirmed`,
   ]);

@@ -8,6 +8,8 @@ import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { type RunResults, countLeaderChanges } from '../../harness/store/results.ts';
+import { type FaultTally, describeFaultSettings } from '../../harness/store/fault-count.ts';
+import type { RunModel } from '../../harness/store/run-model.ts';
 import { listOpenClaims, describeExamined, describeService, frequentErrors } from '../evidence.ts';
 import {
   buildGroupStory,
@@ -21,9 +23,9 @@ import {
   claimsInOrder,
   claimWords,
   cut,
-  faultsByFamily,
+  describeCounts,
+  describeSource,
   outcomeWords,
-  totalsOf,
   stoppedWords,
   describeLeaderChanges,
 } from '../words.ts';
@@ -43,6 +45,7 @@ export interface Part {
 
 interface Subject {
   readonly record: RunRecord;
+  readonly model: RunModel;
   readonly failure: Story | undefined;
   /** The target and its setup, in words. */
   readonly run: string;
@@ -58,7 +61,7 @@ const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 const CLAIM_WIDTH = 11;
 
 /** A pass says what held under which faults, and has one line for its limits. */
-function listPassParts({ record: { plan, results }, room, colour }: Subject): Part[] {
+function listPassParts({ record: { plan, results }, model, room, colour }: Subject): Part[] {
   const text = textParts(room);
   const { claims, notes } = results;
   const limits = {
@@ -74,7 +77,7 @@ function listPassParts({ record: { plan, results }, room, colour }: Subject): Pa
       size: [TICK_LINES_MAX, 2],
     },
     text('Latency', latencyWords(results), 2, 1),
-    text('Faults', summarizeFaults(results), 3, 2),
+    text('Faults', summarizeFaults(model, results), 3, 2),
     notesPart({ ...results, notes: listUnusualNotes(notes) }, room),
     { label: NOT_COVERED, lines: () => limitLines(limits, room), size: [2, 2] },
   ];
@@ -82,13 +85,13 @@ function listPassParts({ record: { plan, results }, room, colour }: Subject): Pa
 
 /** A failure shows one violation and its proof. An unknown run shows why, and the evidence for each claim. */
 export function listBriefParts(subject: Subject): Part[] {
-  const { record, failure, run, room, colour } = subject;
+  const { record, model, failure, run, room, colour } = subject;
   const { results } = record;
   if (results.valid === true) return listPassParts(subject);
   const text = textParts(room);
   if (failure !== undefined)
     return [
-      text('', `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 2),
+      text('', tellFailure(model, failure), 4, 2),
       text('Client', failure.problem.clientHint ?? '', 4, 3),
       { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
       requestPart(failure, room),
@@ -97,11 +100,13 @@ export function listBriefParts(subject: Subject): Part[] {
       text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
       text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(failure.run), 3, 1),
       text('Also', describeOtherViolations(failure), 2, 1),
-      text('Run', nameRun(failure, run), 2, 0),
+      text('Run', `${nameRun(failure, run)}; ${describeCounts(model)}`, 3, 0),
+      namePart(model),
       notesPart(results, room),
     ];
   return [
     text('', results.summary, 6, 2),
+    namePart(model),
     {
       label: 'Problem',
       lines: (most) => problemLines(record, '', room, most),
@@ -111,12 +116,12 @@ export function listBriefParts(subject: Subject): Part[] {
     ...openClaimsParts(results, room),
     text('Errors', frequentErrors(results), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
-    text('Faults', summarizeFaults(results), 3, 2),
+    text('Faults', summarizeFaults(model, results), 3, 2),
     notesPart(results, room),
   ];
 }
 
-export function listDetailedParts({ record, failure, run, room, colour }: Subject): Part[] {
+export function listDetailedParts({ record, model, failure, run, room, colour }: Subject): Part[] {
   const { results } = record;
   const { stopped } = results;
   const text = textParts(room);
@@ -127,7 +132,7 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
   const certain = failure?.diagnosis?.certain;
   const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
-    text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
+    text('', failure === undefined ? results.summary : tellFailure(model, failure), 4, 1),
     text('Client', failure?.problem.clientHint ?? '', 4, 2),
     requestPart(failure, room),
     codePart(failure, room),
@@ -142,19 +147,37 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
     { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
     text('Also', failure ? describeOtherViolations(failure) : '', 2, 1),
     text('Run', failure === undefined ? '' : nameRun(failure, run), 2, 0),
+    namePart(model),
     { label: 'Claims', lines: (most) => claimLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
     // After a failure, the story needs the space.
     ...(hasFailed ? [] : openClaimsParts(results, room)),
     text('Checked', results.valid === true ? describeExamined(results) : '', 3, 1),
-    text('Available', hasFailed ? '' : describeService(results), 2, 2),
-    { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
+    text('Available', hasFailed ? '' : describeService(record), 2, 2),
+    { label: 'Operations', lines: (most) => operationLines(model, results, room, most), size: [5, 1] },
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     notesPart(results, room),
-    text('Faults', faultWords(results), 2, 1),
+    text('Faults', faultWords(model, results), 2, 1),
   ];
 }
+
+function tellFailure(model: RunModel, { sentence, mismatch = '' }: Story): string {
+  return `${describeSource(model)}${sentence} ${mismatch}`;
+}
+
+/** Users copy the name, so it stays on one line. */
+function namePart({ failure }: RunModel): Part {
+  return {
+    label: 'Name',
+    lines: (most) => (failure === undefined ? [] : [plain(failure)].slice(0, most)),
+    size: [1, 0],
+  };
+}
+
+/** What precedes the counts beside the story of a shrunk run. */
+const markOriginal = ({ isSentenceShrunk }: RunModel): string =>
+  isSentenceShrunk ? 'before shrinking: ' : '';
 
 /** The story of a shrunk failure has other nodes and times than the run that the user started. */
 function nameRun(story: Story, run: string): string {
@@ -253,8 +276,8 @@ function claimLines(results: RunResults, room: number, linesMax: number, colour:
   return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
 }
 
-function operationLines(results: RunResults, room: number, linesMax: number): string[] {
-  const totals = totalsOf(results.counts);
+function operationLines(model: RunModel, results: RunResults, room: number, linesMax: number): string[] {
+  const totals = model.operations;
   const seconds = results.durationNs / 1e9;
   const pace = seconds > 0 ? ` (${formatCount(Math.round(totals.all / seconds))}/s)` : '';
   const functions = Object.entries(results.counts);
@@ -265,7 +288,10 @@ function operationLines(results: RunResults, room: number, linesMax: number): st
   });
   const duration = formatDuration(results.durationNs / 1e6);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
-  return capped([cut(total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])], linesMax);
+  return capped(
+    [cut(markOriginal(model) + total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])],
+    linesMax,
+  );
 }
 
 /** The nodes whose programs exited on their own. That often explains why a claim broke. */
@@ -292,36 +318,37 @@ function latencyWords({ checks }: RunResults): string {
   return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
-function faultWords(results: RunResults): string {
-  const families = faultsByFamily(results.faults);
-  if (families.size === 0) return 'none injected';
-  const counts = [...families].map(([family, { injected, confirmed, masked }]) => {
-    const hidden = masked === 0 ? '' : `, ${masked} masked`;
-    return `${family} ${injected}, ${confirmed} confirmed${hidden}`;
-  });
-  const changes = describeLeaderChanges(countLeaderChanges(results));
+function faultWords(model: RunModel, results: RunResults): string {
+  const { byFamily, settings } = model.faults;
+  const describeFamily = ([family, { injected, confirmed, masked }]: [string, FaultTally]): string => {
+    const hidden = masked === 0 ? '' : `, ${formatCount(masked)} masked`;
+    return `${family} ${formatCount(injected)}, ${formatCount(confirmed)} confirmed${hidden}`;
+  };
+  const counts = [...byFamily].map(describeFamily).join('; ') || 'none injected';
   const missing = listMissingFaults(results);
-  return [
-    ...counts,
-    ...changes,
+  const rest = [
+    ...describeLeaderChanges(countLeaderChanges(results)),
     ...(missing.length === 0 ? [] : [`never occurred: ${missing.join(', ')}`]),
+  ];
+  return [
+    markOriginal(model) + counts + describeFaultSettings(settings),
+    ...(byFamily.size === 0 ? [] : rest),
   ].join('; ');
 }
 
-function summarizeFaults(results: RunResults): string {
-  const { faults, counts } = results;
-  const confirmed = faults.filter((fault) => fault.confirmed);
-  const types = (some: RunResults['faults']): string => [...faultsByFamily(some).keys()].join(', ');
+function summarizeFaults({ faults, operations }: RunModel, results: RunResults): string {
+  const { injected, confirmed, byFamily, settings } = faults;
+  const nameFamilies = (count: keyof FaultTally): string =>
+    [...byFamily].flatMap(([family, tally]) => (tally[count] > 0 ? family : [])).join(', ');
   // A fault that should have been confirmed and was not has kept the run from passing.
   const tally =
-    results.valid === true && confirmed.length > 0
-      ? `${confirmed.length} confirmed (${types(confirmed)})`
-      : `${faults.length} injected (${types(faults)}), ${confirmed.length} confirmed`;
-  const { ok, all } = totalsOf(counts);
+    results.valid === true && confirmed > 0
+      ? `${formatCount(confirmed)} confirmed (${nameFamilies('confirmed')})`
+      : `${formatCount(injected)} injected (${nameFamilies('injected')}), ${formatCount(confirmed)} confirmed`;
   return [
-    faults.length === 0 ? 'none injected' : tally,
+    (injected === 0 ? 'none injected' : tally) + describeFaultSettings(settings),
     ...describeLeaderChanges(countLeaderChanges(results)),
-    `${formatCount(ok)} of ${plural(all, 'operation')} succeeded`,
+    `${formatCount(operations.ok)} of ${plural(operations.all, 'operation')} succeeded`,
   ].join('; ');
 }
 

@@ -6,6 +6,7 @@ import { withVariables } from '../../harness/base/environment.ts';
 import { fromHere, quoted } from '../../harness/base/shell.ts';
 import { printable } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
+import { buildRunModel } from '../../harness/store/run-model.ts';
 import { type RunDescription, describeRun } from '../run-kinds.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { buildStory, describeBrokenClaim, isDebuggable } from '../story.ts';
@@ -26,6 +27,7 @@ const SCREEN_LINES = 24;
 const BRIEF_LINES = { pass: 16, other: 23 };
 /** The order in which parts are shortened when the screen is full. */
 const SHORTENED_FIRST = [
+  'Name',
   'Operations',
   'Errors',
   'Claims',
@@ -76,7 +78,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   ];
   const briefLines = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
   const linesMax = (brief ? briefLines : SCREEN_LINES) - head.length - foot.length;
-  const subject = { record, failure, run, room, colour };
+  const subject = { record, model: buildRunModel(record), failure, run, room, colour };
   const body = brief
     ? fitted(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
     : fitted(listDetailedParts(subject), linesMax, SHORTENED_FIRST);

@@ -5,6 +5,8 @@
  */
 import { explainOtherEnvironment } from './unknown-reasons.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
+import { plural } from '../../base/words.ts';
+import { tallyFaults } from '../../store/fault-count.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import {
   type RunResults,
@@ -62,9 +64,8 @@ function summarizeFailure(name: string, results: Results): string {
 
 /** Only the faults whose effect a probe has confirmed are counted. */
 function describeFaultCount({ faults }: Results): string {
-  if (faults.length === 0) return 'with no faults injected';
-  const count = faults.filter(({ confirmed }) => confirmed).length;
-  return `under ${count} confirmed ${count === 1 ? 'fault' : 'faults'}`;
+  const { injected, confirmed } = tallyFaults(faults);
+  return injected === 0 ? 'with no faults injected' : `under ${plural(confirmed, 'confirmed fault')}`;
 }
 
 function describeEarlyStop({ stopped }: Results): string {

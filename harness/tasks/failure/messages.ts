@@ -5,10 +5,12 @@ import { describeActualFaults, describeScenario } from '../../explore/describe.t
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/session.ts';
 import { countPerformed } from '../../explore/shrink/performed.ts';
+import { buildShrunkRepro } from '../../explore/shrink/shrunk-repro.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { type ReproDraft, formatCommand } from '../../run/repro/repro.ts';
+import { type FaultCount, countShrunkFaults, describeFaultCount } from '../../store/fault-count.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import { describeNeeds } from '../../../reports/cause.ts';
@@ -35,7 +37,8 @@ export function formatShrinkProgress(
 ): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, repeating the original run`;
-  return `shrinking: ${seconds}, ${formatSize(state)} left; ${formatTries(state, what)}`;
+  const size = formatSize(state, { injected: countPerformed(state).faults, settings: [] });
+  return `shrinking: ${seconds}, ${size} left; ${formatTries(state, what)}`;
 }
 
 export interface ShrinkDetails {
@@ -53,7 +56,9 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
   const { failure, file, tookMs, unchanged, recipe } = details;
   const { runtime = SIM } = details;
   const isExact = isSimulator(runtime);
-  const size = recipe === undefined ? formatSize(shrunk) : `a recipe: ${printable(describeRecipe(recipe))}`;
+  const faults = countFaultsLeft(shrunk, failure);
+  const size =
+    recipe === undefined ? formatSize(shrunk, faults) : `a recipe: ${printable(describeRecipe(recipe))}`;
   const subject = unchanged ? 'The run' : 'The shrunk run';
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
@@ -96,11 +101,13 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
 export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: string): string[] {
   if (!findRunTraits(scenario).hasClients) return [];
   const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
-  const faults = (shrunk ?? scenario).faults.length;
-  const isSmall = !isLarge({ operations, faults });
+  const faults = shrunk
+    ? countShrunkFaults(shrunk.faults, scenario)
+    : { injected: scenario.faults.length, settings: [] };
+  const isSmall = !isLarge({ operations, faults: faults.injected });
   if (isSmall && shrunk?.stoppedEarly !== true) return [];
   const load = operations === Infinity ? 'generated operations' : plural(operations, 'operation');
-  const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${plural(faults, 'fault')}.`;
+  const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${describeFaultCount(faults)}.`;
   if (shrunk?.finished === true) return [`${size} ${STILL_LARGE}`];
   // Shrinking can also end in time without proving that each fault is needed.
   const why =
@@ -153,7 +160,7 @@ export function shrunkJson(
     file,
     failure,
     operations: outcome.operations,
-    faults: countPerformed(shrunk).faults,
+    faults: countFaultsLeft(shrunk, failure).injected,
     broken: outcome.faults,
     tried,
     accepted,
@@ -178,10 +185,15 @@ export function formatInterrupted(path: string): string {
   return `Interrupted before anything was shrunk. To begin again: npx splitbrain shrink ${quoted(fromHere(path))}`;
 }
 
-function formatSize({ outcome, scenario }: ShrinkProgress): string {
-  const { faults } = countPerformed({ scenario, outcome });
+/** The faults of the shrunk run, as its reports count them. */
+export function countFaultsLeft(shrunk: Diagnosed, failure: Failure): FaultCount {
+  const labels = buildShrunkRepro(shrunk, failure).shrunk?.faults ?? [];
+  return countShrunkFaults(labels, shrunk.scenario, shrunk.diagnosis?.faults);
+}
+
+function formatSize({ outcome, scenario }: ShrinkProgress, faults: FaultCount): string {
   const operations = plural(outcome.operations, 'client operation');
-  return `${operations}, ${plural(faults, 'fault')} and ${plural(scenario.nodes.length, 'node')}`;
+  return `${operations}, ${describeFaultCount(faults)} and ${plural(scenario.nodes.length, 'node')}`;
 }
 
 function formatTries({ tried, accepted }: ShrinkProgress, what: string): string {

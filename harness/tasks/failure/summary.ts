@@ -7,11 +7,11 @@ import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../rep
 import { defined } from '../../base/json.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { countPerformed } from '../../explore/shrink/performed.ts';
 import { varietyOf } from '../../history/variety.ts';
 import { formatCommand } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';
+import { countFaultsLeft } from './messages.ts';
 import type { ShrunkFailure } from './shrink.ts';
 import type { StoredFailure } from './store.ts';
 
@@ -48,17 +48,22 @@ export function summarizeFailure(
       report: record && fromHere(join(directory, 'report.html')),
       repro: simulates === true && isOpaque !== true ? fromHere(file) : undefined,
       unrepeatable,
-      shrunk: shrunk && summarizeShrinking(shrunk),
+      shrunk: shrunk && summarizeShrinking(shrunk, failure),
       further: shrunk?.finished === false ? formatCommand('shrink', file, repro) : undefined,
     }),
   };
 }
 
-function summarizeShrinking(shrunk: ShrunkFailure): FailureSummary['shrunk'] {
+function summarizeShrinking(
+  shrunk: ShrunkFailure,
+  failure: StoredFailure['failure'],
+): FailureSummary['shrunk'] {
+  const { injected, settings } = countFaultsLeft(shrunk, failure);
   const { scenario, outcome, tried, finished, fails, recipe, unchanged, tookMs } = shrunk;
   return {
     operations: outcome.operations,
-    faults: countPerformed(shrunk).faults,
+    faults: injected,
+    ...(settings.length > 0 && { settings }),
     nodes: scenario.nodes.length,
     broken: outcome.faults,
     tried,

@@ -106,7 +106,9 @@ describe('the small run of a failure', () => {
     assert.match(page, /This page shows the shrunk run, without its logs/);
     assert.match(
       page,
-      new RegExp(`Probes confirmed \\d+ of ${record.results.diagnosis.faults.length} faults?[.;]`),
+      new RegExp(
+        `Probes confirmed \\d+ of ${record.results.diagnosis.faults.length} faults? in the shrunk run[.;]`,
+      ),
     );
     assert.doesNotMatch(page, /id="messages"/);
   });

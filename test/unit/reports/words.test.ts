@@ -1,7 +1,8 @@
 /** What decides a run, and in which order its problems are told. */
 import assert from 'node:assert/strict';
 import { groupProblems } from '../../../reports/story.ts';
-import { isDecisive, setupWords, totalsOf } from '../../../reports/words.ts';
+import { sumOperations } from '../../../harness/store/run-model.ts';
+import { isDecisive, setupWords } from '../../../reports/words.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
 describe('words of the reports', () => {
@@ -43,6 +44,6 @@ describe('words of the reports', () => {
 
   it('should add up outcomes over all functions', () => {
     const counts = { read: { ok: 1, fail: 2, info: 3 }, write: { ok: 10, fail: 20, info: 30 } };
-    assert.deepEqual(totalsOf(counts), { ok: 11, fail: 22, info: 33, all: 66 });
+    assert.deepEqual(sumOperations(counts), { ok: 11, fail: 22, info: 33, all: 66 });
   });
 });

@@ -39,7 +39,7 @@ describe('the outcome of an audit', () => {
   it('should pass without an outage', () => {
     const { valid, summary, notes } = audit({ servedWithout: [['n1']] });
     assert.deepEqual([valid, notes], [true, undefined]);
-    assert.equal(summary, 'The audit found no outage in 7 more operations, also without n1.');
+    assert.equal(summary, 'The audit found no outage, also without n1.');
   });
 
   it('should name the keys, the error and the fault, and no single node if every node fails', () => {

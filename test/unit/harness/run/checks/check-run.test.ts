@@ -46,7 +46,7 @@ describe('checkRun', () => {
     });
     assert.match(
       results.find(({ checker }) => checker === 'stats')?.summary ?? '',
-      /^50000 operations: 50000 ok/,
+      /^50,000 operations: 50,000 ok/,
     );
   });
 

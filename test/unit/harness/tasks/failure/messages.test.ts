@@ -12,7 +12,7 @@ import { madeUp, outcomeOf } from '../../explore/scenarios.ts';
 const SCENARIO = { ...madeUp('1'), operations: [{ at: 0, thread: 0, f: 'read', value: null }], faults: [] };
 const SHRUNK = {
   scenario: SCENARIO,
-  outcome: outcomeOf(SCENARIO, 'linearizable'),
+  outcome: { ...outcomeOf(SCENARIO, 'linearizable'), hasRemoval: false },
   tried: 1234,
   accepted: 56,
   finished: true,
