@@ -39,7 +39,7 @@ export function walkSection(record: RunRecord): Markup | undefined {
 export function chartsSection(record: RunRecord): Markup | undefined {
   if (record.history.length < 2 * CHARTED_OPERATIONS_MIN) return undefined;
   const content = markup`
-    ${filterNote('The charts and their table show only these operations.')}
+    ${filterNote('The charts and their table show only the operations that match.')}
     <p id="readout" class="hint">Point at a chart to read its values. Zoom and move it as you do the timeline.</p>
     <div class="chart-head"><h3>Latency</h3>
       <span class="key"><i class="ok"></i>p50</span><span class="key"><i class="p95"></i>p95</span>

@@ -5,6 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import { callsAt } from '../../harness/history/operation.ts';
+import { buildAuditModel } from '../../harness/store/audit-model.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Leadership } from '../../harness/store/results.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -15,7 +16,7 @@ import { releaseMemory } from '../../harness/base/threads/memory.ts';
 import { plural } from '../../harness/base/words.ts';
 import { pageJson } from './markup.ts';
 import { differences, packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
-import type { MarkedWindow, PageData, TraceData, WalkData } from './page/data.ts';
+import type { AuditData, MarkedWindow, PageData, TraceData, WalkData } from './page/data.ts';
 import type { TracePart } from './trace-part.ts';
 
 /** Most log lines in a page. If there are more, debug lines are left out first, then the oldest lines. */
@@ -51,9 +52,11 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
       return period === undefined ? [] : { nodes: fault.nodes, ...period };
     }),
     problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
-      const window = buildScene(problems[0], record).period;
+      const { period, lasted } = buildScene(problems[0], record);
+      const window = lasted ?? period;
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
+    audit: auditData(record),
     walks: walksOf(record),
     logs: packLogs(lines),
     exchanges: record.exchanges,
@@ -71,6 +74,23 @@ export function walksOf({ results, history }: RunRecord): WalkData[] {
     const fits = steps.length > 0 && steps.every(isCall) && states.length > order.length;
     return fits ? [{ number: place + 1, order: differences(order), states, stuck }] : [];
   });
+}
+
+/** Undefined if the audit has sent nothing. */
+function auditData(record: RunRecord): AuditData | undefined {
+  const audit = buildAuditModel(record);
+  if (audit === undefined || audit.calls.length + audit.repeatCount + audit.outages.length === 0)
+    return undefined;
+  const { fromNs, toNs, calls, repeatCount } = audit;
+  const outages = audit.outages.map(({ attempts, ...outage }) => ({
+    ...outage,
+    operations: differences(attempts.flatMap(({ index }) => index ?? [])),
+    // The steps of a repeated transaction are not stored, and its own key is not one that the user knows.
+    repeats: attempts
+      .filter(({ index }) => index === undefined)
+      .map(({ key, ...repeat }) => (key === undefined || repeat.f === 'txn' ? repeat : { ...repeat, key })),
+  }));
+  return { fromNs, toNs, callCount: calls.length, repeatCount, outages };
 }
 
 function traceData({ items, from, to, omitted }: TracePart): TraceData {

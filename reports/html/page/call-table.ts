@@ -22,6 +22,8 @@ export interface PlacedCall {
   /** Time of the completion, or the end of the history if there is none. */
   readonly end: number;
   readonly lane: number;
+  /** Whether the audit has sent it, and not the workload. */
+  readonly isAudit: boolean;
 }
 
 const NONE = -1;
@@ -40,9 +42,12 @@ export class CallTable {
   readonly completed: readonly number[];
   readonly #entries: Entries;
   readonly #pairs: Pairs;
+  readonly #auditFrom: number;
   readonly #processesByLane: ReadonlyMap<number, readonly Process[]>;
 
-  constructor(entries: Entries, concurrency: number) {
+  /** The calls that begin at `auditFrom` or later are the audit's. */
+  constructor(entries: Entries, concurrency: number, auditFrom = Infinity) {
+    this.#auditFrom = auditFrom;
     this.#entries = entries;
     this.#pairs = pair(entries);
     const { invocations, completions, owners, processes, completed, last } = this.#pairs;
@@ -75,6 +80,7 @@ export class CallTable {
       start: this.starts[row],
       end: this.ends[row],
       lane: this.lanes[row],
+      isAudit: this.starts[row] >= this.#auditFrom,
     };
   }
 

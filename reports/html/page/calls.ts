@@ -3,6 +3,7 @@
  * at a time, so its lane is sorted both by start and by end, and binary search finds the visible calls.
  */
 import type { History, Operation } from '../../../harness/history/operation.ts';
+import type { FailedAttempt } from '../../../harness/history/service/repeats.ts';
 import { show } from '../../../harness/history/words.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { CallTable, OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
@@ -93,6 +94,23 @@ export function filterRows(
     count++;
   }
   return { isShown: (row) => shown[row] === 1, count };
+}
+
+/** A repeat of the audit has no process. */
+export function filterRepeats({
+  lane,
+  node,
+  key,
+  f,
+  outcomes,
+}: CallFilter): (repeat: FailedAttempt) => boolean {
+  const hasKey = key === undefined ? undefined : matchKey(key);
+  return (repeat) =>
+    outcomes.has(repeat.type) &&
+    lane === undefined &&
+    (f === undefined || f === repeat.f) &&
+    (node === undefined || node === repeat.node) &&
+    (hasKey === undefined || hasKey({ ...repeat, value: null }));
 }
 
 /** `write x: 7`, `read x → 7`, `cas [1,2]`. */

@@ -3,6 +3,8 @@
  */
 import type { OperationExchanges } from '../../../harness/history/external/exchange.ts';
 import type { Linearization } from '../../../harness/history/figure.ts';
+import type { FailedAttempt } from '../../../harness/history/service/repeats.ts';
+import type { AuditModel, ShownOutage } from '../../../harness/store/audit-model.ts';
 import type { FaultRecord, Leadership } from '../../../harness/store/results.ts';
 import type { HistoryColumns, LogColumns, TraceColumns } from './columns.ts';
 
@@ -34,6 +36,19 @@ export interface TraceData {
   readonly items: TraceColumns;
 }
 
+export interface AuditData extends Pick<AuditModel, 'fromNs' | 'toNs' | 'repeatCount'> {
+  /** The number of its operations in the history. */
+  readonly callCount: number;
+  readonly outages: readonly OutageData[];
+}
+
+export interface OutageData extends Omit<ShownOutage, 'attempts'> {
+  /** The failed attempts in the history: differences between the indices of their invocations. */
+  readonly operations: readonly number[];
+  /** Those outside it. */
+  readonly repeats: readonly FailedAttempt[];
+}
+
 export interface PageData {
   /** Number of client threads. Processes with the same number modulo this value share a lane. */
   readonly concurrency: number;
@@ -49,6 +64,7 @@ export interface PageData {
     readonly to: number;
   }[];
   readonly problems: readonly MarkedWindow[];
+  readonly audit?: AuditData | undefined;
   readonly walks: readonly WalkData[];
   readonly logs: LogColumns;
   /** Absent if the run has not recorded what its operations sent. */

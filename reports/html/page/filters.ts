@@ -3,9 +3,11 @@
  * show what each colour means.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import type { FailedAttempt } from '../../../harness/history/service/repeats.ts';
 import { bindControls, type Address } from './address.ts';
 import { OUTCOMES, type CallTable } from './call-table.ts';
-import { filterRows, type RowFilter } from './calls.ts';
+import { filterRepeats, filterRows, type RowFilter } from './calls.ts';
+import type { PageData } from './data.ts';
 import { element, fillSelect } from './dom.ts';
 import { countMatches, nameFilters, showTabNotes } from './filter-notes.ts';
 import { keyWords, listKeys } from './keys.ts';
@@ -15,9 +17,12 @@ const SUGGESTED_KEYS_MAX = 500;
 
 export interface Filtered {
   readonly isShown: RowFilter;
+  readonly isRepeatShown: (repeat: FailedAttempt) => boolean;
   /** Logs and messages have a node too. */
   readonly node: string | undefined;
 }
+
+export const UNFILTERED: Filtered = { isShown: () => true, isRepeatShown: () => true, node: undefined };
 
 export class Filters {
   readonly #controls = {
@@ -28,20 +33,25 @@ export class Filters {
     hide: OUTCOMES.map((outcome) => element(`outcome-${outcome}`, HTMLInputElement)),
   };
   readonly #table: CallTable;
+  readonly #repeats: readonly FailedAttempt[];
   #reset: (() => void) | undefined;
 
   /** Fills the filters from the calls. */
-  constructor(table: CallTable, nodes: readonly string[]) {
+  constructor(table: CallTable, data: PageData) {
     const controls = this.#controls;
     this.#table = table;
-    const functions = new Set<string>();
+    this.#repeats = data.audit?.outages.flatMap(({ repeats }) => repeats) ?? [];
+    // A history from another tool has no plan, so only its entries name the nodes.
+    const named = data.history.node.distinct.filter((node) => typeof node === 'string');
+    const nodes = new Set([...data.nodes, ...named.sort()]);
+    const functions = new Set(this.#repeats.map(({ f }) => f));
     const fAt = table.invoked('f');
     for (let row = 0; row < table.length; row++) functions.add(fAt(row));
     for (let lane = 0; lane < table.laneCount; lane++)
       controls.process.add(new Option(table.nameLane(lane), String(lane)));
     fillSelect(controls.function, [...functions].sort());
     fillSelect(controls.node, nodes);
-    if (nodes.length === 0) controls.node.closest('label')?.remove();
+    if (nodes.size === 0) controls.node.closest('label')?.remove();
     element('timeline-options', HTMLElement).addEventListener('toggle', () => this.#suggestKeys(), {
       once: true,
     });
@@ -63,12 +73,18 @@ export class Filters {
     const key = controls.key.value.trim() || undefined;
     const f = controls.function.value || undefined;
     const outcomes = new Set(OUTCOMES.filter((_, place) => controls.hide[place].checked));
-    const { isShown, count } = filterRows(this.#table, { lane, node, key, f, outcomes });
+    const filter = { lane, node, key, f, outcomes };
+    const { isShown, count } = filterRows(this.#table, filter);
+    const isRepeatShown = filterRepeats(filter);
+    const repeats = this.#repeats;
+    const matches = [countMatches(count, this.#table.length, 'operation')];
+    if (repeats.length > 0)
+      matches.push(countMatches(repeats.filter(isRepeatShown).length, repeats.length, 'failed repeat'));
     const process = lane === undefined ? undefined : this.#table.nameProcesses(lane);
     const hidden = OUTCOMES.filter((outcome) => !outcomes.has(outcome));
     const active = nameFilters({ process, node, key, function: f }, hidden);
-    showTabNotes(active, countMatches(count, this.#table.length, 'operation'), () => this.clear());
-    return { isShown, node };
+    showTabNotes(active, matches.join(' '), () => this.clear());
+    return { isShown, isRepeatShown, node };
   }
 
   #suggestKeys(): void {

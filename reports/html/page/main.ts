@@ -19,7 +19,7 @@ import { startWalk } from './walk/walk.ts';
 const address = new Address('viewer');
 
 function start(data: PageData): void {
-  const calls = new CallTable(packedEntries(data.history), data.concurrency);
+  const calls = new CallTable(packedEntries(data.history), data.concurrency, data.audit?.fromNs);
   const viewer = new Viewer(data, calls, address);
   const hasCharts = document.getElementById('charts') !== null;
   const charts = hasCharts ? new Charts(new TimeView(viewer.view.max), data, calls, address) : undefined;

@@ -4,6 +4,7 @@
  * pixels, even with a hundred thousand calls.
  */
 import type { FaultRecord } from '../../../harness/store/results.ts';
+import { drawBands, hitBands, measureBands, type Band } from './bands.ts';
 import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { callAt, callWords, type Lane, type RowFilter } from './calls.ts';
@@ -20,9 +21,10 @@ import {
   MARGIN_LEFT,
   Surface,
   type ColourName,
+  type Point,
 } from './surface.ts';
 import type { TimeView } from './view.ts';
-import type { Selection } from './viewer/selection.ts';
+import { callSelection, faultSelection, type Selection } from './viewer/selection.ts';
 
 const PROBLEM_ROW = 16;
 /** Boxes below this width are merged by pixel. */
@@ -55,11 +57,12 @@ export interface TimelineContent {
   readonly isShown: RowFilter;
   readonly lanes: readonly Lane[];
   readonly faults: readonly FaultRecord[];
+  readonly bands: readonly Band[];
   readonly problems: readonly MarkedWindow[];
   /** Calls of the problem that the reader looks at, in order of time. They get a ring, and the others fade. */
   readonly marked: readonly PlacedCall[];
-  /** The marked calls whose results are impossible. Nothing else is red. */
-  readonly culprits: readonly PlacedCall[];
+  /** True for the marked calls whose results are impossible, and for the problem's outages. Nothing else is red. */
+  readonly isCulprit: (selection: Selection) => boolean;
   readonly selection?: Selection | undefined;
 }
 
@@ -88,8 +91,15 @@ export class Timeline {
     this.#content = { ...this.#content, ...change };
   }
 
-  /** The call at this point of the canvas, or the nearest one within a few pixels. */
-  hit(x: number, y: number): PlacedCall | undefined {
+  /** What is at this point of the canvas, or nearest within a few pixels. */
+  hit(point: Point): Selection | undefined {
+    const call = this.#hitCall(point);
+    if (call !== undefined) return callSelection(call);
+    const fault = faultAt(this.surface, this.#faultRows, this.#faultsTop, point);
+    return fault ? faultSelection(fault) : hitBands(this.surface, this.#content.bands, this.#bandsTop, point);
+  }
+
+  #hitCall({ x, y }: Point): PlacedCall | undefined {
     const place = this.#tops.findIndex((top) => top > y) - 1;
     if (place < 0 || x < MARGIN_LEFT) return undefined;
     const marked = this.#marked[place].find((box) => box.x <= x && x <= box.x + box.width);
@@ -97,8 +107,8 @@ export class Timeline {
     return marked?.call ?? callAt(this.#content.lanes[place], this.surface.timeAt(x), tolerance);
   }
 
-  hitFault(x: number, y: number): FaultRecord | undefined {
-    return faultAt(this.surface, this.#faultRows, this.#faultsTop, { x, y });
+  get #bandsTop(): number {
+    return this.#faultsTop + this.#faultRows.length * FAULT_ROW;
   }
 
   get #faultsTop(): number {
@@ -107,9 +117,9 @@ export class Timeline {
 
   draw(): void {
     const { surface } = this;
-    const { lanes, faults, problems, marked, selection } = this.#content;
+    const { lanes, faults, bands, problems, marked, selection, isCulprit } = this.#content;
     const faultsTop = this.#faultsTop;
-    let bottom = faultsTop + this.#faultRows.length * FAULT_ROW + 4;
+    let bottom = this.#bandsTop + measureBands(bands) + 4;
     this.#tops = [0, ...laneHeights(lanes.length, marked, this.#idleLanes)].map(
       (height) => (bottom += height),
     );
@@ -125,8 +135,25 @@ export class Timeline {
       surface.context.globalAlpha = 1;
       this.#drawMarked();
     });
+    drawBands(surface, bands, this.#bandsTop, { selected: selection, isCulprit });
     labelFaultRows(surface, this.#faultRows, faultsTop);
     this.#labelLanes();
+    this.#explainEmpty();
+  }
+
+  /** The calls that pass the filters may all lie outside the period in view. */
+  #explainEmpty(): void {
+    const { from, to } = this.#view;
+    const hasCall = ({ table, rows, ends }: Lane): boolean => {
+      const first = lowerBound(ends, from);
+      return first < rows.length && table.starts[rows[first]] <= to;
+    };
+    const { lanes } = this.#content;
+    const shown = lanes.reduce((count, { rows }) => count + rows.length, 0);
+    if (lanes.length === 0 || shown === lanes[0].table.length || lanes.some(hasCall)) return;
+    const y = (this.#tops[0] + this.#tops[lanes.length]) / 2;
+    const words = 'No operation of this period matches the filters.';
+    this.surface.write('text', words, MARGIN_LEFT + 8, y, this.surface.plotWidth - 8);
   }
 
   /** Underlines each problem's period and numbers it. Where numbers would overlap, only the earlier one is drawn. */
@@ -215,7 +242,7 @@ export class Timeline {
   /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
   #drawMarked(): void {
     const { surface } = this;
-    const { lanes, marked, culprits, selection, isShown } = this.#content;
+    const { lanes, marked, isCulprit, selection, isShown } = this.#content;
     const selected = selection?.call;
     const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
     this.#marked = lanes.map(({ number }) => {
@@ -224,7 +251,7 @@ export class Timeline {
       return spreadOut(extents, MARGIN_LEFT + RING, MARGIN_LEFT + surface.plotWidth).map(
         ({ from, to }, place) => ({
           call: calls[place],
-          ink: culprits.includes(calls[place]) ? 'bad' : calls[place].outcome,
+          ink: isCulprit(callSelection(calls[place])) ? 'bad' : calls[place].outcome,
           ...this.#areaOf(calls[place], from, to - RING),
         }),
       );

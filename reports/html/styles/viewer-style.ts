@@ -36,7 +36,8 @@ tr.selected { background: var(--chosen); }
 .bar-line .swatch { width: 16px; height: 11px; }
 .filter-note:not(:empty) { margin: 4px 0; padding: 3px 8px; border-left: 4px solid var(--accent); border-radius: 4px;
   background: var(--chosen); overflow-wrap: anywhere; }
-.tab > .filter-note:not(:empty) { margin: 0 0 8px; } .filter-note button { margin-inline: 4px; }
+.tab > .filter-note:not(:empty) { position: sticky; top: var(--tabs); z-index: 5; margin: 0 0 8px; }
+.tab:has(> .filter-note:not(:empty)) * { overflow-anchor: none; scroll-margin-top: 42px; }
 .swatch.culprit { background: var(--bad); }
 
 #viewer :is(#steps, #logs) { display: flex; flex-direction: column; gap: 4px; }
@@ -81,6 +82,7 @@ tr.selected { background: var(--chosen); }
 
 @media screen and (min-width: 900px) {
   [data-tabs] .tab { height: clamp(560px, 100vh - var(--tabs) - 8px, 1100px); margin-bottom: 8px; overflow-y: auto; }
+  [data-tabs] .tab > .filter-note { top: 0; }
   [data-tabs] .tab > :last-child { margin-bottom: 0; }
   [data-tabs] #viewer { display: grid; height: 100%;
     grid-template: minmax(220px, auto) minmax(250px, 1fr) / minmax(260px, 26%) minmax(0, 1fr); }

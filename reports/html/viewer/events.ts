@@ -11,6 +11,7 @@ import { groupProblems, type Story } from '../../story.ts';
 import { seconds } from '../../words.ts';
 import { codeFrame } from '../code-frame.ts';
 import { markup, type Markup } from '../markup.ts';
+import { markLasting } from './links.ts';
 
 const PROBLEMS_MAX = 20;
 
@@ -20,6 +21,8 @@ export interface RunEvent {
   readonly place: CodePlace | undefined;
   /** False if an operation stands for the event in the list of steps. */
   readonly isStep: boolean;
+  /** From `markLasting`. */
+  readonly lasting?: Markup | undefined;
 }
 
 /** The most telling events come first, because the viewer shows their code in this order. */
@@ -28,9 +31,12 @@ export function listEvents(record: RunRecord, story: Story | undefined): RunEven
     .filter(({ decides }) => decides)
     .flatMap((group) => group.problems.filter(({ place }, rank) => rank === 0 || place !== undefined));
   const noticed = problems.slice(0, PROBLEMS_MAX).flatMap((problem): RunEvent[] => {
-    const { period, calls } = buildScene(problem, record);
+    const scene = buildScene(problem, record);
+    const { period, calls } = scene;
     const { title, place } = problem;
-    return period === undefined ? [] : [{ time: period[1], words: title, place, isStep: calls.length === 0 }];
+    return period === undefined
+      ? []
+      : [{ time: period[1], words: title, place, isStep: calls.length === 0, lasting: markLasting(scene) }];
   });
   const certain = story?.run.history === record.history ? story.diagnosis?.certain : undefined;
   const handled = certain === undefined ? [] : [certain.event, ...certain.earlier.toReversed()];
@@ -43,8 +49,8 @@ export function listEvents(record: RunRecord, story: Story | undefined): RunEven
   return [...noticed, ...deciding];
 }
 
-export function drawEvent({ time, words, place, isStep }: RunEvent): Markup {
+export function drawEvent({ time, words, place, isStep, lasting }: RunEvent): Markup {
   const code = place && markup`<p>At ${seconds(time)}: ${words}</p>${codeFrame(place)}`;
-  const step = isStep ? markup` data-step` : '';
+  const step = isStep ? markup` data-step${lasting}` : '';
   return markup`<div class="run-event" data-time="${time}" data-words="${words}"${step} hidden>${code}</div>`;
 }

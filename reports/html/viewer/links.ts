@@ -32,7 +32,13 @@ export function linkToProblem(scene: Scene, title: string): Markup | undefined {
   if (period === undefined) return undefined;
   const list = (calls: readonly Call[]): string => calls.map(({ invoke }) => invoke.index).join(',');
   const link = linkTo({ from: period[0], to: period[1], words: title });
-  return markup`${link} data-operations="${list(scene.calls)}" data-culprits="${list(findCulprits(scene))}"`;
+  const calls = markup` data-operations="${list(scene.calls)}" data-culprits="${list(findCulprits(scene))}"`;
+  return markup`${link}${markLasting(scene)}${calls}`;
+}
+
+/** The attributes of a problem that is a state, such as an outage: when its causes began, and when it ended. */
+export function markLasting({ period, lasted }: Scene): Markup | undefined {
+  return period && lasted && markup` data-since="${period[0]}" data-until="${lasted[1]}"`;
 }
 
 /** The calls that are red. If no single call is to blame, as in a cycle, they are those that the figures draw red. */

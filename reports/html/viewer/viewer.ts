@@ -88,7 +88,7 @@ function timelineSection({ results }: RunRecord): Markup {
           click, or with Ctrl). <kbd>0</kbd> shows the whole run.</span></p>
       </details>
     </div>
-    ${filterNote('Logs and messages follow only the node. The verdict, faults and states of nodes are not filtered.')}
+    ${filterNote('Logs and messages follow only the node. All else, such as the verdict, is not filtered.')}
     <canvas id="overview-canvas" role="img" aria-label="The whole run, its faults, and the visible period"></canvas>
     <div class="canvas-frame">
       ${canvas('timeline-canvas', 'Timeline of operations by process', 'timeline-help')}

@@ -2,13 +2,16 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
+import { MARGIN_LEFT, MARGIN_RIGHT } from '../../../reports/html/page/surface.ts';
 import { frame, openPage, press, useBrowser } from '../../support/browser.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { openTab, useReportPages } from '../../support/report-pages.ts';
+import { openTab, textOf, useReportPages } from '../../support/report-pages.ts';
 import { longRecord, sampleRecord } from '../../support/run-record.ts';
 
 const MS = 1e6;
 const LAPTOP = { width: 1366, height: 800 };
+/** On the timeline of `outageRun`, below the rows of the problem, the kill, the audit and the outage. */
+const ATTEMPTS_Y = 92;
 const SELECTED = '#step-list [aria-selected=true]';
 const place = { file: 'node.ts', line: 7, source: { firstLine: 7, lines: ['return this.cache;'] } };
 
@@ -69,6 +72,38 @@ function smallRun(problemFields = {}): RunRecord {
   };
 }
 
+/** The audit begins at 800 ms. From then on n1 refuses the write in the history, and two repeats. */
+function outageRun(): RunRecord {
+  const [failedNs, endNs] = [910 * MS, 5000 * MS];
+  const lanes = [{ name: 'n1', marks: [{ from: failedNs, to: endNs, label: 'no write', look: 'wrong' }] }];
+  const record = smallRun({
+    ...{ title: 'n1 did not recover', operations: [], culprit: undefined, window: [110 * MS, failedNs] },
+    figures: [{ shape: 'lanes', title: 'Service', lanes }],
+  });
+  const outages = [{ node: 'n1', f: 'write', servedNs: 110 * MS, failedNs, error: 'locked' }];
+  const value = {
+    beganNs: 800 * MS,
+    limitMs: 4000,
+    outages,
+    unread: [],
+    attempts: 3,
+    keyCount: 0,
+    nodes: [],
+  };
+  const failed = [2000, 3000].map((ms) => ({
+    ...{ fromNs: ms * MS, toNs: (ms + 50) * MS },
+    ...{ type: 'info', f: 'write', node: 'n1', error: '<b>locked</b>' },
+  }));
+  return {
+    ...record,
+    history: [
+      ...record.history,
+      { index: 8, time: endNs, process: 'nemesis', type: 'info', f: 'audit', value },
+    ],
+    results: { ...record.results, repeats: { nodes: [{ node: 'n1', sent: 2, ok: 0 }], failed } },
+  };
+}
+
 function tracedRun(): RunRecord {
   const link = { id: 0, from: 'n1', to: 'n2' };
   const trace = [
@@ -81,9 +116,6 @@ function tracedRun(): RunRecord {
   ];
   return { ...smallRun(), trace };
 }
-
-const textOf = async (page: Page, selector: string): Promise<string> =>
-  (await page.locator(selector).allInnerTexts()).join(' ').replaceAll(/\s+/g, ' ');
 
 /** The texts that the canvases write when they are drawn again. */
 async function canvasTexts(page: Page): Promise<string[]> {
@@ -216,6 +248,33 @@ describe('viewer in a browser', () => {
     );
     assert.equal(await textOf(page, `${SELECTED}.culprit`), '0.700 ✗ Stale </>');
     assert.equal(await textOf(page, '#log-lines .during td:nth-child(4)'), 'tick-700');
+    await finish();
+  });
+
+  it("should mark the audit's operations, and draw an outage with the attempts that pass the filters", async () => {
+    const { page, finish } = await open(outageRun());
+    await openTab(page, 'viewer');
+    assert.match(await textOf(page, '#details'), /^✗ n1 did not recover 0\.910 s to 5\.000 s/);
+    assert.match(
+      await textOf(page, '#step-list'),
+      /read → 9 process 3 · n1 0\.800 audit: .* fail: write 5 audit · n1 .* 2\.000 info: write audit · n1/,
+    );
+    assert.ok((await canvasTexts(page)).includes('✗ outage: n1 served no write'));
+    await page.click('#zoom-all');
+    const { width } = await page.locator('#timeline-canvas').boundingBox();
+    const clickAttempts = async (ms: number): Promise<string> => {
+      const x = MARGIN_LEFT + ((width - MARGIN_LEFT - MARGIN_RIGHT) * ms) / 5000;
+      await page.click('#timeline-canvas', { position: { x, y: ATTEMPTS_Y } });
+      return textOf(page, '#moment-facts');
+    };
+    assert.match(await clickAttempts(905), /^write 5 process 0 on n1 · sent by the audit .* entries 6 and 7/);
+    assert.match(await clickAttempts(3025), /^write a repeat on n1 · sent by the audit .* <b>locked<\/b>/);
+    await page.reload();
+    await page.waitForSelector('html[data-ready]');
+    assert.match(await textOf(page, SELECTED), /^3\.000 info: write/);
+    await page.uncheck('#outcome-info');
+    assert.match(await clickAttempts(3025), /^✗ outage: .* 1 operation of the history, and 2 repeats/);
+    assert.doesNotMatch(await textOf(page, '#step-list'), /info: /);
     await finish();
   });
 

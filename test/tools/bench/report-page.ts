@@ -1,6 +1,6 @@
 /**
- * The time to write a failed run's report, to open it, and to zoom or pan in it. The browser has no graphics card. A
- * frame counts from the start of the page's drawing until the browser has laid out and painted all pictures.
+ * The time to write a failed run's report, to open it, and to zoom, pan or filter in it. The browser has no graphics
+ * card. A frame counts from the start of the page's drawing until the browser has laid out and painted all pictures.
  */
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,15 @@ const FRAMES = 100;
 const KEYS = ['+', '-'].flatMap((zoom) =>
   Array.from({ length: FRAMES / 2 }, (_, place) => [zoom, 'ArrowRight', 'ArrowLeft'][place % 3]),
 );
+
+/** Each filter is switched on and off again: its id, the property, and the two values. */
+const FILTERS = [
+  ['outcome-ok', 'checked', false, true],
+  ['filter-key', 'value', '3', ''],
+  ['filter-f', 'selectedIndex', 1, 0],
+  ['filter-lane', 'selectedIndex', 1, 0],
+  ['filter-node', 'selectedIndex', 1, 0],
+] as const;
 
 interface Case {
   readonly name: string;
@@ -76,6 +85,7 @@ async function measurePage(
 ): Promise<Measurement[]> {
   const openMs: number[] = [];
   const frameMs: number[] = [];
+  const filterMs: number[] = [];
   for (let time = 0; time < OPENED; time++) {
     const page = await browser.newPage({ viewport: { width: 1440, height: 1300 } });
     const begun = performance.now();
@@ -84,6 +94,7 @@ async function measurePage(
     await frame(page);
     openMs.push(performance.now() - begun);
     if (time === 0) frameMs.push(...(await page.locator(canvas).evaluate(timeFrames, KEYS)));
+    filterMs.push(...(await page.evaluate(timeFilters, FILTERS)));
     await page.close();
   }
   frameMs.sort((a, b) => a - b);
@@ -103,6 +114,12 @@ async function measurePage(
       goalMs: goals.frameMs,
       outcome,
     },
+    {
+      name: `${name}: change a filter`,
+      operations: 1,
+      ms: medianOf(filterMs),
+      outcome: `slowest ${Math.max(...filterMs).toFixed(1)} ms`,
+    },
   ];
 }
 
@@ -116,6 +133,20 @@ async function timeFrames(canvas: HTMLElement, keys: readonly string[]): Promise
     const begun = await started;
     await new Promise((resolve) => setTimeout(resolve));
     times.push(performance.now() - begun);
+  }
+  return times;
+}
+
+/** Runs in the page. Each time counts from the input until the browser has painted the result. */
+async function timeFilters(filters: typeof FILTERS): Promise<number[]> {
+  const times: number[] = [];
+  for (const [id, property, ...values] of filters) {
+    for (const value of values) {
+      const begun = performance.now();
+      Object.assign(document.getElementById(id), { [property]: value }).dispatchEvent(new Event('input'));
+      await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+      times.push(performance.now() - begun);
+    }
   }
   return times;
 }

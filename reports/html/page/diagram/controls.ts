@@ -2,6 +2,7 @@
  * Connects the message diagram with its controls: filters, selection, keys and buttons. The diagram has its own period,
  * not the timeline's, because messages take milliseconds where operations take seconds.
  */
+import { formatCount } from '../../../../harness/base/words.ts';
 import { bindControls, type Address } from '../address.ts';
 import type { PageData, TraceData } from '../data.ts';
 import { ARROWS_MAX, Diagram } from './diagram.ts';
@@ -125,7 +126,8 @@ export class DiagramControls {
     this.view.anchor = selection?.at;
     this.#schedule();
     if (selection === undefined || selection === this.#clicked) return;
-    const { from, at, call, item } = selection;
+    const { at, call, item } = selection;
+    const from = selection.since ?? selection.from;
     const { span } = this.view;
     if (item !== undefined) {
       if (at < this.view.from || at > this.view.to) this.view.show(at - span / 2, at + span / 2);
@@ -150,8 +152,7 @@ export class DiagramControls {
     const many = this.#diagram.crowded
       ? `; zoom in to fewer than ${ARROWS_MAX} to see individual events`
       : '';
-    element('diagram-count', HTMLElement).textContent =
-      `${items.length.toLocaleString('en-US')} events in view${many}`;
+    element('diagram-count', HTMLElement).textContent = `${formatCount(items.length)} events in view${many}`;
   }
 
   #showAround([first, last]: readonly [number, number]): void {

@@ -1,9 +1,10 @@
 /** Describes the selected operation, fault or message in full, with the faults that were active meanwhile. */
 import type { Json } from '../../../../harness/base/json.ts';
 import { nodeOf, withRoundedMs } from '../../../../harness/history/words.ts';
+import { nameFault } from '../../../../harness/store/fault-record.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
 import type { PlacedCall } from '../call-table.ts';
-import { callWords, OUTCOME_WORDS } from '../calls.ts';
+import { OUTCOME_WORDS } from '../calls.ts';
 import { fateWords } from '../diagram/trace-words.ts';
 import { facts, make, type Fact } from '../dom.ts';
 import { isTransaction, listKeys } from '../keys.ts';
@@ -23,12 +24,15 @@ export function summarize(
   { isCulprit, isHidden }: SelectionLook,
 ): HTMLElement[] {
   if (selection === undefined) return [make('p', { className: 'hint' }, HINT)];
-  const { title, call, fault, item } = selection;
-  const node = call && nodeOf(call);
+  const { title, call, fault, item, repeat } = selection;
+  const node = call ? nodeOf(call) : repeat?.node;
+  const who = call ? `process ${call.invoke.process}` : repeat && 'a repeat';
+  const outcome = call?.outcome ?? repeat?.type;
   const parts = [
-    call && `process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`}`,
+    who && `${who}${node === undefined ? '' : ` on ${node}`}`,
+    (call?.isAudit ?? repeat) && 'sent by the audit',
     periodWords(selection),
-    call && OUTCOME_WORDS[call.outcome],
+    outcome && OUTCOME_WORDS[outcome],
     fault?.description,
     item && fateWords(item),
     isHidden && 'hidden by the filters',
@@ -61,6 +65,7 @@ export function listDetails(selection: Selection, faults: readonly FaultRecord[]
       ],
       ...(call === undefined ? [] : callFacts(call)),
       ...(fault === undefined ? [] : faultFacts(fault)),
+      ...(selection.facts ?? []),
     ]),
     ...(content === null ? [] : [make('pre', {}, JSON.stringify(content, null, 2))]),
   ];
@@ -84,15 +89,18 @@ function callFacts({ invoke, completion, outcome }: PlacedCall): Fact[] {
   ];
 }
 
-function faultFacts({ family, kind, trigger, confirmed, masked, evidence }: FaultRecord): Fact[] {
+function faultFacts(fault: FaultRecord): Fact[] {
+  const { trigger, confirmed, masked, evidence } = fault;
   return [
-    ['Fault', `${family}: ${kind}`],
+    ['Fault', nameFault(fault)],
     ['Trigger', trigger],
     ['Seen by a probe', `${confirmed ? 'yes' : masked === true ? 'masked' : 'no'}: ${evidence}`],
   ];
 }
 
-export function tipWords(call: PlacedCall): string {
-  const { outcome, start, end, invoke } = call;
-  return `${callWords(call)} · ${outcome} · ${formatNanos(end - start)} · process ${invoke.process}`;
+export function tipWords({ title, from, to, call, repeat }: Selection): string {
+  const outcome = call?.outcome ?? repeat?.type;
+  if (outcome === undefined) return title;
+  const who = [call && `process ${call.invoke.process}`, (call?.isAudit ?? true) && 'audit'];
+  return [title, outcome, formatNanos(to - from), ...who].filter(Boolean).join(' · ');
 }

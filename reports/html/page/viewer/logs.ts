@@ -3,6 +3,7 @@
  * the selected period. It is an HTML table, so readers can search it, copy from it and use a screen reader.
  */
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
+import { formatCount } from '../../../../harness/base/words.ts';
 import { bindControls, type Address } from '../address.ts';
 import type { LogLine } from '../columns.ts';
 import { element, fillSelect, make } from '../dom.ts';
@@ -97,7 +98,7 @@ export class LogTable {
         LEVELS.indexOf(line.level) >= level &&
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
-    const [found, all] = [this.#lines, this.#all].map(({ length }) => length.toLocaleString('en-US'));
+    const [found, all] = [this.#lines, this.#all].map(({ length }) => formatCount(length));
     element('log-count', HTMLElement).textContent =
       this.#lines.length === 0 ? `No line matches the filters (0 of ${all})` : `${found} of ${all} lines`;
   }

@@ -9,7 +9,7 @@ import { listDetails, summarize, type SelectionLook } from './details.ts';
 import { drawExchanges } from './exchanges.ts';
 import { LogTable } from './logs.ts';
 import { NodeStates } from './node-states.ts';
-import { includesTime, periodSelection, type Selection } from './selection.ts';
+import { includesTime, readPeriod, type Selection } from './selection.ts';
 
 export class MomentPanel {
   readonly logs: LogTable;
@@ -31,14 +31,15 @@ export class MomentPanel {
 
   /** The events that belong in the list of steps. */
   listSteps(): Selection[] {
-    return this.#events.flatMap(({ dataset: { step, words = '', time } }, place) =>
-      step === undefined ? [] : periodSelection(`step-${place}`, words, Number(time)),
+    return this.#events.flatMap(({ dataset }, place) =>
+      dataset.step === undefined ? [] : readPeriod(`step-${place}`, dataset, Number(dataset.time)),
     );
   }
 
   findCode(selection: Selection): HTMLElement[] {
+    const period = { ...selection, from: selection.since ?? selection.from };
     return this.#events.filter(
-      (event) => event.hasChildNodes() && includesTime(selection, Number(event.dataset.time)),
+      (event) => event.hasChildNodes() && includesTime(period, Number(event.dataset.time)),
     );
   }
 

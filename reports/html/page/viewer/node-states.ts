@@ -5,7 +5,7 @@
  */
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
-import { readEffect } from '../../../../harness/store/fault-record.ts';
+import { nameFault, readEffect } from '../../../../harness/store/fault-record.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
 import type { PageData } from '../data.ts';
 import { isLeading, spansOf, type NodeSpans, type Span } from '../diagram/node-spans.ts';
@@ -111,5 +111,5 @@ function describeEffect(fault: FaultRecord, node: string): string[] {
   }
   if (!fault.nodes.includes(node)) return [];
   if (by === 'kill') return ['down'];
-  return [state ?? `under the fault ${fault.family}: ${fault.kind}`];
+  return [state ?? `under the fault ${nameFault(fault)}`];
 }

@@ -12,7 +12,7 @@ import {
   faultSelection,
   itemSelection,
   momentSelection,
-  periodSelection,
+  readPeriod,
   type Selection,
 } from './selection.ts';
 
@@ -50,8 +50,13 @@ export class SelectionNames {
   }
 
   readLink(link: HTMLElement): Selection {
-    const { words = '', from, to } = link.dataset;
-    return periodSelection(`period-${this.#links.indexOf(link)}`, words, Number(from), Number(to));
+    const { dataset } = link;
+    return readPeriod(
+      `period-${this.#links.indexOf(link)}`,
+      dataset,
+      Number(dataset.from),
+      Number(dataset.to),
+    );
   }
 
   #lookUp(name: string): Selection | undefined {

@@ -2,11 +2,13 @@
  * What the reader has selected: an operation, a fault, an event of the trace, or just a period. Every part of the
  * viewer shows the same selection, and most parts need only its times.
  */
+import type { FailedAttempt } from '../../../../harness/history/service/repeats.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
 import type { PlacedCall } from '../call-table.ts';
 import { callWords } from '../calls.ts';
 import type { TraceItem } from '../diagram/trace-items.ts';
 import { itemWords } from '../diagram/trace-words.ts';
+import type { Fact } from '../dom.ts';
 import { faultName } from '../fault-rows.ts';
 import { toSecondsField } from '../view.ts';
 
@@ -20,6 +22,12 @@ export interface Selection {
   readonly call?: PlacedCall;
   readonly fault?: FaultRecord;
   readonly item?: TraceItem;
+  /** An operation that the audit has sent outside the history. */
+  readonly repeat?: FailedAttempt;
+  readonly isOutage?: boolean;
+  /** For a lasting state: when the events began that led to it. The messages and the code are those from then on. */
+  readonly since?: number;
+  readonly facts?: readonly Fact[];
   /** The name in the address, unless the call, the fault or the item gives it (selection-names.ts). */
   readonly name?: string;
 }
@@ -41,6 +49,22 @@ export function itemSelection(item: TraceItem): Selection {
 
 export function periodSelection(name: string, title: string, from: number, to: number = from): Selection {
   return { name, title, from, to, at: to };
+}
+
+/** The moment of a lasting state, such as an outage, is its beginning. */
+export function lastingSelection(name: string, title: string, from: number, to: number): Selection {
+  return { name, title, from, to, at: from };
+}
+
+/** The period from `from` to `to` of an element, or the state that began then, if it has `markLasting`'s attributes. */
+export function readPeriod(
+  name: string,
+  { words = '', since, until }: DOMStringMap,
+  from: number,
+  to = from,
+): Selection {
+  if (until === undefined) return periodSelection(name, words, from, to);
+  return { ...lastingSelection(name, words, to, Number(until)), since: Number(since) };
 }
 
 export function momentSelection(time: number): Selection {

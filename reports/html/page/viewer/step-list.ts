@@ -4,10 +4,11 @@
  * line stands for each stretch between them.
  */
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
+import { formatCount } from '../../../../harness/base/words.ts';
 import { nodeOf } from '../../../../harness/history/words.ts';
 import type { CallTable } from '../call-table.ts';
-import type { RowFilter } from '../calls.ts';
 import { element, make, scrollWithin } from '../dom.ts';
+import { UNFILTERED, type Filtered } from '../filters.ts';
 import { onKeys } from '../input.ts';
 import { callSelection, type Selection } from './selection.ts';
 
@@ -45,7 +46,7 @@ export class StepList {
     this.#calls = calls;
     this.#others = others.toSorted((a, b) => a.from - b.from);
     this.#handlers = handlers;
-    this.filter(() => true);
+    this.filter(UNFILTERED);
     const by = (distance: number) => () => this.#move(distance);
     onKeys(this.frame, {
       ArrowUp: by(-1),
@@ -57,13 +58,16 @@ export class StepList {
     });
   }
 
-  filter(isShown: RowFilter): void {
+  filter({ isShown, isRepeatShown }: Filtered): void {
     const { length, starts } = this.#calls;
     const order = new Int32Array(length + this.#others.length);
     let [count, other] = [0, 0];
     for (let row = 0; row <= length; row++) {
       const time = row < length ? starts[row] : Infinity;
-      while (other < this.#others.length && this.#others[other].from <= time) order[count++] = ~other++;
+      for (; other < this.#others.length && this.#others[other].from <= time; other++) {
+        const { repeat } = this.#others[other];
+        if (repeat === undefined || isRepeatShown(repeat)) order[count++] = ~other;
+      }
       if (row < length && isShown(row)) order[count++] = row;
     }
     this.#order = order.subarray(0, count);
@@ -93,7 +97,11 @@ export class StepList {
     const selection = this.#selection;
     if (selection === undefined) return { position: 0, isListed: false };
     const other = this.#others.findIndex(
-      ({ fault, title, at }) => fault === selection.fault && title === selection.title && at === selection.at,
+      ({ fault, repeat, title, at }) =>
+        fault === selection.fault &&
+        repeat === selection.repeat &&
+        title === selection.title &&
+        at === selection.at,
     );
     const code = selection.call?.row ?? (other === -1 ? undefined : ~other);
     const position = code === undefined ? -1 : this.#order.indexOf(code);
@@ -125,7 +133,7 @@ export class StepList {
     const lines: HTMLElement[] = [];
     let next = 0;
     for (const position of [...positions.sort((a, b) => a - b), count]) {
-      const words = `… ${(position - next).toLocaleString('en-US')} more`;
+      const words = `… ${formatCount(position - next)} more`;
       // A click on a gap selects its step that is nearest to the selection.
       if (position > next) lines.push(this.#option(next > middle ? next : position - 1, 'gap', words));
       if (position < count) lines.push(this.#line(position));
@@ -137,11 +145,12 @@ export class StepList {
 
   #line(position: number): HTMLElement {
     const step = this.#stepAt(position);
-    const { call, fault, title, from } = step;
+    const { call, fault, repeat, title, from } = step;
     const { isMarked, isCulprit, hasCode } = this.#handlers.lookOf(step);
-    const kind = call?.outcome ?? (fault === undefined ? 'event' : 'fault');
-    const who = call && [`process ${call.invoke.process}`, nodeOf(call)].filter(Boolean).join(' · ');
-    const outcome = call === undefined || call.outcome === 'ok' ? '' : `${call.outcome}: `;
+    const kind = call?.outcome ?? repeat?.type ?? (fault === undefined ? 'event' : 'fault');
+    const sender = call?.isAudit === false ? `process ${call.invoke.process}` : (call ?? repeat) && 'audit';
+    const who = sender && [sender, call ? nodeOf(call) : repeat?.node].filter(Boolean).join(' · ');
+    const outcome = kind === 'fail' || kind === 'info' ? `${kind}: ` : '';
     const line = this.#option(
       position,
       `step-${kind}${isMarked ? ' marked' : ''}${isCulprit ? ' culprit' : ''}`,

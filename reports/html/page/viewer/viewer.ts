@@ -10,16 +10,16 @@ import { unpackTrace } from '../columns.ts';
 import type { PageData } from '../data.ts';
 import { DiagramControls } from '../diagram/controls.ts';
 import { element } from '../dom.ts';
-import { faultName } from '../fault-rows.ts';
-import { Filters, type Filtered } from '../filters.ts';
+import { Filters, UNFILTERED, type Filtered } from '../filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from '../input.ts';
 import { periodAround } from '../marked.ts';
 import { Overview } from '../overview.ts';
 import { byCompletion, type Completed } from '../stats.ts';
-import { redraws, showTip, type Point } from '../surface.ts';
+import { redraws, showTip } from '../surface.ts';
 import { goTo } from '../tabs.ts';
 import { Timeline } from '../timeline.ts';
 import { TimeView } from '../view.ts';
+import { Audit } from './audit.ts';
 import { tipWords } from './details.ts';
 import { MomentPanel } from './moment.ts';
 import { callSelection, faultSelection, momentSelection, type Selection } from './selection.ts';
@@ -46,11 +46,12 @@ export class Viewer {
   readonly #moment: MomentPanel;
   /** Undefined if the run was not traced. */
   readonly #trace: DiagramControls | undefined;
+  readonly #audit: Audit | undefined;
   readonly #schedule: () => void;
   /** The elements that mark a problem's operations. */
   readonly #problems = [...document.querySelectorAll<HTMLElement>('[data-operations]')];
   #problem: HTMLElement | undefined;
-  #isShown: RowFilter = () => true;
+  #filtered = UNFILTERED;
   #lanes: readonly Lane[];
   #selection: Selection | undefined;
   /** The operations of the problem that the reader looks at, and what is red: operations, or else its moment. */
@@ -68,19 +69,17 @@ export class Viewer {
     const ends = [...faults.map(({ start, end }) => end ?? start), ...problems.map(({ to }) => to)];
     // One nanosecond more, so that the view includes the last event.
     this.view = new TimeView(ends.reduce((latest, end) => Math.max(latest, end), calls.last) + 1);
+    this.#audit = data.audit && new Audit(data.audit, calls);
     const content = {
-      isShown: this.#isShown,
-      lanes: this.#lanes,
-      faults,
-      problems,
-      marked: [],
-      culprits: [],
+      ...{ faults, problems, marked: [], lanes: this.#lanes, isShown: UNFILTERED.isShown },
+      bands: this.#audit?.listBands(UNFILTERED) ?? [],
+      isCulprit: (selection: Selection) => this.#isCulprit(selection),
     };
     this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.view, content);
     this.#overview = new Overview(element('overview-canvas', HTMLCanvasElement), this.view, data);
     this.#trace = data.trace && new DiagramControls(data, data.trace, items, select);
     this.#moment = new MomentPanel(data, items, address, select);
-    const steps = this.#moment.listSteps();
+    const steps = [...this.#moment.listSteps(), ...(this.#audit?.listSteps() ?? [])];
     this.#names = new SelectionNames({ calls, faults, items, steps, logs: this.#moment.logs });
     this.#steps = new StepList(calls, [...faults.map(faultSelection), ...steps], {
       choose: select,
@@ -91,7 +90,7 @@ export class Viewer {
       }),
     });
     this.#schedule = redraws(this.#timeline.surface.canvas, () => this.#drawTimeline());
-    this.#filters = new Filters(calls, listNodes(data));
+    this.#filters = new Filters(calls, data);
   }
 
   /** Opens at what the address names. `filtered` gets the calls that pass the filters, now and at each change. */
@@ -128,11 +127,12 @@ export class Viewer {
     this.#overview.draw();
   }
 
-  #filter({ isShown, node }: Filtered): void {
-    this.#isShown = isShown;
+  #filter(filtered: Filtered): void {
+    const { isShown, node } = filtered;
+    this.#filtered = filtered;
     this.#lanes = toLanes(this.#calls, isShown);
-    this.#timeline.set({ lanes: this.#lanes });
-    this.#steps.filter(isShown);
+    this.#timeline.set({ lanes: this.#lanes, bands: this.#audit?.listBands(filtered) ?? [] });
+    this.#steps.filter(filtered);
     this.#moment.logs.followNode(node);
     this.#trace?.followNode(node);
     this.#showSelection();
@@ -174,11 +174,12 @@ export class Viewer {
     this.#problem = problem;
     this.#marked = calls;
     this.#culprits = culprits;
-    this.#timeline.set({ culprits: culprits.flatMap(({ call }) => call ?? []) });
     this.#steps.mark(calls.map(({ row }) => row));
   }
 
-  #isCulprit({ call, title, at }: Selection): boolean {
+  #isCulprit({ call, title, at, to, isOutage }: Selection): boolean {
+    // All outages end with the audit, and one problem names them all.
+    if (isOutage === true) return Number(this.#problem?.dataset.until) === to;
     return this.#culprits.some((culprit) =>
       call === undefined ? culprit.title === title && culprit.at === at : culprit.call?.row === call.row,
     );
@@ -197,12 +198,12 @@ export class Viewer {
 
   #showSelection(): void {
     const selection = this.#selection;
-    const { call, fault } = selection ?? {};
-    const isShown = this.#isShown;
+    const { call, fault, repeat } = selection ?? {};
+    const { isShown, isRepeatShown } = this.#filtered;
     this.#timeline.set({ selection, isShown, marked: this.#marked.filter(({ row }) => isShown(row)) });
     this.#moment.show(selection, {
       isCulprit: selection !== undefined && this.#isCulprit(selection),
-      isHidden: call !== undefined && !isShown(call.row),
+      isHidden: call === undefined ? repeat !== undefined && !isRepeatShown(repeat) : !isShown(call.row),
     });
     this.#steps.show(selection);
     for (const link of document.querySelectorAll<HTMLElement>('[data-operation], [data-fault]')) {
@@ -218,7 +219,7 @@ export class Viewer {
 
   /** Selects what an element's data attributes name, and fits the timeline to it. Returns the calls that it names. */
   #follow(link: HTMLElement): PlacedCall[] {
-    const { operation, fault, operations, culprits = '' } = link.dataset;
+    const { operation, fault, operations, culprits = '', until } = link.dataset;
     const findCalls = (indices = ''): PlacedCall[] =>
       indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
     const calls = findCalls(operations ?? operation);
@@ -228,11 +229,13 @@ export class Viewer {
     if (fault !== undefined) selection = faultSelection(this.#faults[Number(fault)]);
     if (operations !== undefined)
       this.#mark(link, calls, call === undefined ? [selection] : blamed.map(callSelection));
-    if (operations !== undefined && calls.length > 0) this.view.show(...periodAround(calls));
-    else if (operations !== undefined || selection.from < this.view.from || selection.to > this.view.to) {
-      const end = Math.min(selection.to, this.view.max);
-      const margin = Math.max((end - selection.from) / 5, this.view.max * CONTEXT_SHARE);
-      this.view.show(selection.from - margin, end + margin);
+    const { from, to } = until === undefined ? selection : this.#names.readLink(link);
+    if (operations !== undefined && calls.length > 0 && until === undefined)
+      this.view.show(...periodAround(calls));
+    else if (operations !== undefined || from < this.view.from || to > this.view.to) {
+      const end = Math.min(to, this.view.max);
+      const margin = Math.max((end - from) / 5, this.view.max * CONTEXT_SHARE);
+      this.view.show(from - margin, end + margin);
     }
     this.#select(selection);
     return calls;
@@ -258,23 +261,19 @@ export class Viewer {
         ?.querySelector<HTMLElement>('.actions [data-operations]');
       const around = problem && link.dataset.operations === undefined ? this.#follow(problem) : [];
       const calls = [...around, ...this.#follow(link)];
-      if (!calls.every(({ row }) => this.#isShown(row))) this.#filters.clear();
+      if (!calls.every(({ row }) => this.#filtered.isShown(row))) this.#filters.clear();
     });
   }
 
   #listenToTimeline(): void {
     const { surface } = this.#timeline;
     const tip = element('tip', HTMLElement);
-    const hit = ({ x, y }: Point): Selection | undefined => {
-      const [call, fault] = [this.#timeline.hit(x, y), this.#timeline.hitFault(x, y)];
-      return call === undefined ? fault && faultSelection(fault) : callSelection(call);
-    };
     listenToPointer(surface, {
       hover: (place) => {
-        const { call, fault } = (place && hit(place)) ?? {};
-        showTip(tip, surface, place, call === undefined ? fault && faultName(fault) : tipWords(call));
+        const found = place && this.#timeline.hit(place);
+        showTip(tip, surface, place, found && tipWords(found));
       },
-      click: (place) => this.#select(hit(place) ?? momentSelection(surface.timeAt(place.x))),
+      click: (place) => this.#select(this.#timeline.hit(place) ?? momentSelection(surface.timeAt(place.x))),
     });
     listenToKeys(surface.canvas, this.view, {
       step: (direction, where) => {
@@ -284,10 +283,4 @@ export class Viewer {
       clear: () => this.#select(undefined),
     });
   }
-}
-
-/** A history from another tool has no plan, so only its entries name the nodes. */
-function listNodes({ nodes, history }: PageData): string[] {
-  const named = history.node.distinct.filter((node) => typeof node === 'string');
-  return [...new Set([...nodes, ...named.sort()])];
 }

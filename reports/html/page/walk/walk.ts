@@ -2,6 +2,7 @@
  * Walks through a linearization by keys, buttons and clicks. The walk begins at the impossible step. Only the steps
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
+import { formatCount } from '../../../../harness/base/words.ts';
 import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts';
 import type { Address } from '../address.ts';
 import type { CallTable } from '../call-table.ts';
@@ -134,9 +135,7 @@ class Walk {
 /** The impossible steps are alternatives, so they all have the number after the last possible step. */
 function describe({ number, call, possible, before, after }: Step, steps: Steps): HTMLElement[] {
   const candidates = steps.count - steps.possible;
-  const [position, last] = [number + 1, steps.possible + Math.min(1, candidates)].map((count) =>
-    count.toLocaleString('en-US'),
-  );
+  const [position, last] = [number + 1, steps.possible + Math.min(1, candidates)].map(formatCount);
   const choice = candidates > 1 ? ` (candidate ${number - steps.possible + 1} of ${candidates})` : '';
   const title = possible ? `Step ${position} of ${last}` : `Step ${last} is impossible${choice}`;
   const node = nodeOf(call);
