@@ -14,6 +14,8 @@ import { keyWords, listKeys } from './keys.ts';
 
 /** A run can have more keys than a browser can list. The reader types the others. */
 const SUGGESTED_KEYS_MAX = 500;
+/** Of a longer run, only a sample of the calls suggests keys, so that the filters unfold at once. */
+const SAMPLED_CALLS_MAX = 10_000;
 
 export interface Filtered {
   readonly isShown: RowFilter;
@@ -91,7 +93,8 @@ export class Filters {
     const table = this.#table;
     const [keyAt, fAt, valueAt] = [table.invoked('key'), table.invoked('f'), table.invoked('value')];
     const keys = new Set<Json>();
-    for (let row = 0; row < table.length && keys.size < SUGGESTED_KEYS_MAX; row++)
+    const stride = Math.ceil(table.length / SAMPLED_CALLS_MAX);
+    for (let row = 0; row < table.length && keys.size < SUGGESTED_KEYS_MAX; row += stride)
       for (const key of listKeys({ f: fAt(row), key: keyAt(row), value: valueAt(row) })) keys.add(key);
     element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
   }
