@@ -199,7 +199,9 @@ export function explorationSummary(
   ];
   const linesMax = LINES_MAX.screen - linesWith([]).length;
   const failures =
-    findings.length > 0 ? listFindings(findings, linesMax, room) : listFailures(report.found, linesMax, room);
+    findings.length > 0
+      ? listFindings(findings, report.runs, linesMax, room)
+      : listFailures(report.found, linesMax, room);
   return linesWith(failures).join('\n');
 }
 

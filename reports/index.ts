@@ -14,7 +14,7 @@ export {
   type ExplorationReport,
   type ExplorationState,
 } from './exploration.ts';
-export type { FoundFailure, SearchFinding } from './findings/finding.ts';
+export type { FoundFailure, SearchFinding, SearchSymptom } from './findings/finding.ts';
 export { writeFindingsPage } from './findings/page.ts';
 export {
   capSummary,

@@ -18,23 +18,47 @@ export interface KeptFinding extends Finding {
   readonly tables: readonly string[];
 }
 
-/** How often a search has seen a finding, and under which faults. */
+/** How often a search has seen a failure, and under which faults. */
 export interface Sightings {
-  /** The number of runs that showed the finding. */
+  /** The number of runs that showed the failure. */
   readonly runs: number;
   /** The seeds of those runs. */
   readonly seeds?: readonly string[] | undefined;
-  /** The fault kinds that the finding needs, such as `statements:reply`. Empty if it occurs without faults. */
+  /** The fault kinds that the failure needs, such as `statements:reply`. Empty if it occurs without faults. */
   readonly needs: readonly string[];
-  /** Present if several different sets of faults trigger the finding. `needs` then has the faults of all sets. */
+  /** Present if several different sets of faults trigger the failure. `needs` then has the faults of all sets. */
   readonly triggers?: Triggers | undefined;
-  /** Other failures of the same checker that occurred together with the finding. */
+  /** The other failures that have the same cause. */
   readonly also?: readonly string[] | undefined;
   /** True if reruns have confirmed `needs`. Otherwise `needs` only lists the faults that all failing runs had. */
   readonly isProved: boolean;
-  /** How long the search had run when the finding first occurred. */
+  /** How long the search had run when the failure first occurred. */
   readonly afterMs: number;
 }
+
+/** What the stored example of a symptom tells about its cause. */
+export interface Clues {
+  /** The line of code that has raised the failure, as `file:line`. */
+  readonly codeLine?: string | undefined;
+  /** Present if shrinking has found a repro in which every fault is necessary. */
+  readonly smallest?:
+    | {
+        /** All failures that the repro shows. */
+        readonly failures: readonly string[];
+        /** The kinds of its faults, as in `needs`. */
+        readonly faults: readonly string[];
+        /** Whether it needs more than those faults, such as lost messages or clients that give up early. */
+        readonly needsSettings?: boolean | undefined;
+      }
+    | undefined;
+}
+
+export type Symptom = Finding & Sightings & Clues;
+
+/** The reasons to believe that two symptoms have one cause, the strongest first. */
+export const EVIDENCE = ['repro', 'line', 'faults', 'runs'] as const;
+
+export type Evidence = (typeof EVIDENCE)[number];
 
 export function decodeFinding(name: string, cause?: string): Finding {
   return { key: parseName(name), cause: cause === undefined ? undefined : parseName(cause) };

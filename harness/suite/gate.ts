@@ -84,7 +84,9 @@ export interface GateFinding extends Telling, RunKindMark {
   /** Another finding with the same cause and status. If present, reports show this finding under that finding. */
   readonly shownUnder?: string;
   /** The findings that reports show under this finding, because they have the same cause. */
-  readonly followers?: readonly Pick<GateFinding, 'failure' | 'sentence'>[];
+  readonly followers?: readonly Pick<GateFinding, 'failure' | 'name' | 'sentence'>[];
+  /** The names of other findings that may be the same bug, although the evidence does not decide. */
+  readonly mayBeOneWith?: readonly string[];
   /**
    * `new` or `old`: the result of a comparison with the base commit. `failed`: there was no comparison. `known`: the
    * failure is in `knownFailures`. `caught`: the entry expected the failure.
@@ -96,7 +98,7 @@ export interface GateFinding extends Telling, RunKindMark {
   readonly note: string;
   /** For each known failure in these runs, a sentence with its share of the runs in the entry where that is highest. */
   readonly shares?: readonly string[];
-  /** The number of runs that failed in this way. */
+  /** The number of runs that failed in this way, or in the way of a follower. */
   readonly runs: number;
   /** The names of the entries that had such runs. */
   readonly entries: readonly string[];

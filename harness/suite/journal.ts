@@ -177,6 +177,10 @@ const findingShape = keptShape.partial().extend({
   isProved: z.boolean(),
   afterMs: z.number(),
   sentence: z.string().optional(),
+  codeLine: z.string().optional(),
+  smallest: z
+    .object({ failures: texts.readonly(), faults: texts.readonly(), needsSettings: z.boolean().optional() })
+    .optional(),
 });
 
 /** The line for runs with one kind of failure that were repeated on the base commit. */

@@ -9,8 +9,9 @@ import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
-import { type FailedRuns, applyShares, findingsOf, groupFailures } from '../findings/gate/findings.ts';
-import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate, type GateFinding } from './gate.ts';
+import { type FailedRuns, applyShares, groupFailures } from '../findings/gate/findings.ts';
+import { listGateFindings } from '../findings/gate/list.ts';
+import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header, RunLine } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
 import { hasFailure, judgeShare, measureShares } from '../findings/gate/known-shares.ts';
@@ -96,11 +97,11 @@ function judgeOwn(
     isOutdated ? `The ${name} ${OUTDATED_NOTE}` : [],
   );
   const unreached = unreachedNotes(header, assertions);
-  const findings = findingsOf(header, groups, lines, store);
+  const findings = listGateFindings(header, groups, runs, lines, store);
   return {
     entries,
-    findings,
-    runsOfFindings: findings.map((finding) => linesOf(finding, groups, header)),
+    findings: findings.map(({ shown }) => shown),
+    runsOfFindings: findings.map((finding) => finding.runs),
     notes: [
       ...(header.warnings ?? []),
       ...(header.leftOut === 0 ? [] : [leftOut]),
@@ -111,17 +112,6 @@ function judgeOwn(
     untested: listNeverTested(header, runs),
     unreached,
   };
-}
-
-function linesOf(finding: GateFinding, groups: readonly FailedRuns[], { entries }: Header): RunLine[] {
-  const own = groups.filter(
-    (group) =>
-      finding.entries.includes(entries[group.entry].name) &&
-      (group.finding?.name ?? group.failure) === (finding.name ?? finding.failure) &&
-      group.status === finding.status &&
-      group.blocks === finding.blocks,
-  );
-  return own.flatMap(({ runs }) => runs.map((run) => run.whole ?? run));
 }
 
 function goneFailures(

@@ -1,22 +1,32 @@
 /** What a search has found, as data, and the words for it that the terminal and the page share. */
 import { describeFaultCount } from '../../harness/store/fault-count.ts';
 import { quoted } from '../../harness/base/shell.ts';
-import { formatList, plural } from '../../harness/base/words.ts';
+import { formatCount, formatList, plural } from '../../harness/base/words.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
 import { attribute } from '../../harness/history/failure-name.ts';
 import { parseName } from '../../harness/findings/key.ts';
-import type { Sightings } from '../../harness/findings/finding.ts';
+import type { Clues, Evidence, Sightings } from '../../harness/findings/finding.ts';
 import type { Recipe } from '../../harness/store/reporter.ts';
 import type { Gate, GateFinding } from '../../harness/suite/gate.ts';
 
-/** A group of failures that have the same checker, the same place in the code and the same fault kinds. */
-export interface SearchFinding extends Sightings {
+/** One way in which a bug shows: the failures that have the same name and need the same faults. */
+export interface SearchSymptom extends Sightings, Clues {
   /** A name that is unique in the search. You can pass it to `--known-failure`. */
   readonly name: string;
   /** The name of the failure, without the faults. */
   readonly failure: string;
   /** The failure with the smallest repro. Absent if that run could not be saved. */
   readonly example?: FoundFailure | undefined;
+  /** Why the symptom belongs to its finding. Absent for the finding's first symptom. */
+  readonly evidence?: Evidence | undefined;
+}
+
+/** A bug that a search has found. Its runs are those of all its symptoms, and the rest describes the first symptom. */
+export interface SearchFinding extends SearchSymptom {
+  /** All symptoms of the bug. The symptom that explains it best comes first. */
+  readonly symptoms: readonly SearchSymptom[];
+  /** The names of other findings that may be the same bug, although the evidence does not decide. */
+  readonly mayBeOneWith: readonly string[];
 }
 
 export interface FoundFailure {
@@ -94,7 +104,7 @@ export function describeNeeds(finding: Pick<Sightings, 'needs' | 'triggers' | 'i
 }
 
 /** The sentence of the finding's run. That is a rerun, in which another check may have failed first. */
-export function describeExample({ failure, example }: SearchFinding): string | undefined {
+export function describeExample({ failure, example }: SearchSymptom): string | undefined {
   return example && attribute(example.sentence ?? example.summary, example.kind, parseName(failure).check);
 }
 
@@ -111,10 +121,43 @@ export function listCauses({ findings }: Gate): GateFinding[] {
   return findings.filter(({ shownUnder }) => shownUnder === undefined);
 }
 
-export function describeFollowers({ followers = [] }: GateFinding): string[] {
-  return followers.map(({ failure, sentence }) => `Same cause: ${failure}: ${sentence}`);
+const EVIDENCE_WORDS: Readonly<Record<Evidence, string>> = {
+  repro: 'one shrunk repro shows both',
+  line: 'the same line of code',
+  faults: 'the same necessary faults',
+  runs: 'the same runs',
+};
+
+/** Why a symptom belongs to its finding. */
+export function describeEvidence(evidence: Evidence): string {
+  return EVIDENCE_WORDS[evidence];
 }
 
-export function formatKnownFlag(name: string): string {
-  return `--known-failure ${quoted(name)}`;
+/** The finding's other symptoms, and the findings that may be the same bug. */
+export function describeFollowers({ followers = [], mayBeOneWith = [] }: GateFinding): string[] {
+  return [
+    ...followers.map(({ failure, name = failure, sentence }) => `Same cause: ${name}: ${sentence}`),
+    ...mayBeOneWith.map((name) => `May be the same bug as: ${name}`),
+  ];
+}
+
+/** `7 of 60 runs`. */
+export function describeShare({ runs }: Pick<Sightings, 'runs'>, runCount: number): string {
+  return `${formatCount(runs)} of ${plural(runCount, 'run')}`;
+}
+
+/** `finding 2`, `findings 2 and 3`. Undefined if no other finding may be the same bug. */
+export function nameSimilar(
+  { mayBeOneWith }: SearchFinding,
+  all: readonly SearchFinding[],
+): string | undefined {
+  const numbers = all.flatMap(({ name }, index) => (mayBeOneWith.includes(name) ? String(index + 1) : []));
+  return numbers.length === 0
+    ? undefined
+    : `${numbers.length === 1 ? 'finding' : 'findings'} ${formatList(numbers)}`;
+}
+
+/** The flags with which a search gets past every symptom of the finding. */
+export function formatKnownFlags({ symptoms }: SearchFinding): string {
+  return symptoms.map(({ name }) => `--known-failure ${quoted(name)}`).join(' ');
 }

@@ -5,7 +5,14 @@
 import { plural } from '../../harness/base/words.ts';
 import { labelled, plain, wrap } from '../terminal/layout.ts';
 import { listFailures } from './failure-lines.ts';
-import { type SearchFinding, describeExample, describeNeeds, describeSize } from './finding.ts';
+import {
+  type SearchFinding,
+  describeExample,
+  describeNeeds,
+  describeShare,
+  describeSize,
+  nameSimilar,
+} from './finding.ts';
 
 /** A finding of a search or of a suite. */
 export interface ListItem {
@@ -13,20 +20,34 @@ export interface ListItem {
   readonly name: string;
   readonly sentence: string | undefined;
   readonly facts: readonly string[];
+  /** The names of its other symptoms. */
+  readonly symptoms?: readonly string[];
   readonly path: string | undefined;
 }
 
 const DETAILS = ['sentence', 'path', 'facts'] as const;
 
-export function listFindings(findings: readonly SearchFinding[], linesMax: number, room: number): string[] {
+export function listFindings(
+  findings: readonly SearchFinding[],
+  runCount: number,
+  linesMax: number,
+  room: number,
+): string[] {
   const items = findings.map((finding, at): ListItem => {
-    const { name, runs, example } = finding;
+    const { name, example, symptoms } = finding;
+    const similar = nameSimilar(finding, findings);
     const size = example === undefined ? 'no run was saved' : `repro: ${describeSize(example)}`;
     return {
       label: `Finding ${at + 1}`,
       name,
       sentence: describeExample(finding),
-      facts: [plural(runs, 'run'), describeNeeds(finding), size],
+      facts: [
+        describeShare(finding, runCount),
+        describeNeeds(finding),
+        size,
+        ...(similar === undefined ? [] : [`may be the same bug as ${similar}`]),
+      ],
+      symptoms: symptoms.slice(1).map((symptom) => symptom.name),
       path: example?.report ?? example?.directory,
     };
   });
@@ -46,11 +67,15 @@ export function fitList(items: readonly ListItem[], linesMax: number, room: numb
 
 /** The name and the path are never cut, so that they can be pasted. */
 function formatItem(item: ListItem, detail: (typeof DETAILS)[number], room: number): string[] {
-  const { label, name, sentence = '', facts, path } = item;
+  const { label, name, sentence = '', facts, symptoms = [], path } = item;
+  const others = symptoms.length === 1 ? 'Also shows as' : `Also shows in ${symptoms.length} other ways`;
   return labelled(label, [
     plain(name),
     ...(detail === 'sentence' ? wrap(sentence, room, 2) : []),
     ...wrap(facts.join('; '), room, 2),
+    ...(symptoms.length === 0
+      ? []
+      : wrap(`${others}: ${symptoms.join('; ')}`, room, detail === 'sentence' ? 2 : 1)),
     ...(detail === 'facts' || path === undefined ? [] : [plain(path)]),
   ]);
 }

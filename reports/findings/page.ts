@@ -24,10 +24,14 @@ import { cut, targetWords, verdictWords } from '../words.ts';
 import {
   type FoundFailure,
   type SearchFinding,
+  type SearchSymptom,
   describeExample,
   describeNeeds,
   describeSize,
-  formatKnownFlag,
+  describeEvidence,
+  describeShare,
+  formatKnownFlags,
+  nameSimilar,
 } from './finding.ts';
 
 type ListedSearch = Pick<
@@ -68,8 +72,8 @@ function renderPage(report: ListedSearch, home: string): string {
       <h1>${headline}</h1><p>${effort}${interrupted ? ', interrupted' : ''}. Later runs mostly avoid the faults of
       earlier findings, so the counts do not compare how likely the bugs are.</p></div>`,
     main: [
-      section('findings', 'Findings', drawIndex(findings)),
-      findings.map((finding, at) => drawFinding(finding, at + 1, home)),
+      section('findings', 'Findings', drawIndex(findings, runs)),
+      findings.map((finding, at) => drawFinding(finding, at + 1, report, home)),
     ],
     style: STORY_STYLE + STYLE,
     footer: `Made by splitbrain ${version()}. Run the commands in the directory in which the search was started.`,
@@ -77,25 +81,34 @@ function renderPage(report: ListedSearch, home: string): string {
   });
 }
 
-function drawIndex(findings: readonly SearchFinding[]): Markup {
+function drawIndex(findings: readonly SearchFinding[], runCount: number): Markup {
   const rows = findings.map(
     (
       finding,
       at,
     ) => markup`<tr><th scope="row"><a href="#finding-${at + 1}">${at + 1}. ${finding.name}</a></th>
-      <td class="number">${formatCount(finding.runs)}</td><td>${describeNeeds(finding)}</td>
+      <td>${describeShare(finding, runCount)}</td><td class="number">${formatCount(finding.symptoms.length)}</td>
+      <td>${describeNeeds(finding)}</td>
       <td>${finding.example === undefined ? 'not saved' : describeSize(finding.example)}</td></tr>`,
   );
-  return scrollingTable('All findings', ['Name', '#Runs', 'Faults', 'Smallest repro'], rows);
+  return scrollingTable('All findings', ['Name', 'Seen in', '#Symptoms', 'Faults', 'Smallest repro'], rows);
 }
 
-function drawFinding(finding: SearchFinding, number: number, home: string): Markup {
-  const { name, runs, afterMs, example, also = [] } = finding;
+function drawFinding(
+  finding: SearchFinding,
+  number: number,
+  { runs, findings = [] }: ListedSearch,
+  home: string,
+): Markup {
+  const { name, afterMs, example, symptoms } = finding;
+  const similar = nameSimilar(finding, findings);
   const id = `finding-${number}`;
   const facts = factList({
-    'Seen in': `${plural(runs, 'run')}, first after ${formatDuration(afterMs)}`,
+    'Seen in': `${describeShare(finding, runs)}, first after ${formatDuration(afterMs)}`,
     Faults: capitalized(describeNeeds(finding)),
-    ...(also.length > 0 && { 'Comes with': also.join('; ') }),
+    ...(similar !== undefined && {
+      'May be the same bug as': `${capitalized(similar)}; the evidence does not decide`,
+    }),
     'Smallest repro': example === undefined ? 'No run was saved' : describeRepro(example),
     ...(example && {
       [example.report === undefined ? 'Files' : 'Report']: drawLink(
@@ -104,10 +117,32 @@ function drawFinding(finding: SearchFinding, number: number, home: string): Mark
       ),
       Repeat: drawCopyable(`${id}-command`, example.command, `Copy the command of finding ${number}`),
     }),
-    'Search past it': drawCopyable(`${id}-flag`, formatKnownFlag(name), `Copy the flag of finding ${number}`),
+    'Search past it': drawCopyable(
+      `${id}-flag`,
+      formatKnownFlags(finding),
+      `Copy the flags of finding ${number}`,
+    ),
   });
   const sentence = example && markup`<p>${cut(describeExample(finding) ?? '', SENTENCE_MAX)}</p>`;
-  return section(id, `${number}. ${name}`, [sentence, codeFrame(example?.place), facts]);
+  return section(id, `${number}. ${name}`, [
+    sentence,
+    codeFrame(example?.place),
+    facts,
+    symptoms.length > 1 ? drawSymptoms(symptoms, number, home) : '',
+  ]);
+}
+
+function drawSymptoms(symptoms: readonly SearchSymptom[], number: number, home: string): Markup {
+  const rows = symptoms.map(({ name, runs, evidence, example }) => {
+    const title = example?.report === undefined ? name : drawLink(example.report, home, name);
+    const reason = evidence === undefined ? 'Described above' : capitalized(describeEvidence(evidence));
+    return markup`<tr><th scope="row">${title}</th><td class="number">${formatCount(runs)}</td><td>${reason}</td></tr>`;
+  });
+  return scrollingTable(
+    `The symptoms of finding ${number}`,
+    ['Symptom', '#Runs', 'Why it belongs here'],
+    rows,
+  );
 }
 
 function describeRepro(example: FoundFailure): string {
@@ -120,9 +155,9 @@ function describeRepro(example: FoundFailure): string {
   ].join('; ');
 }
 
-function drawLink(path: string, home: string): Markup {
+function drawLink(path: string, home: string, text = path): Markup {
   const address = relative(home, path).split(sep).map(encodeURIComponent).join('/');
-  return markup`<a href="${address}">${path}</a>`;
+  return markup`<a href="${address}">${text}</a>`;
 }
 
 function drawCopyable(id: string, text: string, label: string): Child {

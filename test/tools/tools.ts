@@ -14,6 +14,7 @@ export const TOOLS: ReadonlyMap<string, Tool> = new Map([
   ['determinism', { summary: 'checks that a seed gives the same simulated run in different processes' }],
   ['external', { summary: 'tests real servers and applications with known verdicts; takes hours' }],
   ['figures', { summary: "writes the manual's tables from the result files" }],
+  ['findings', { summary: 'counts the findings that a search lists for one bug, and for two' }],
   ['fuzz', { summary: 'compares the checkers with brute force, or damages history files' }],
   ['mutants', { summary: 'measures how many deliberate bugs a search finds' }],
   ['pictures', { summary: "takes the manual's screenshots" }],

@@ -2,32 +2,19 @@
  * Groups the failed runs of a suite, and decides which failures block. A run is excused only if all its kinds of
  * failure are excused. Otherwise a new bug could hide behind a known or an old one.
  */
-import { join } from 'node:path';
-import { withVariables } from '../../base/environment.ts';
 import { sum } from '../../base/collections.ts';
 import { plural } from '../../base/words.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
-import { findRunTraits, isSearchName } from '../../history/external/run-traits.ts';
+import { quoted } from '../../base/shell.ts';
 import { isFatal } from '../../explore/evaluate/death.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { RUN_FILES } from '../../store/directory.ts';
 import type { GateFinding } from '../../suite/gate.ts';
-import type {
-  BaseLine,
-  FindingLine,
-  Header,
-  JournalEntry,
-  KeptLine,
-  Line,
-  RunLine,
-} from '../../suite/journal.ts';
+import type { BaseLine, FindingLine, Header, JournalEntry, Line, RunLine } from '../../suite/journal.ts';
 import type { JudgedShare } from './known-shares.ts';
-import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
-import { type Finding, groupByCause, isNamed, isSameFinding } from '../finding.ts';
+import { type RunPart, createSplitter, readFinding } from './split-runs.ts';
+import { type Finding, isNamed, isSameFinding } from '../finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../key.ts';
-import { isSimulator, SIM } from '../../base/simulators.ts';
 
-type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
+export type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
 /** The runs of one entry that failed in the same way. */
 export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'blocks' | 'note'> {
@@ -195,119 +182,6 @@ export function applyShares(group: FailedRuns, all: readonly JudgedShare[]): Fai
     ({ entry, seeds }) => entry === group.entry && group.runs.some(({ seed }) => seeds.has(seed)),
   );
   return { ...group, shares, blocks: shares.some(({ blocks }) => blocks) };
-}
-
-/** A finding can span many entries, so each known failure is told only for the entry where it is worst. */
-function describeShares(groups: readonly FailedRuns[]): string[] {
-  const weigh = ({ blocks, failed, runs }: JudgedShare): number => Number(blocks) + failed / runs;
-  const ranked = groups.flatMap(({ shares = [] }) => shares).sort((a, b) => weigh(b) - weigh(a));
-  return [...Map.groupBy(ranked, ({ known }) => known).values()].map(([{ words }]) => words);
-}
-
-const ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
-
-/** Joins the groups of all entries of a target. */
-export function findingsOf(
-  { entries }: Rules,
-  groups: readonly FailedRuns[],
-  lines: readonly Line[],
-  store: string,
-): GateFinding[] {
-  const keyOf = ({ entry, seed }: RunLine | KeptLine): string => `${entry} ${seed}`;
-  const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [keyOf(line), line]));
-  const findKept = (run: RunPart): KeptLine | FindingLine | undefined => {
-    if (run.finding === undefined) return kept.get(keyOf(run));
-    return run.finding.seed === run.seed ? run.finding : undefined;
-  };
-  const sizeOf = (run: RunPart): number => {
-    const { shrunk, hasReport = false } = findKept(run) ?? {};
-    if (hasReport && run.seed === entries[run.entry].kept?.seed) return 0;
-    return rankRepro({ shrunk, hasReport, directory: run.directory });
-  };
-  const alike = Map.groupBy(groups, ({ entry, failure, finding, status, blocks }) =>
-    JSON.stringify([entries[entry].target, entries[entry].variant, finding?.name ?? failure, status, blocks]),
-  );
-  const findings = [...alike.values()].map((same): Listed => {
-    const [{ failure, finding, status, blocks, note }] = same;
-    const runs = same.flatMap((group) => group.runs);
-    const example = runs.reduce((best, run) => (sizeOf(run) < sizeOf(best) ? run : best));
-    const entry = entries[example.entry];
-    const shares = describeShares(same);
-    const shown: GateFinding = {
-      targetName: entry.targetName,
-      variant: entry.variant,
-      failure,
-      ...(finding && {
-        name: finding.name,
-        faults: { needs: finding.needs, triggers: finding.triggers, isProved: finding.isProved },
-      }),
-      also: [...new Set(runs.flatMap(({ failures = [] }) => failures))].filter((other) => other !== failure),
-      status,
-      blocks,
-      note,
-      ...(shares.length > 0 && { shares }),
-      runs: runs.length,
-      ...findRunTraits(entry).mark,
-      entries: same.map((group) => entries[group.entry].name),
-      sentence: describeFailure(example, failure),
-      ...exampleOf(entry, example, findKept(example), store),
-    };
-    return { ...readFinding(example, failure), target: entry.target, shown };
-  });
-  const rank = ({ blocks, status }: GateFinding): number =>
-    (blocks ? 0 : ORDER.length) + ORDER.indexOf(status);
-  return linkFollowers(findings).sort((left, right) => rank(left) - rank(right));
-}
-
-interface Listed extends Finding {
-  readonly target: string;
-  readonly shown: GateFinding;
-}
-
-/** Only findings with the same status share an entry, so that a new one never stands under an excused one. */
-function linkFollowers(findings: readonly Listed[]): GateFinding[] {
-  const alike = Map.groupBy(findings, ({ target, shown }) =>
-    // Findings that differ only in their faults have different causes.
-    JSON.stringify([target, shown.variant, shown.status, shown.blocks, shown.name]),
-  );
-  return [...alike.values()]
-    .flatMap((own) => groupByCause(own))
-    .flatMap((group) => {
-      const [first, ...others] = group.map(({ shown }) => shown);
-      if (others.length === 0) return first;
-      const followers = others.map(({ failure, sentence }) => ({ failure, sentence }));
-      return [{ ...first, followers }, ...others.map((other) => ({ ...other, shownUnder: first.failure }))];
-    });
-}
-
-function exampleOf(
-  entry: JournalEntry,
-  run: RunLine,
-  kept: KeptLine | FindingLine | undefined,
-  store: string,
-): Pick<GateFinding, 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
-  const { seed } = run;
-  const place = kept?.directory ?? run.directory;
-  const command = commandFor(entry, seed);
-  if (place === undefined) return { seed, command };
-  const path = (name: string): string => fromHere(join(store, place, name));
-  const isSimulated = isSimulator(entry.runtime);
-  const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
-  const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
-  const [name = ''] = run.failures ?? [];
-  const finding =
-    isSearchName(parseName(name).check) && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
-  return {
-    seed,
-    directory: place,
-    report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
-    ...(hasRepro && entry.runtime === SIM && { repro: path(RUN_FILES.repro) }),
-    shrunk: kept?.shrunk,
-    command:
-      hasRepro || finding !== '' || command === undefined
-        ? withVariables(entry, `npx splitbrain replay ${replay}${finding}`)
-        : command,
-  };
 }
 
 /** The command that makes the entry's run with this seed again. The neighbours of a regression have none. */

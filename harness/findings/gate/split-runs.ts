@@ -3,7 +3,7 @@
  * base by itself. A search for races names its findings in its run. A search that keeps going names them at its end,
  * and the lists of all shards are joined. Counts come from the runs, so a shard that was repeated counts once.
  */
-import { joinFindings } from '../search/join.ts';
+import { joinSymptoms } from '../search/join.ts';
 import { attribute } from '../../history/failure-name.ts';
 import { type Finding, decodeFinding } from '../finding.ts';
 import { formatName, parseName } from '../key.ts';
@@ -41,7 +41,7 @@ export function rankRepro({
 export function createSplitter(lines: readonly Line[] = []): (run: RunLine) => RunPart[] {
   const listed = lines.filter((line) => line.line === 'finding').sort((a, b) => rankRepro(a) - rankRepro(b));
   const joined = [...Map.groupBy(listed, ({ entry }) => entry).values()]
-    .flatMap((own) => joinFindings(own.map((line) => ({ ...line, ...decodeFinding(line.failure) }))))
+    .flatMap((own) => joinSymptoms(own.map((line) => ({ ...line, ...decodeFinding(line.failure) }))))
     .map((finding) => ({ ...finding, name: formatName(finding.key) }));
   const byRun = Map.groupBy(
     joined.flatMap((finding) => finding.seeds.map((seed) => ({ finding, seed }))),

@@ -6,13 +6,13 @@
  * One name can have several causes, because two bugs can break the same rule. For example, writes may be lost both
  * under `kill` and under `partition`. Runs on real clusters are never repeated, so nearly all of them stay unexplained.
  */
-import type { Finding, Sightings } from '../finding.ts';
+import type { Symptom } from '../finding.ts';
 import { type Triggers, hasFaults, parseName } from '../key.ts';
 import { groupByCommonFault } from './join.ts';
 import type { Cause, Witness } from './needs.ts';
 
-/** A finding with the simplest run that has shown it, and the seeds of all its runs. */
-export interface TriagedFinding extends Finding, Sightings {
+/** A symptom with the simplest run that has shown it, and the seeds of all its runs. */
+export interface TriagedSymptom extends Symptom {
   readonly witness: Witness;
 }
 
@@ -47,7 +47,7 @@ export class FailureRecord {
     this.#isReal = isReal;
   }
 
-  /** The number of investigations that have ended, with or without finding a cause. */
+  /** The number of investigations that have ended, with or without symptom a cause. */
   get investigationCount(): number {
     return this.#investigatedSeeds.size;
   }
@@ -116,14 +116,14 @@ export class FailureRecord {
     return [...knownTriggers, suspectedTrigger];
   }
 
-  /** One finding for each cause, and further findings for the runs that no cause explains. */
-  listFindings(): TriagedFinding[] {
+  /** One symptom for each cause, and further symptoms for the runs that no cause explains. */
+  listSymptoms(): TriagedSymptom[] {
     const runsByCause = Map.groupBy(this.#runsBySeed.values(), (run) => this.#findExplainingCause(run));
     return [...runsByCause].flatMap(([cause, runs]) => {
       // Real runs are never repeated. If they have no fault in common, they are taken to show separate bugs.
       const groups =
         this.#isReal && cause === undefined ? groupByCommonFault(runs, ({ faults }) => faults) : [runs];
-      return groups.flatMap((group) => this.#createFinding(group, cause) ?? []);
+      return groups.flatMap((group) => this.#createSymptom(group, cause) ?? []);
     });
   }
 
@@ -135,8 +135,8 @@ export class FailureRecord {
     );
   }
 
-  /** Without a cause, the finding needs the faults that all its runs had. Undefined if no witness of it was kept. */
-  #createFinding(runs: readonly FailedRun[], cause: Cause | undefined): TriagedFinding | undefined {
+  /** Without a cause, the symptom needs the faults that all its runs had. Undefined if no witness of it was kept. */
+  #createSymptom(runs: readonly FailedRun[], cause: Cause | undefined): TriagedSymptom | undefined {
     const seeds = new Set(runs.map(({ seed }) => seed));
     const witness = cause?.witness ?? this.#unexplained.find(({ seed }) => seeds.has(seed));
     if (witness === undefined) return undefined;

@@ -1,14 +1,13 @@
 /**
- * Sorts the failures of a search into *findings*, which are the distinct bugs in its report. `explore --keep-going` and
- * suites pass it every run. Every failure of a run counts, and not only the failure that decides its verdict.
+ * Sorts the failures of a search into symptoms. `explore --keep-going` and suites pass it every run. Every failure of a
+ * run counts, and not only the failure that decides its verdict.
  *
  * 1. Failures are told apart by name. Each name has a record of its runs (failure-record.ts).
  * 2. They are then told apart by the faults that they need. In the simulator, an *investigation* finds these faults by
- *    *reruns* with fewer faults (needs.ts). Until then, a finding is taken to need the faults that all its runs had. A
+ *    *reruns* with fewer faults (needs.ts). Until then, a symptom is taken to need the faults that all its runs had. A
  *    real run is too slow to repeat. But it has few faults, and a fault that began after a failure is not its cause.
- * 3. companions.ts and join.ts join the findings that are probably one bug.
- *
- * A *witness* is a run or a rerun that has shown a certain failure.
+ * 3. A run or a checker may stop at its first failure. So failing runs are also repeated with their failures listed as
+ *    known, which uncovers the names that a user would meet next with `--known-failure`.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -16,9 +15,8 @@ import { isKnownFailure } from '../finding.ts';
 import { formatName, parseName } from '../key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Outcome, listFailureNames } from '../../explore/evaluate/evaluate.ts';
-import { foldCompanions } from './companions.ts';
-import { FailureRecord, type TriagedFinding } from './failure-record.ts';
-import { findTriggersForName, joinFindings } from './join.ts';
+import { FailureRecord, type TriagedSymptom } from './failure-record.ts';
+import { findTriggersForName, joinSymptoms } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
 import { avoidFaults, hasNoFaultAtAll, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
 
@@ -29,7 +27,7 @@ export interface TriageOptions {
   readonly budgetMs?: number | undefined;
   /** Whether the runs are on real clusters. */
   readonly isReal?: boolean;
-  /** Receives a line for each new failure, and for each finding whose faults are proved. */
+  /** Receives a line for each new failure, and for each failure whose faults are proved. */
   readonly announce?: (line: string) => void;
 }
 
@@ -42,6 +40,8 @@ const MS_PER_SECOND = 1000;
  * rerun for every two runs, and `min` even in a short search.
  */
 const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
+/** The reruns that look behind failures have a smaller share, and end once this many in a row have shown nothing new. */
+const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20 };
 
 export class Triage {
   readonly #options: TriageOptions;
@@ -50,7 +50,11 @@ export class Triage {
   readonly #recordsByName = new Map<string, FailureRecord>();
   /** By the scenario as JSON. Several failures of one run ask for the same reruns. */
   readonly #reruns = new Map<string, Promise<Outcome | undefined>>();
+  /** Failing runs that may hide further failures. Each scenario lists the failures that it has shown as known. */
+  readonly #covered: Pick<Witness, 'scenario' | 'seed' | 'after'>[] = [];
   #rerunsMs = 0;
+  #uncoveringMs = 0;
+  #fruitlessCount = 0;
   #runCount = 0;
 
   constructor(options: TriageOptions) {
@@ -58,13 +62,16 @@ export class Triage {
     this.#isReal = options.isReal ?? false;
   }
 
-  /** The findings so far. The earliest comes first. */
-  get findings(): TriagedFinding[] {
-    const separate = [...this.#recordsByName.values()].flatMap((record) => record.listFindings());
-    return joinFindings(foldCompanions(separate, { isReal: this.#isReal }));
+  /** The symptoms so far. The earliest comes first. */
+  get symptoms(): TriagedSymptom[] {
+    return joinSymptoms([...this.#recordsByName.values()].flatMap((record) => record.listSymptoms()));
   }
 
-  /** Usually removes from a new scenario the faults that cause the findings so far, so that other bugs can show. */
+  get runCount(): number {
+    return this.#runCount;
+  }
+
+  /** Usually removes from a new scenario the faults that cause the symptoms so far, so that other bugs can show. */
   avoidKnownTriggers(scenario: Scenario): Scenario {
     const triggers = [...this.#recordsByName.values()].flatMap((record) => record.listTriggersToAvoid());
     return avoidFaults(scenario, triggers);
@@ -73,16 +80,18 @@ export class Triage {
   /** Call for every run of the search, whether it has failed or not. */
   add(scenario: Scenario, outcome: Outcome): void {
     this.#runCount++;
-    this.#recordFailures(scenario, outcome, { seed: scenario.seed, after: this.#runCount });
+    this.#planUncovering(
+      this.#recordFailures(scenario, outcome, { seed: scenario.seed, after: this.#runCount }),
+    );
   }
 
   /**
-   * Looks for the faults that one unexplained failure needs. Resolves with false if there is no such failure, or if the
-   * reruns have used up their share. Several calls may be in progress at once, and then take different failures.
+   * Looks for the faults that one unexplained failure needs, or else behind the failures of one run. Resolves with false
+   * if there is nothing to do, or if the reruns have used up their share. Several calls may be in progress at once, and then take different failures.
    */
   async investigate(rerun: Rerun): Promise<boolean> {
     const next = this.#pickNextInvestigation();
-    if (next === undefined || !this.#mayRerun) return false;
+    if (next === undefined || !this.#mayRerun) return this.#uncover(rerun);
     const { record, witness } = next;
     const retry: Retry = async (scenario) => {
       const outcome = await this.#rerunOnce(scenario, rerun);
@@ -97,6 +106,31 @@ export class Triage {
     const cause = await findCause(witness, retry, record.investigationCount);
     record.endInvestigation(witness);
     if (cause !== undefined) this.#addCause(record, cause);
+    return true;
+  }
+
+  /** @param witnessesByName the new failures of one run */
+  #planUncovering(witnessesByName: ReadonlyMap<string, Witness>): void {
+    const witness = witnessesByName.values().next().value;
+    if (witness === undefined || witness.hasCrashedOrTimedOut || this.#isReal) return;
+    const { scenario, seed, after } = witness;
+    const known = [...(scenario.known ?? []), ...witnessesByName.keys()];
+    if (this.#covered.length < UNCOVERING.fruitlessMax)
+      this.#covered.push({ scenario: { ...scenario, known }, seed, after });
+  }
+
+  async #uncover(rerun: Rerun): Promise<boolean> {
+    const { budgetMs = Infinity } = this.#options;
+    const hasTime = this.#uncoveringMs < UNCOVERING.budgetShare * budgetMs;
+    const run = hasTime && this.#fruitlessCount < UNCOVERING.fruitlessMax ? this.#covered.shift() : undefined;
+    if (run === undefined) return false;
+    const startMs = performance.now();
+    const outcome = await rerun(run.scenario);
+    this.#uncoveringMs += performance.now() - startMs;
+    if (outcome === undefined) return false;
+    const nameCount = this.#recordsByName.size;
+    this.#planUncovering(this.#recordFailures(run.scenario, outcome, run));
+    this.#fruitlessCount = this.#recordsByName.size > nameCount ? 0 : this.#fruitlessCount + 1;
     return true;
   }
 
@@ -175,7 +209,7 @@ export class Triage {
     const isNew = record.addCause(cause);
     if (!isNew || !cause.isProved) return;
     const key = { ...parseName(record.name), triggers: findTriggersForName(cause) };
-    this.#options.announce?.(`finding: ${formatName(key)}`);
+    this.#options.announce?.(`symptom: ${formatName(key)}`);
   }
 }
 

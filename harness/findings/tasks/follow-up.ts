@@ -1,34 +1,22 @@
 /**
- * Gives each finding a stored run, a report and a smallest repro. Reports and shrinking are about the failure that
- * decides a run, so the run's other failures are listed as known. All findings are stored before the first is shrunk,
- * because the user may stop the command.
+ * Turns the symptoms of a search into findings, each with a stored run, a report and a smallest repro. All symptoms are
+ * stored before the first is shrunk, because the user may stop the command.
  */
-import { cpSync } from 'node:fs';
-import { basename } from 'node:path';
-import type { SearchFinding } from '../../../reports/index.ts';
-import { messageOf } from '../../base/errors.ts';
-import { joinFindings, listTriggers } from '../search/join.ts';
-import { withoutAnyFault, listPlannedKinds, listSuspectedFaults } from '../search/scenarios.ts';
-import type { TriagedFinding } from '../search/failure-record.ts';
-import { INVARIANTS } from '../../history/external/background.ts';
-import { failureName } from '../../history/failure-name.ts';
-import { isNamed } from '../finding.ts';
-import { formatFailure, formatName, hasFaults } from '../key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { createRun } from '../../run/new-run.ts';
-import { loadRun } from '../../store/load.ts';
-import { findDecidingCheck, namedFailures, symptomsOf } from '../../store/results.ts';
-import { followUp } from '../../tasks/failure/follow-up.ts';
+import type { SearchFinding, SearchSymptom } from '../../../reports/index.ts';
+import { listFailureNames } from '../../explore/evaluate/evaluate.ts';
+import { symptomsOf } from '../../store/results.ts';
+import { type FollowedUp, followUp } from '../../tasks/failure/follow-up.ts';
 import type { ShrunkFailure } from '../../tasks/failure/shrink.ts';
-import {
-  type FailureContext,
-  type StoredFailure,
-  keepRepro,
-  storeFailure,
-  updateReports,
-  locateFailure,
-} from '../../tasks/failure/store.ts';
+import type { StoredFailure } from '../../tasks/failure/store.ts';
 import { summarizeFailure } from '../../tasks/failure/summary.ts';
+import type { Evidence, Symptom } from '../finding.ts';
+import { formatFailure, formatName, hasFaults } from '../key.ts';
+import type { TriagedSymptom } from '../search/failure-record.ts';
+import { type SymptomGroup, groupSymptoms } from '../search/group.ts';
+import { joinSymptoms, listTriggers } from '../search/join.ts';
+import { hasNoFaultAtAll, keepFaults, listPlannedKinds, listSuspectedFaults } from '../search/scenarios.ts';
+import type { Triage } from '../search/triage.ts';
+import { type StoreContext, storeSymptoms } from './store.ts';
 
 /** Limits for shrinking, in real time: for each failure, and for all together. */
 export interface ShrinkTimes {
@@ -36,129 +24,118 @@ export interface ShrinkTimes {
   readonly allMs: number;
 }
 
-export interface FindingsContext extends FailureContext {
-  /** The results directory. */
-  readonly store: string;
-  /** On real clusters: the directory of each run, by its seed. */
-  readonly directories?: ReadonlyMap<string, string> | undefined;
+interface FindingsContext extends StoreContext {
   /** Absent: nothing is shrunk. */
   readonly shrinking?: ShrinkTimes | undefined;
 }
 
-/** Each stored run costs a rerun. So many findings come from messages that vary, and an interrupted user is waiting. */
-const STORED_MAX = { usual: 50, interrupted: 3 };
+type Followed = Symptom & Pick<SearchSymptom, 'example'>;
 
-export async function followUpFindings(
-  findings: readonly TriagedFinding[],
-  context: FindingsContext,
-): Promise<SearchFinding[]> {
-  const { shrinking, watch, runtime } = context;
-  const names = findings.flatMap(({ key, also = [] }) => [formatFailure(key), ...also]);
-  const stored = new Map<TriagedFinding, StoredFailure>();
-  for (const finding of findings) {
-    if (stored.size >= STORED_MAX[watch.signal.aborted ? 'interrupted' : 'usual']) break;
-    try {
-      stored.set(finding, await storeFinding(finding, names, context));
-    } catch (error) {
-      watch.observer.phase(`the run of "${formatName(finding.key)}" could not be saved: ${messageOf(error)}`);
-    }
-  }
-  const listed: (Omit<TriagedFinding, 'witness'> & Pick<SearchFinding, 'example'>)[] = [];
-  let leftMs = shrinking?.allMs ?? 0;
-  for (const [at, finding] of findings.entries()) {
-    const { witness, ...fields } = finding;
-    const run = stored.get(finding);
-    if (run === undefined) {
-      listed.push(fields);
-      continue;
-    }
-    // Later findings get the time that earlier ones did not need.
-    const shareMs = Math.max(1, leftMs / Math.max(1, stored.size - at));
-    const budgetMs = shrinking && Math.min(shrinking.eachMs, shareMs);
+export async function followUpFindings(triage: Triage, context: FindingsContext): Promise<SearchFinding[]> {
+  const { symptoms, runCount } = triage;
+  const stored = await storeSymptoms(symptoms, runCount, context);
+  const followed = new Map<TriagedSymptom, Followed>(
+    symptoms.map((symptom) => {
+      const { witness: _witness, ...fields } = symptom;
+      return [symptom, fields];
+    }),
+  );
+  const waiting = new Map(stored);
+  let leftMs = context.shrinking?.allMs ?? 0;
+  for (let next = pickNext(followed, waiting, runCount); next; next = pickNext(followed, waiting, runCount)) {
+    const { symptom, run, shares } = next;
+    waiting.delete(symptom);
+    // Later symptoms get the time that earlier ones did not need.
+    const shareMs = Math.max(1, leftMs / shares);
+    const budgetMs =
+      shares === 0 ? undefined : context.shrinking && Math.min(context.shrinking.eachMs, shareMs);
     const failure = await followUp(run, { ...context, budgetMs });
     leftMs -= failure.shrunk?.tookMs ?? 0;
-    const example = {
-      ...summarizeFailure(failure, runtime),
-      seed: witness.seed,
-      after: witness.after,
-      names: run.record && symptomsOf(run.record.results)?.names,
-    };
-    listed.push({ ...fields, ...correctNeeds(finding, failure.shrunk, context), example });
+    followed.set(symptom, describeFollowed(symptom, failure, context));
   }
-  return joinFindings(listed).map(({ key, ...rest }) => ({
-    name: formatName(key),
-    failure: formatFailure(key),
-    ...rest,
-  }));
+  return groupSymptoms(joinSymptoms([...followed.values()]), runCount).map(describeFinding);
+}
+
+/**
+ * The symptom to follow up next. Each repro may join groups, so they are formed anew each time. The first symptom of
+ * each group is shrunk. The time that is left tests the symptoms that only share runs with their group. `shares` is the
+ * number of symptoms that divide the remaining time, or 0 if this symptom needs no shrinking.
+ */
+function pickNext(
+  followed: ReadonlyMap<TriagedSymptom, Followed>,
+  waiting: ReadonlyMap<TriagedSymptom, StoredFailure>,
+  runCount: number,
+): { symptom: TriagedSymptom; run: StoredFailure; shares: number } | undefined {
+  const members = groupSymptoms([...followed.values()], runCount).flatMap((group) => group.members);
+  const listWaiting = (wanted: Evidence | undefined): [TriagedSymptom, StoredFailure][] =>
+    [...waiting].filter(([triaged]) =>
+      members.some(({ symptom, evidence }) => symptom === followed.get(triaged) && evidence === wanted),
+    );
+  const toShrink = [listWaiting(undefined), listWaiting('runs')].find(({ length }) => length > 0) ?? [];
+  const next = toShrink.at(0) ?? waiting.entries().next().value;
+  return next && { symptom: next[0], run: next[1], shares: toShrink.length };
+}
+
+function describeFollowed(
+  symptom: TriagedSymptom,
+  failure: StoredFailure & FollowedUp,
+  context: FindingsContext,
+): Followed {
+  const { witness, ...fields } = symptom;
+  const { record, shrunk } = failure;
+  const example = {
+    ...summarizeFailure(failure, context.runtime),
+    seed: witness.seed,
+    after: witness.after,
+    names: record && symptomsOf(record.results)?.names,
+  };
+  return {
+    ...fields,
+    ...correctNeeds(symptom, shrunk, context),
+    codeLine: example.place && `${example.place.file}:${example.place.line}`,
+    smallest: shrunk && describeSmallest(shrunk, context),
+    example,
+  };
+}
+
+/** Undefined if the repro still has unnecessary parts, in which another bug could show. */
+function describeSmallest(shrunk: ShrunkFailure, { testbed }: FindingsContext): Symptom['smallest'] {
+  const { scenario, outcome, isProved, finished, unchanged } = shrunk;
+  if (unchanged === true || !(finished || isProved === true)) return undefined;
+  const faults = listSuspectedFaults(listPlannedKinds(scenario), testbed.families);
+  const needsSettings = !hasNoFaultAtAll(keepFaults(scenario, []));
+  return { failures: listFailureNames(outcome), faults, needsSettings };
+}
+
+function describeFinding({ members, similar }: SymptomGroup<Followed>): SearchFinding {
+  const symptoms = members.map(({ symptom: { key, ...fields }, evidence }): SearchSymptom => {
+    return { name: formatName(key), failure: formatFailure(key), ...fields, evidence };
+  });
+  const [first] = symptoms;
+  const seeds = [...new Set(symptoms.flatMap((symptom) => symptom.seeds ?? []))];
+  const also = [...new Set(symptoms.map(({ failure }) => failure))].slice(1);
+  return {
+    ...first,
+    runs: seeds.length,
+    seeds,
+    afterMs: Math.min(...symptoms.map(({ afterMs }) => afterMs)),
+    ...(also.length > 0 && { also }),
+    symptoms,
+    mayBeOneWith: similar.map(({ key }) => formatName(key)),
+  };
 }
 
 /** A smallest run that fails without a fault that seemed to be needed has the last word. */
 function correctNeeds(
-  finding: TriagedFinding,
+  symptom: TriagedSymptom,
   shrunk: ShrunkFailure | undefined,
   { testbed, runtime }: FindingsContext,
-): Partial<TriagedFinding> {
-  if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(finding.key)) return {};
-  if (withoutAnyFault(shrunk.scenario) === shrunk.scenario)
-    return { needs: [], triggers: undefined, isProved: true };
+): Partial<TriagedSymptom> {
+  if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(symptom.key)) return {};
+  if (hasNoFaultAtAll(shrunk.scenario)) return { needs: [], triggers: undefined, isProved: true };
   const left = listSuspectedFaults(listPlannedKinds(shrunk.scenario), testbed.families);
-  // Other runs of a finding with several triggers had other faults.
-  if (listTriggers(finding).length > 1 || !hasFaults(finding.needs, left)) return {};
-  const isProved = finding.isProved || (runtime.simulates === true && shrunk.isProved === true);
+  // Other runs of a symptom with several triggers had other faults.
+  if (listTriggers(symptom).length > 1 || !hasFaults(symptom.needs, left)) return {};
+  const isProved = symptom.isProved || (runtime.simulates === true && shrunk.isProved === true);
   return { needs: left, isProved: isProved && left.length > 0 };
-}
-
-/** @param names the failures of all findings, which a smaller run may show as well */
-async function storeFinding(
-  finding: TriagedFinding,
-  names: readonly string[],
-  context: FindingsContext,
-): Promise<StoredFailure> {
-  const { store, directories } = context;
-  const { key, witness } = finding;
-  const name = formatFailure(key);
-  const { symptoms, failure: deciding } = witness.outcome;
-  const decides = symptoms === undefined || symptoms.names[0] === name;
-  const failure = decides ? deciding : { kind: key.check, summary: name };
-  // With known failures, a run of node programs would no longer end at its broken assertion.
-  const isAsFound = decides && witness.scenario.keepsGoing !== true;
-  const scenario = isAsFound
-    ? witness.scenario
-    : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], finding);
-  const real = directories?.get(witness.seed);
-  const directory = real === undefined || decides ? real : await copyRun(real, name, context);
-  const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
-  const own = stored.record && findDecidingCheck(stored.record.results, false);
-  if (decides || own === undefined) return stored;
-  if (real === undefined)
-    keepRepro(stored.directory, { scenario, failure: own, ...(await locateFailure(context.runtime)) });
-  return { ...stored, failure: own };
-}
-
-/** The scenario in which these failures are known, except the one that is to decide. */
-function setAside(scenario: Scenario, others: readonly string[], finding: TriagedFinding): Scenario {
-  const known = [...new Set([...(scenario.known ?? []), ...others])].filter((one) => !isNamed(finding, one));
-  // The rest of a run would only cost time. Other failures get their names when the run is over.
-  const stops = finding.key.check === INVARIANTS && scenario.keepsGoing === true;
-  return { ...scenario, ...(known.length > 0 && { known }), ...(stops && { failFast: true }) };
-}
-
-/** A real run cannot be made again. So a further finding in it gets a copy, whose results begin with that failure. */
-async function copyRun(from: string, name: string, { store, testbed }: FindingsContext): Promise<string> {
-  const record = await loadRun(from);
-  const { directory } = createRun(store, testbed.target.name, record.plan.seed);
-  cpSync(from, directory, { recursive: true, filter: (path) => basename(path) !== 'data' });
-  const toFront = <T>(items: readonly T[], isOwn: (item: T) => boolean): T[] =>
-    items.toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)));
-  const checks = toFront(record.results.checks, (check) => namedFailures(check).includes(name)).map(
-    (check) => ({
-      ...check,
-      problems: toFront(check.problems, (problem) => failureName(check.checker, problem) === name),
-    }),
-  );
-  await updateReports(
-    { directory, record: { ...record, results: { ...record.results, checks } } },
-    undefined,
-  );
-  return directory;
 }

@@ -34,19 +34,25 @@ export async function followUpSearch(
   const { flags, realRuns, shrinking } = context;
   const allMs = realRuns ? Math.max(REAL_SEARCH.shrinkMsMin, shrinking.allMs - elapsedMs) : shrinking.allMs;
   if (triage === undefined) return { found: await followUpFailures(found, allMs, context) };
-  const findings = await followUpFindings(triage.findings, {
+  const findings = await followUpFindings(triage, {
     ...context,
     store: flags.out,
     directories: realRuns?.directories,
     shrinking: flags.shrink ? { ...shrinking, allMs } : undefined,
   });
   const findExample = (kind: string): SearchFinding['example'] =>
-    findings.find(({ example }) => example?.kind === kind)?.example;
+    [...findings, ...findings.flatMap(({ symptoms }) => symptoms)].find(
+      ({ example }) => example?.kind === kind,
+    )?.example;
   return {
     found: found.flatMap(({ failure }) => findExample(failure.kind) ?? []).slice(0, STORED_MAX),
     // Only `merge` needs the seeds, and a long search has very many.
-    findings: flags.shard === undefined ? findings.map(({ seeds: _seeds, ...finding }) => finding) : findings,
+    findings: flags.shard === undefined ? findings.map(withoutSeeds) : findings,
   };
+}
+
+function withoutSeeds({ seeds: _seeds, symptoms, ...finding }: SearchFinding): SearchFinding {
+  return { ...finding, symptoms: symptoms.map(({ seeds: _own, ...symptom }) => symptom) };
 }
 
 /** The findings stand even if their page cannot be written. */

@@ -8,7 +8,7 @@ import { JournalWriter } from '../../suite/journal.ts';
 import { version } from '../../base/version.ts';
 import type { PreparedExploration } from './plan.ts';
 import { describeTarget } from '../../suite/plan-entry.ts';
-import { findingLine, keptLine } from '../suite/failures.ts';
+import { keptLine, listFindingLines } from '../suite/failures.ts';
 import { simulatedFacts } from '../suite/lines.ts';
 import { readSource, digest, coverageIdentity } from '../suite/plan.ts';
 
@@ -59,9 +59,9 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
       });
     },
     close({ found, findings, interrupted, runs: made, valid }) {
-      const lines =
-        findings?.map((finding) => findingLine(0, finding, journal.store)) ??
-        found.map((kept) => keptLine(0, kept, journal.store));
+      const lines = findings
+        ? listFindingLines(0, findings, journal.store)
+        : found.map((kept) => keptLine(0, kept, journal.store));
       for (const line of lines) journal.add(line);
       if (!interrupted) journal.close([valid === false ? 0 : (runs ?? made) - made]);
     },

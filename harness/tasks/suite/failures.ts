@@ -75,7 +75,7 @@ export async function followUpFirstFailures(
 
 /** Stores and shrinks the findings of an entry. Together they get as much time as the first failures of a shard. */
 export async function journalFindings(
-  findings: Triage['findings'],
+  triage: Triage,
   place: number,
   { testbed, shrinkMs, about }: PlannedEntry,
   journal: JournalWriter,
@@ -83,14 +83,14 @@ export async function journalFindings(
 ): Promise<void> {
   const { store } = journal;
   const shrinking = shrinkMs === undefined ? undefined : { eachMs: shrinkMs, allMs: SHRUNK_MAX * shrinkMs };
-  const listed = await followUpFindings(findings, {
+  const listed = await followUpFindings(triage, {
     ...context,
     testbed,
     runtime: await findSimRuntime(testbed, about.variant),
     store,
     shrinking,
   });
-  for (const finding of listed) journal.add(findingLine(place, finding, store));
+  for (const line of listFindingLines(place, listed, store)) journal.add(line);
 }
 
 /** Stores only the repro of a failed run, and returns the directory for its line in the journal. */
@@ -104,10 +104,19 @@ export function storeRepro(
   return inStore(store, directory);
 }
 
-export function findingLine(entry: number, found: SearchFinding, store: string): FindingLine {
-  const { example, ...finding } = found;
-  const kept = example && { ...keptLine(entry, example, store), sentence: describeExample(found) };
-  return { ...finding, seeds: finding.seeds ?? [], ...kept, line: 'finding', entry };
+/** One line for each symptom. The gate groups them anew, together with those of other entries and shards. */
+export function listFindingLines(
+  entry: number,
+  findings: readonly SearchFinding[],
+  store: string,
+): FindingLine[] {
+  return findings
+    .flatMap(({ symptoms }) => symptoms)
+    .map((symptom) => {
+      const { example, evidence: _evidence, ...fields } = symptom;
+      const kept = example && { ...keptLine(entry, example, store), sentence: describeExample(symptom) };
+      return { ...fields, seeds: fields.seeds ?? [], ...kept, line: 'finding', entry };
+    });
 }
 
 export function keptLine(entry: number, kept: FailureSummary, store: string): KeptLine {

@@ -119,10 +119,10 @@ class ShardRun {
         ({ entry, lead }) => !entry.isTriaged || lead.status === 'known',
       );
       await followUpFirstFailures(firsts, this.#journal, ({ modules }) => simulators.get(modules), watch);
-      for (const [place, { findings }] of this.#triages) {
+      for (const [place, triage] of this.#triages) {
         const entry = this.#plan.entries[place];
         const evaluator = simulators.get(entry.testbed.modules);
-        await journalFindings(findings, place, entry, this.#journal, { evaluator, watch });
+        await journalFindings(triage, place, entry, this.#journal, { evaluator, watch });
       }
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });

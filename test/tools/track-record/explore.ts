@@ -9,7 +9,7 @@ import { tryParseJson } from '../../../harness/base/attempt.ts';
 import { formatFailure, parseName } from '../../../harness/findings/key.ts';
 import { problemKind } from '../../../harness/history/problem-kind.ts';
 import { readPlan, readResults } from '../../../harness/store/shapes.ts';
-import type { ExplorationReport, SearchFinding } from '../../../reports/index.ts';
+import type { ExplorationReport, SearchSymptom } from '../../../reports/index.ts';
 import type { FailedRun } from './bugs.ts';
 import type { Project } from './install.ts';
 
@@ -71,13 +71,13 @@ function readAnnounced(name: string, directory: string): Finding {
   return { ...readName(name)[0], names, nodes, faults: readEarlierFaults(directory) };
 }
 
-function readFinding(finding: SearchFinding, cwd: string): Finding[] {
-  const { name, failure, also = [], afterMs, isProved, example } = finding;
-  const named = readName(name, afterMs).map((one) => ({ ...one, symptoms: [failure, ...also] }));
+function readFinding(symptom: SearchSymptom, cwd: string): Finding[] {
+  const { name, failure, afterMs, isProved, example } = symptom;
+  const named = readName(name, afterMs).map((one) => ({ ...one, symptoms: [failure] }));
   if (example?.report === undefined) return named;
   const directory = resolve(cwd, example.directory);
   const stored = {
-    symptoms: [`${failure}: ${example.sentence ?? example.summary}`, ...also],
+    symptoms: [`${failure}: ${example.sentence ?? example.summary}`],
     names: example.names ?? [failure],
     nodes: readPlan(directory).nodes.length,
     directory,
@@ -123,8 +123,8 @@ export async function explore(project: Project, request: Request, runtime?: stri
     `--runtime=${runtime ?? 'process'}`,
     ...(param === undefined ? [] : [`--param=${param}`]),
   ];
-  // On real clusters, no reruns turn a failure into a finding.
-  const pattern = runtime !== undefined ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed (\d+)/;
+  // On real clusters, no reruns find the faults of a failure.
+  const pattern = runtime !== undefined ? /^· symptom: (.+)$/ : /^· failure: (.+) \(seed (\d+)/;
   const listed: Finding[] = [];
   const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
     const [, name, seed] = pattern.exec(line) ?? [];
@@ -141,6 +141,7 @@ export async function explore(project: Project, request: Request, runtime?: stri
     passed: valid === true,
     words: `${runs} runs, ${operations} operations${why}`,
     findings: findings
+      .flatMap(({ symptoms }) => symptoms)
       .filter(({ example }) => !example?.unrepeatable)
       .flatMap((one) => readFinding(one, project.cwd)),
   };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { joinFindings } from '../../../../../harness/findings/search/join.ts';
+import { joinSymptoms } from '../../../../../harness/findings/search/join.ts';
 import { formatName, parseName } from '../../../../../harness/findings/key.ts';
 
 const failure = 'linearizable: stale read';
@@ -11,7 +11,7 @@ const createFinding = (needs, more = {}) => ({
   afterMs: 9,
   ...more,
 });
-const summarize = (findings) => joinFindings(findings).map(({ key, runs }) => `${runs} ${formatName(key)}`);
+const summarize = (findings) => joinSymptoms(findings).map(({ key, runs }) => `${runs} ${formatName(key)}`);
 
 describe('joining the findings of shards', () => {
   it('should add up equal findings, and keep others apart', () => {
@@ -26,7 +26,7 @@ describe('joining the findings of shards', () => {
   it('should count a finding to one that needs fewer faults, in any order', () => {
     const findings = [createFinding(['kill'], { afterMs: 2 }), createFinding([], { example: 'calm' })];
     for (const order of [findings, findings.toReversed()]) {
-      const [{ key, runs, afterMs, example }, ...others] = joinFindings(order);
+      const [{ key, runs, afterMs, example }, ...others] = joinSymptoms(order);
       assert.deepEqual(
         [formatName(key), runs, afterMs, example, others],
         [`${failure} without faults`, 2, 2, 'calm', []],
@@ -55,7 +55,7 @@ describe('joining the findings of shards', () => {
   });
 
   it('should not change a list that is joined already', () => {
-    const joined = joinFindings(['kill', 'pause', 'clock'].map((need) => createFinding([need])));
+    const joined = joinSymptoms(['kill', 'pause', 'clock'].map((need) => createFinding([need])));
     assert.deepEqual(summarize(joined), [`3 ${failure} under clock or kill or pause`]);
     assert.deepEqual(summarize([createFinding(['kill']), ...joined]), [
       `4 ${failure} under clock or kill or pause`,

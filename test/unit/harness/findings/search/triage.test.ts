@@ -66,7 +66,7 @@ describe('sorting failures into findings', () => {
     assert.ok(findings.every(({ isProved }) => isProved));
     assert.deepEqual(listPlannedKinds(findings[0].witness.scenario), [DELAY, REPLY]);
     assert.match(lines[0], /^failure: linearizable: stale read \(seed 1, after [\d.]+ s\)$/);
-    assert.ok(lines.includes(`finding: ${names[0]}`));
+    assert.ok(lines.includes(`symptom: ${names[0]}`));
     assert.equal(runs, 60);
   });
 
