@@ -135,9 +135,10 @@ export function describeEvidence(evidence: Evidence): string {
 
 /** The finding's other symptoms, and the findings that may be the same bug. */
 export function describeFollowers({ followers = [], mayBeOneWith = [] }: GateFinding): string[] {
+  const more = mayBeOneWith.length > 1 ? `, and ${plural(mayBeOneWith.length - 1, 'more finding')}` : '';
   return [
     ...followers.map(({ failure, name = failure, sentence }) => `Same cause: ${name}: ${sentence}`),
-    ...mayBeOneWith.map((name) => `May be the same bug as: ${name}`),
+    ...(mayBeOneWith.length === 0 ? [] : [`May be the same bug as: ${mayBeOneWith[0]}${more}`]),
   ];
 }
 

@@ -9,7 +9,7 @@ import { listStore } from '../../../harness/store/list.ts';
 import { writeFindingsPage } from '../../../reports/index.ts';
 import { openPage, useBrowser } from '../../support/browser.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { createFinding, createReport } from '../../unit/reports/findings/sample.ts';
+import { createFinding, createReport, joinFindings } from '../../unit/reports/findings/sample.ts';
 
 const ODD_NAME = `log-patterns: an error in a log [<b>it's</b> "$HOME" & ${'x'.repeat(90)}]`;
 
@@ -21,10 +21,8 @@ describe('the page of findings in a browser', () => {
     const findings = [1, 2, 3].map((number) => createFinding(number, store));
     mkdirSync(findings[1].example.directory, { recursive: true });
     writeFileSync(findings[1].example.report, '<title>the second report</title>');
-    path = writeFindingsPage(
-      createReport([...findings, { ...createFinding(4), name: ODD_NAME, example: undefined }]),
-      store,
-    );
+    const odd = { ...createFinding(4), name: ODD_NAME, example: undefined, mayBeOneWith: [findings[0].name] };
+    path = writeFindingsPage(createReport([...findings, joinFindings(odd, createFinding(5, store))]), store);
     page = await openPage(browser(), { viewport: { width: 1300, height: 900 } });
   });
   beforeEach(async () => {
@@ -40,7 +38,7 @@ describe('the page of findings in a browser', () => {
     for (const part of [
       /paid twice/,
       /src\/pay\.ts:12/,
-      /2 runs/,
+      /2 of 500 runs/,
       /not proved/,
       /2 operations/,
       /replay .*-2\/repro/,
@@ -51,11 +49,18 @@ describe('the page of findings in a browser', () => {
     assert.equal(await page.title(), 'the second report');
   });
 
-  it('should show a name as text, and in a flag that a shell reads back', async () => {
+  it('should show a name as text, and a flag for each symptom that a shell reads back', async () => {
     assert.equal(await page.locator('#finding-4 h2').innerText(), `4. ${ODD_NAME}`);
     const flag = await page.locator('#finding-4-flag').textContent();
     const words = execFileSync('sh', ['-c', `printf '%s\\n' ${flag}`], { encoding: 'utf8' });
-    assert.equal(words, `--known-failure\n${ODD_NAME}\n`);
+    assert.equal(words, `--known-failure\n${ODD_NAME}\n--known-failure\n${createFinding(5).name}\n`);
+  });
+
+  it('should list the symptoms of a finding with their evidence, and the findings that may be the same bug', async () => {
+    const text = await page.locator('#finding-4').innerText();
+    assert.match(text, /\[rule 5\]\s+5\s+One shrunk repro shows both/);
+    assert.match(text, /May be the same bug as\s+Finding 1; the evidence does not decide/);
+    assert.doesNotMatch(await page.locator('#finding-3').innerText(), /Symptom|same bug/);
   });
 
   it('should not be taken for a run, or be replaced by the page of the next search', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { explorationSummary } from '../../../../reports/index.ts';
-import { createFinding, createReport } from './sample.ts';
+import { createFinding, createReport, joinFindings } from './sample.ts';
 
 const summarize = (report: ReturnType<typeof createReport>, width = 100): string =>
   explorationSummary(report, { colour: false, width });
@@ -10,16 +10,32 @@ const withFindings = (length: number) =>
 describe('the findings in the summary of a search', () => {
   it('should each have their name, count, faults, size and report', () => {
     const text = summarize(withFindings(5));
-    assert.match(text, /^Finding 1 +invariants: .*\[rule 1\]\n +1 run; needs kill; /m);
-    assert.match(text, /1 run; needs kill; repro: 2 operations, 1 fault\n +store.*-1\/report\.html$/m);
-    assert.match(text, /2 runs; may need kill and statements:reply \(not proved\);/);
-    assert.match(text, /3 runs; needs no fault;/);
+    assert.match(text, /^Finding 1 +invariants: .*\[rule 1\]\n +1 of 500 runs; needs kill; /m);
+    assert.match(
+      text,
+      /1 of 500 runs; needs kill; repro: 2 operations, 1 fault\n +store.*-1\/report\.html$/m,
+    );
+    assert.match(text, /2 of 500 runs; may need kill and statements:reply \(not proved\);/);
+    assert.match(text, /3 of 500 runs; needs no fault;/);
     assert.equal(text.match(/report\.html$/gm)?.length, 5);
   });
 
   it('should have their sentences if they are few, and all details if there is one', () => {
     assert.match(summarize(withFindings(3)), /Order 3 was paid twice/);
-    assert.match(summarize(withFindings(1)), /1 run; needs kill;[^]*^Code +src\/pay\.ts:12\n[^]*^Repeat /m);
+    assert.match(
+      summarize(withFindings(1)),
+      /1 of 500 runs; needs kill;[^]*^Code +src\/pay\.ts:12\n[^]*^Repeat /m,
+    );
+  });
+
+  it('should name their other symptoms, and the findings that may be the same bug', () => {
+    const [first, second, third] = [1, 2, 3].map((number) => createFinding(number));
+    const text = summarize(
+      createReport([joinFindings(first, third), { ...second, mayBeOneWith: [first.name] }]),
+    );
+    assert.match(text, /^ +Also shows as: invariants: violated invariant \[rule 3\]$/m);
+    assert.match(text.replaceAll(/\s+/g, ' '), /Finding 2 .* may be the same bug as finding 1 /);
+    assert.doesNotMatch(summarize(withFindings(2)), /Also shows|same bug/);
   });
 
   it('should fit the screen, be listed or counted, and be followed by their page', () => {
@@ -35,7 +51,7 @@ describe('the findings in the summary of a search', () => {
 
   it('should be listed even if no run was saved, and not steer the terminal', () => {
     const text = summarize(createReport([{ ...createFinding(1), name: 'a\u001b[2Jb', example: undefined }]));
-    assert.match(text, /^Finding 1 +a \[2Jb\n +1 run; needs kill; no run was saved$/m);
+    assert.match(text, /^Finding 1 +a \[2Jb\n +1 of 500 runs; needs kill; no run was saved$/m);
   });
 
   it('should be offered after a search that has stopped at a failure', () => {

@@ -4,7 +4,7 @@ import type { ExplorationReport, SearchFinding } from '../../../../reports/index
 export function createFinding(number: number, store = 'store'): SearchFinding {
   const directory = `${store}/shop/20260101T000000Z-${number}`;
   const name = `invariants: violated invariant [rule ${number}]`;
-  return {
+  const symptom = {
     name,
     failure: name,
     runs: number,
@@ -36,6 +36,15 @@ export function createFinding(number: number, store = 'store'): SearchFinding {
         finished: true,
       },
     },
+  };
+  return { ...symptom, symptoms: [symptom], mayBeOneWith: [] };
+}
+
+/** The first finding has the symptoms of the others too. */
+export function joinFindings(first: SearchFinding, ...others: SearchFinding[]): SearchFinding {
+  return {
+    ...first,
+    symptoms: [first, ...others.map((other) => ({ ...other, evidence: 'repro' as const }))],
   };
 }
 

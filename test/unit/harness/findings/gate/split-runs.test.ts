@@ -108,6 +108,35 @@ describe('the findings of shards', () => {
     assert.deepEqual(gate.findings.find(({ name }) => name === undefined).also, [STUCK]);
   });
 
+  it('should be one if the repro of one shard shows the symptom of another, and count each run once', () => {
+    const smallest = { failures: [STUCK, LOST], faults: ['kill'] };
+    const stuck = [
+      failed(3, ['kill:one'], [STUCK, LOST]),
+      found(3, ['kill']),
+      found(3, ['kill'], { failure: STUCK }),
+    ];
+    const judgeWith = (clues) =>
+      judge(journalWith(first, 1, 2), journalWith(stuck.with(2, { ...stuck[2], ...clues }), 2, 2));
+    const [lead, follower] = judgeWith({ smallest }).findings;
+    assert.deepEqual([lead.runs, lead.followers.length, follower.shownUnder], [3, 1, lead.failure]);
+    const apart = judgeWith({ needs: ['pause'] }).findings;
+    assert.deepEqual(
+      apart.map(({ shownUnder }) => shownUnder),
+      [undefined, undefined],
+    );
+    assert.deepEqual(apart[0].mayBeOneWith, [apart[1].name]);
+  });
+
+  it('should not excuse a symptom because another symptom of its bug is known', () => {
+    const smallest = { failures: [STUCK, LOST], faults: ['kill'] };
+    const lines = [
+      failed(1, ['kill:one'], [STUCK, LOST]),
+      { ...found(1, ['kill'], { failure: STUCK }), smallest },
+    ];
+    assert.equal(judge(journalWith([runLine(0), ...lines], 1, 1, knowing(LOST))).exitCode, 1);
+    assert.equal(judge(journalWith([runLine(0), lines[0]], 1, 1, knowing(LOST, STUCK))).exitCode, 0);
+  });
+
   it('should each be old or new by themselves', () => {
     const tried = (seed: string, same: number) =>
       ({ line: 'base', entry: 0, failure: LOST, seed, tried: 1, same, seen: same ? [LOST] : [] }) as const;
@@ -131,7 +160,7 @@ describe('the findings of shards', () => {
     assert.ok(text.split('\n').length <= 24, text);
     assert.match(
       text,
-      /^Failure +safe: rule 0 under kill\n +1 run of raft; needs kill; repro: 5 operations, 3 nodes, 1 fault$/m,
+      /^Failure +safe: rule 0 under kill\n +1 run of raft; needs kill; repro: 5 operations, 3 nodes, 1 fault; May be /m,
     );
     assert.match(text, /… and 2\d more findings/);
   });

@@ -1,6 +1,7 @@
 /** Findings on real clusters, which get no reruns. */
 import assert from 'node:assert/strict';
 import { summarizeRecord } from '../../../../../harness/explore/evaluate/real-evaluator.ts';
+import { groupSymptoms } from '../../../../../harness/findings/search/group.ts';
 import { Triage } from '../../../../../harness/findings/search/triage.ts';
 import { formatName } from '../../../../../harness/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
@@ -28,7 +29,10 @@ function listFindings(runs, { problems = [LOST], checker = 'log' } = {}) {
     const scenario = { seed: String(seed), settings: parseSettings({}), faults: planned };
     triage.add(scenario, summarizeRecord({ results, history, logs: new Map() }));
   }
-  return triage.findings.map(({ key, witness }) => `${formatName(key)}, seed ${witness.seed}`).sort();
+  return groupSymptoms(triage.symptoms, runs.length)
+    .map(({ members }) => members[0].symptom)
+    .map(({ key, witness }) => `${formatName(key)}, seed ${witness.seed}`)
+    .sort();
 }
 
 describe('findings on real clusters', () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { fnv1a } from '../../../../../harness/base/fnv.ts';
 import { Explorer } from '../../../../../harness/explore/explore.ts';
 import { listPlannedKinds, withKnownFailures } from '../../../../../harness/findings/search/scenarios.ts';
+import { groupSymptoms } from '../../../../../harness/findings/search/group.ts';
 import { Triage } from '../../../../../harness/findings/search/triage.ts';
 import { formatFailure, formatName, parseName } from '../../../../../harness/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
@@ -49,8 +50,11 @@ async function search(fail, { draw = createScenario, budgetMs = undefined, ...re
     signal: new AbortController().signal,
     ...request,
   }).run();
-  const { findings } = triage;
-  return { findings, names: findings.map(({ key }) => formatName(key)), lines, evaluated, runs };
+  const groups = groupSymptoms(triage.symptoms, runs).map(({ members }) =>
+    members.map(({ symptom }) => symptom),
+  );
+  const findings = groups.map(([first]) => first);
+  return { groups, findings, names: findings.map(({ key }) => formatName(key)), lines, evaluated, runs };
 }
 
 /** Any change of the scenario rolls the dice again, as a shift does in the simulator. */
@@ -113,10 +117,10 @@ describe('sorting failures into findings', () => {
 
   it('should list problems of one check that come together as one finding, but each invariant alone', async () => {
     const cycles = ['isolation: G-single', 'isolation: lost update', 'isolation: G2-item'];
-    const { findings } = await search((_, { seed }) => (byChance(seed, 3) ? cycles : cycles.slice(0, 1)));
+    const { groups } = await search((_, { seed }) => (byChance(seed, 3) ? cycles : cycles.slice(0, 1)));
     assert.deepEqual(
-      findings.map(({ key, also }) => [formatFailure(key), ...also]),
-      [cycles],
+      groups.map((group) => group.map(({ key }) => formatFailure(key)).sort()),
+      [cycles.toSorted()],
     );
     assert.equal((await search(() => ['invariants: a', 'invariants: b'])).names.length, 2);
     assert.equal((await search((has) => [cycles[0], has(IDLE) && cycles[1]])).names.length, 2);
@@ -130,7 +134,8 @@ describe('sorting failures into findings', () => {
       const failure = { kind: 'linearizable', summary: '' };
       triage.add(createScenario(String(seed), faultKinds), { failure, symptoms: { names }, faultKinds });
     }
-    assert.deepEqual(triage.findings.map(({ key }) => formatName(key)).sort(), [
+    const groups = groupSymptoms(triage.symptoms, triage.runCount);
+    assert.deepEqual(groups.map(({ members }) => formatName(members[0].symptom.key)).sort(), [
       `${LOST} without faults`,
       `${STALE} under ${IDLE}`,
     ]);
@@ -143,6 +148,26 @@ describe('sorting failures into findings', () => {
     assert.deepEqual(names, [`${CRASH} under ${IDLE}`, `${STALE} under ${COMMIT}`]);
     const withIdle = evaluated.slice(-90).filter((kinds) => kinds.includes(IDLE)).length;
     assert.ok(withIdle > 10 && withIdle < 45, String(withIdle));
+  });
+
+  it('should uncover the failures at which a run would stop next, and give up if there are none', async () => {
+    const chain = [STALE, 'linearizable: lost write', CRASH];
+    const stopAtFirst =
+      (names) =>
+      (has, { known = [] }) => [has(REPLY) && names.find((name) => !known.includes(name))];
+    const { groups } = await search(stopAtFirst(chain));
+    assert.deepEqual(
+      groups
+        .flat()
+        .map(({ key }) => formatFailure(key))
+        .sort(),
+      chain.toSorted(),
+    );
+    const listed = [];
+    await search((has, scenario) => (listed.push(scenario.known), stopAtFirst([STALE])(has, scenario)), {
+      runs: 300,
+    });
+    assert.equal(listed.filter(Boolean).length, 20);
   });
 
   it('should list a known failure only for runs that lack its faults', async () => {

@@ -1,0 +1,135 @@
+/** Weighs the evidence that two symptoms have one cause. group.ts forms the findings from it. */
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
+import type { Evidence, Symptom } from '../finding.ts';
+import { type Triggers, formatFailure, hasFaults } from '../key.ts';
+import { hasErrorOrigin, haveSimilarFaults, listTriggers } from './join.ts';
+
+/** A symptom with what each comparison needs of it. Messages that vary can give a search hundreds of symptoms. */
+export interface Profile<T extends Symptom = Symptom> {
+  readonly symptom: T;
+  readonly failure: string;
+  readonly seeds: ReadonlySet<string>;
+  /** The share of the search's runs that have shown it. */
+  readonly frequency: number;
+  /** The sets of faults that reruns or shrinking have shown to be necessary. */
+  readonly proved: Triggers;
+  readonly isError: boolean;
+}
+
+/** The kinds of problem of these checks only describe how their single rule was broken. */
+const SINGLE_RULE_CHECKS = ['isolation', 'linearizable'];
+/** Two symptoms come together if at least this share of the rarer symptom's runs also shows the other. */
+const SHARED_RUNS_MIN = 1 / 2;
+/** Shared runs are evidence by themselves only if chance explains them at most this often. */
+const CHANCE_MAX = 0.05;
+
+export function createProfile<T extends Symptom>(symptom: T, runCount: number): Profile<T> {
+  const { key, seeds, runs, isProved, smallest } = symptom;
+  const ofRepro = smallest === undefined || smallest.needsSettings === true ? [] : [smallest.faults];
+  return {
+    symptom,
+    failure: formatFailure(key),
+    seeds: new Set(seeds),
+    frequency: runs / runCount,
+    proved: [...(isProved ? listTriggers(symptom) : []), ...ofRepro],
+    isError: hasErrorOrigin(key),
+  };
+}
+
+export function isRaisedByCode({ symptom, isError }: Profile): boolean {
+  return isError || symptom.key.check === ASSERTIONS;
+}
+
+/** The strongest evidence for one cause. Undefined if there is none that decides. */
+export function findEvidence(a: Profile, b: Profile): Evidence | undefined {
+  if (isShownByRepro(a, b) || isShownByRepro(b, a)) return 'repro';
+  // One helper function can throw many different errors.
+  if (haveSameLine(a, b) && !haveSameCheck(a, b)) return 'line';
+  // Two symptoms with one name are those that join.ts has told apart by their faults.
+  if (a.failure === b.failure || areSeparateRules(a, b) || needDifferentFaults(a, b)) return undefined;
+  const areTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
+  if (haveSameCheck(a, b) && SINGLE_RULE_CHECKS.includes(a.symptom.key.check)) {
+    if (explainsFaults(a, b) || explainsFaults(b, a)) return 'faults';
+    return areTogether ? 'runs' : undefined;
+  }
+  if (!areTogether) return undefined;
+  if (needSameFaults(a, b) && !a.isError && !b.isError) return 'faults';
+  return measureChance(a, b) <= CHANCE_MAX ? 'runs' : undefined;
+}
+
+/** Whether two symptoms must not end up in one finding through a link between other symptoms. */
+export function areKnownToDiffer(a: Profile, b: Profile, linkedBy: Evidence): boolean {
+  const isLinkCertain = linkedBy === 'repro' || linkedBy === 'line';
+  const seemToDiffer = areSeparateRules(a, b) || (!isLinkCertain && needDifferentFaults(a, b));
+  return seemToDiffer && findEvidence(a, b) === undefined;
+}
+
+/** Whether there is any evidence for one cause, however weak. */
+export function mayBeOneBug(a: Profile, b: Profile): boolean {
+  if (haveSameLine(a, b) || measureSharedRuns(a, b) >= SHARED_RUNS_MIN) return true;
+  return !areSeparateRules(a, b) && (haveSameCheck(a, b) || needSameFaults(a, b));
+}
+
+/** Whether the smallest repro of `own` shows `other`, and not just the same failure under other faults. */
+function isShownByRepro(own: Profile, other: Profile): boolean {
+  const { smallest } = own.symptom;
+  if (smallest === undefined || !smallest.failures.includes(other.failure)) return false;
+  const hasItsFaults = listTriggers(other.symptom).some((needs) => hasFaults(smallest.faults, needs));
+  return hasItsFaults || (!other.symptom.isProved && own.failure !== other.failure);
+}
+
+function haveSameLine(a: Profile, b: Profile): boolean {
+  return a.symptom.codeLine !== undefined && a.symptom.codeLine === b.symptom.codeLine;
+}
+
+function haveSameCheck(a: Profile, b: Profile): boolean {
+  return a.symptom.key.check === b.symptom.key.check;
+}
+
+/** Each invariant of an application is a check of its own, and each error message or place is a bug of its own. */
+function areSeparateRules(a: Profile, b: Profile): boolean {
+  return (a.isError && b.isError) || (haveSameCheck(a, b) && a.symptom.key.check === INVARIANTS);
+}
+
+function needSameFaults(a: Profile, b: Profile): boolean {
+  return a.proved.some((own) => b.proved.some((other) => own.join() === other.join()));
+}
+
+/** Whether the faults that are enough for `cause` are among those that `other` needs, or has had in all its runs. */
+function explainsFaults(cause: Profile, other: Profile): boolean {
+  const { smallest } = cause.symptom;
+  // Every fault can lose or delay a message, so a bug that needs no more than that shows under any of them.
+  if (smallest?.needsSettings === true && smallest.faults.length === 0) return true;
+  const triggers = other.proved.length > 0 ? other.proved : listTriggers(other.symptom);
+  const isContained = (needs: readonly string[]): boolean =>
+    needs.length > 0 && triggers.some((faults) => hasFaults(faults, needs));
+  return needSameFaults(cause, other) || cause.proved.some(isContained);
+}
+
+function needDifferentFaults(a: Profile, b: Profile): boolean {
+  if (a.proved.length === 0 || b.proved.length === 0) {
+    // A failure without faults differs from a failure that has always had some, even if those are not proved necessary.
+    const needsNone = [...a.proved, ...b.proved].some(({ length }) => length === 0);
+    const { symptom: unproved } = a.proved.length === 0 ? a : b;
+    return needsNone && unproved.needs.length > 0 && measureSharedRuns(a, b) < 1;
+  }
+  const overlap = (own: readonly string[], other: readonly string[]): boolean =>
+    own.some((fault) => other.includes(fault)) || haveSimilarFaults([own, other]);
+  return !needSameFaults(a, b) && !a.proved.some((own) => b.proved.some((other) => overlap(own, other)));
+}
+
+/** The share of the rarer symptom's runs that also show the other symptom. */
+function measureSharedRuns(a: Profile, b: Profile): number {
+  return a.seeds.intersection(b.seeds).size / Math.min(a.seeds.size, b.seeds.size);
+}
+
+/** An upper bound for the probability that unrelated symptoms share so many runs. A frequent one meets all others. */
+function measureChance(a: Profile, b: Profile): number {
+  const rarerRuns = Math.min(a.seeds.size, b.seeds.size);
+  const share = measureSharedRuns(a, b);
+  const frequency = Math.max(a.frequency, b.frequency);
+  if (share <= frequency) return 1;
+  // Chernoff's bound on the tail of the binomial distribution.
+  return ((frequency / share) ** share * ((1 - frequency) / (1 - share)) ** (1 - share)) ** rarerRuns;
+}
