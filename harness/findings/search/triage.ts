@@ -40,7 +40,7 @@ const MS_PER_SECOND = 1000;
  * rerun for every two runs, and `min` even in a short search.
  */
 const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
-/** The reruns that look behind failures have a smaller share, and end once this many in a row have shown nothing new. */
+/** The reruns that look behind failures have a smaller share, and end after so many in a row without a new name. */
 const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20 };
 
 export class Triage {
@@ -86,8 +86,9 @@ export class Triage {
   }
 
   /**
-   * Looks for the faults that one unexplained failure needs, or else behind the failures of one run. Resolves with false
-   * if there is nothing to do, or if the reruns have used up their share. Several calls may be in progress at once, and then take different failures.
+   * Looks for the faults that one unexplained failure needs, or else behind the failures of one run. Resolves with
+   * false if there is nothing to do, or if the reruns have used up their share. Several calls may be in progress at
+   * once, and then take different failures.
    */
   async investigate(rerun: Rerun): Promise<boolean> {
     const next = this.#pickNextInvestigation();

@@ -56,7 +56,7 @@ describe('the page of findings in a browser', () => {
     assert.equal(words, `--known-failure\n${ODD_NAME}\n--known-failure\n${createFinding(5).name}\n`);
   });
 
-  it('should list the symptoms of a finding with their evidence, and the findings that may be the same bug', async () => {
+  it('should list symptoms with their evidence, and the findings that may be the same bug', async () => {
     const text = await page.locator('#finding-4').innerText();
     assert.match(text, /\[rule 5\]\s+5\s+One shrunk repro shows both/);
     assert.match(text, /May be the same bug as\s+Finding 1; the evidence does not decide/);

@@ -1,5 +1,6 @@
 /** The pages with measured figures. `run.ts` writes them, and a test compares them with the committed ones. */
 import { readFileSync } from 'node:fs';
+import { FINDING_TABLES } from './findings.ts';
 import { FIND_TABLES } from './finds.ts';
 import { fillPage } from './markdown.ts';
 import { SPEED_TABLES } from './speed.ts';
@@ -14,5 +15,10 @@ export const PAGES = [
 ].map((name) => new URL(`../../../${name}.md`, import.meta.url));
 
 export function renderPage(page: URL): Promise<string> {
-  return fillPage(readFileSync(page, 'utf8'), { ...FIND_TABLES, ...SPEED_TABLES, ...YARDSTICK_TABLES });
+  return fillPage(readFileSync(page, 'utf8'), {
+    ...FIND_TABLES,
+    ...FINDING_TABLES,
+    ...SPEED_TABLES,
+    ...YARDSTICK_TABLES,
+  });
 }

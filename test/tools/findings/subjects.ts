@@ -1,4 +1,4 @@
-/** The systems in which the tool counts findings. Their order is random but fixed, so the first few are a fair sample. */
+/** The systems in which the tool counts findings. Their order is random but fixed, so the first are a fair sample. */
 import { createRandom } from '../../../harness/base/random.ts';
 import { attempt } from '../../../harness/base/attempt.ts';
 import { ResultFile } from '../figures/result-file.ts';

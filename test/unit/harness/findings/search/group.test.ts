@@ -99,7 +99,7 @@ describe('grouping symptoms into findings', () => {
     assert.deepEqual(listSimilar(symptom(`${CRASH} under pause`, [2])), [0, 0]);
   });
 
-  it('should list each symptom exactly once, in the same groups whatever their order', () => {
+  it('should list each symptom exactly once, in the same groups whatever their order', async () => {
     const failures = [STALE, LOST, DURABILITY, NOT_BACK, CRASH, OTHER_CRASH];
     const names = failures.flatMap((name) => [name, `${name} under kill`, `${name} under pause`]);
     const repros = fc.record({ failures: fc.subarray(failures), faults: fc.subarray(['kill', 'pause']) });
@@ -112,7 +112,7 @@ describe('grouping symptoms into findings', () => {
         },
       )
       .map((rows) => rows.map(([name, own, smallest]) => symptom(name, own, { smallest })));
-    fc.assert(
+    await fc.assert(
       fc.property(symptoms, (all) => {
         const groups = describeGroups(all).sort();
         assert.equal(groups.flat().length, all.length);
