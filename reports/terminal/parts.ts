@@ -8,7 +8,12 @@ import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { type RunResults, countLeaderChanges } from '../../harness/store/results.ts';
-import { type FaultTally, describeFaultSettings } from '../../harness/store/fault-count.ts';
+import {
+  type FaultCount,
+  type FaultTally,
+  describeFaultCount,
+  describeFaultSettings,
+} from '../../harness/store/fault-count.ts';
 import type { RunModel } from '../../harness/store/run-model.ts';
 import { listOpenClaims, describeExamined, describeService, frequentErrors } from '../evidence.ts';
 import {
@@ -24,7 +29,6 @@ import {
   claimWords,
   cut,
   describeCounts,
-  describeSource,
   outcomeWords,
   stoppedWords,
   describeLeaderChanges,
@@ -53,6 +57,8 @@ interface Subject {
   readonly colour: boolean;
 }
 
+/** The label of the sentence about a failure, if that is about the shrunk run. */
+export const SHRUNK_RUN = 'Shrunk run';
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
 const TICK_LINES_MAX = 7;
@@ -91,7 +97,7 @@ export function listBriefParts(subject: Subject): Part[] {
   const text = textParts(room);
   if (failure !== undefined)
     return [
-      text('', tellFailure(model, failure), 4, 2),
+      text(labelStory(model), tellFailure(failure), 4, 2),
       text('Client', failure.problem.clientHint ?? '', 4, 3),
       { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
       requestPart(failure, room),
@@ -132,7 +138,9 @@ export function listDetailedParts({ record, model, failure, run, room, colour }:
   const certain = failure?.diagnosis?.certain;
   const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
-    text('', failure === undefined ? results.summary : tellFailure(model, failure), 4, 1),
+    failure === undefined
+      ? text('', results.summary, 4, 1)
+      : text(labelStory(model), tellFailure(failure), 4, 1),
     text('Client', failure?.problem.clientHint ?? '', 4, 2),
     requestPart(failure, room),
     codePart(failure, room),
@@ -162,9 +170,8 @@ export function listDetailedParts({ record, model, failure, run, room, colour }:
   ];
 }
 
-function tellFailure(model: RunModel, { sentence, mismatch = '' }: Story): string {
-  return `${describeSource(model)}${sentence} ${mismatch}`;
-}
+const labelStory = ({ isSentenceShrunk }: RunModel): string => (isSentenceShrunk ? SHRUNK_RUN : '');
+const tellFailure = ({ sentence, mismatch = '' }: Story): string => `${sentence} ${mismatch}`;
 
 /** Users copy the name, so it stays on one line. */
 function namePart({ failure }: RunModel): Part {
@@ -318,22 +325,23 @@ function latencyWords({ checks }: RunResults): string {
   return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
+const describeNoFaults = (faults: FaultCount): string =>
+  faults.settings.length === 0 ? 'none injected' : describeFaultCount(faults);
+
 function faultWords(model: RunModel, results: RunResults): string {
   const { byFamily, settings } = model.faults;
+  if (byFamily.size === 0) return markOriginal(model) + describeNoFaults(model.faults);
   const describeFamily = ([family, { injected, confirmed, masked }]: [string, FaultTally]): string => {
     const hidden = masked === 0 ? '' : `, ${formatCount(masked)} masked`;
     return `${family} ${formatCount(injected)}, ${formatCount(confirmed)} confirmed${hidden}`;
   };
-  const counts = [...byFamily].map(describeFamily).join('; ') || 'none injected';
+  const counts = [...byFamily].map(describeFamily).join('; ');
   const missing = listMissingFaults(results);
   const rest = [
     ...describeLeaderChanges(countLeaderChanges(results)),
     ...(missing.length === 0 ? [] : [`never occurred: ${missing.join(', ')}`]),
   ];
-  return [
-    markOriginal(model) + counts + describeFaultSettings(settings),
-    ...(byFamily.size === 0 ? [] : rest),
-  ].join('; ');
+  return [markOriginal(model) + counts + describeFaultSettings(settings), ...rest].join('; ');
 }
 
 function summarizeFaults({ faults, operations }: RunModel, results: RunResults): string {
@@ -346,7 +354,7 @@ function summarizeFaults({ faults, operations }: RunModel, results: RunResults):
       ? `${formatCount(confirmed)} confirmed (${nameFamilies('confirmed')})`
       : `${formatCount(injected)} injected (${nameFamilies('injected')}), ${formatCount(confirmed)} confirmed`;
   return [
-    (injected === 0 ? 'none injected' : tally) + describeFaultSettings(settings),
+    injected === 0 ? describeNoFaults(faults) : tally + describeFaultSettings(settings),
     ...describeLeaderChanges(countLeaderChanges(results)),
     `${formatCount(operations.ok)} of ${plural(operations.all, 'operation')} succeeded`,
   ].join('; ');

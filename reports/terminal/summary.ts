@@ -20,7 +20,7 @@ import {
   wrap,
   wrapCommand,
 } from './layout.ts';
-import { type Part, listBriefParts, listDetailedParts } from './parts.ts';
+import { type Part, SHRUNK_RUN, listBriefParts, listDetailedParts } from './parts.ts';
 
 const SCREEN_LINES = 24;
 /** With the progress lines, a log has at most 18 lines for a pass, even with many notes, and 25 for a failure. */
@@ -48,6 +48,7 @@ const SHORTENED_FIRST = [
   'Cause',
   'Client',
   '',
+  SHRUNK_RUN,
   'NOT CLAIMED',
   'NOT TESTED',
 ];

@@ -1,6 +1,6 @@
 /** The small systems that lie beside the corpus, in the folders of `cases`. Each row names its exit codes. */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { corpusDirectory, expectedRows } from '../../corpus/corpus.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
@@ -60,5 +60,10 @@ describe('the cases of recovery', () => {
       assert.ok(right.split('/').includes(String(code)), `exit code ${code}\n${stderr}${stdout}`);
       for (const [start, says] of Object.entries(SAYS))
         if (`${folder} ${line}`.startsWith(start)) assert.match(output, says);
+      if (folder === 'many-stuck-keys' && line.endsWith('stuck=all'))
+        assert.match(
+          readFileSync(join(cwd, 'store/latest/report.html'), 'utf8'),
+          /<td>150 of 300 keys<\/td>/,
+        );
     });
 });
