@@ -2,7 +2,6 @@
 import { printableLines } from '../harness/base/words.ts';
 import { placeLines } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
-import { showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/run-model.ts';
 import { ROWS_MAX, TEXT_MAX, escaped, paragraph } from './markdown-text.ts';
@@ -20,7 +19,7 @@ import {
   type Story,
 } from './story.ts';
 import { formatExchanges } from './terminal/exchange-lines.ts';
-import { labelCall, labelNode } from './scene.ts';
+import { labelCall, labelKeys, labelNode } from './scene.ts';
 import {
   claimsInOrder,
   claimWords,
@@ -95,10 +94,9 @@ function storyBlocks(story: Story, model: RunModel): string[] {
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
-    const key = invoke.key === undefined ? '' : showKey(invoke.key);
     return [
       `${call === scene.culprit ? '✗ ' : ''}${labelCall(call, scene.labels)}`,
-      key,
+      labelKeys(call),
       labelNode(call, scene),
       ...times,
     ];

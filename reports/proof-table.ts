@@ -2,9 +2,8 @@
 import { isHttpWrite } from '../harness/history/external/statement.ts';
 import type { Figure } from '../harness/history/figure.ts';
 import type { Call } from '../harness/history/operation.ts';
-import { showKey } from '../harness/history/words.ts';
 import { plural, printable } from '../harness/base/words.ts';
-import { type Scene, labelCall, labelNode } from './scene.ts';
+import { type Scene, labelCall, labelKeys, labelNode } from './scene.ts';
 import { wrap } from './terminal/layout.ts';
 import { cut, seconds } from './words.ts';
 
@@ -73,7 +72,7 @@ function listCells(call: Call, scene: Scene): string[] {
     seconds(invoke.time),
     completion === undefined ? 'never' : seconds(completion.time),
     cut(labelNode(call, scene), NAME_WIDTH_MAX),
-    invoke.key === undefined ? '' : cut(showKey(invoke.key), NAME_WIDTH_MAX),
+    cut(labelKeys(call), NAME_WIDTH_MAX),
     labelCall(call, labels),
   ].map((cell) => printable(cell));
 }

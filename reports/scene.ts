@@ -6,10 +6,11 @@ import type { Problem } from '../harness/history/checker.ts';
 import { type Exchange, findExchanges, findResponder } from '../harness/history/external/exchange.ts';
 import { callMark, momentsIn, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
 import { callsAt, pairCalls, type Call } from '../harness/history/operation.ts';
-import { callWords, nodeOf } from '../harness/history/words.ts';
+import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
+import { listKeys } from './html/page/keys.ts';
 
 /** Nanoseconds since the start of the test. */
 export type Period = readonly [from: number, to: number];
@@ -61,7 +62,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
   const times = moments.map((moment) => Math.min(end, timeOf(moment, run)));
-  const keys = new Set(calls.map(({ invoke }) => canonical(invoke.key ?? null)));
+  const keys = new Set(calls.flatMap(({ invoke }) => listKeys(invoke)).map(canonical));
   const missed = problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0);
   const responders = mapResponders(missed === undefined ? calls : [...calls, missed], run);
   const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
@@ -74,7 +75,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
     responders,
     missed,
     labels,
-    key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
+    key: problem.key ?? (keys.size === 1 ? listKeys(calls[0].invoke).at(0) : undefined),
     nodes: problem.nodes ?? [...new Set(answering)],
     period: periodOf(times) ?? periodOf(timesOf(calls)),
     lasted: culprit === undefined ? findLastingState(figures.at(0), window.at(1)) : undefined,
@@ -110,6 +111,11 @@ export function findServingNode(call: Call, { responders }: Pick<Scene, 'respond
 /** `n2`, or `n2→n1` if the client of n2 got its response from n1. */
 export function labelNode(call: Call, scene: Pick<Scene, 'responders'>): string {
   return [...new Set([nodeOf(call), findServingNode(call, scene)])].filter(Boolean).join('→');
+}
+
+/** The keys as the user knows them, which for a transaction are those of its steps. */
+export function labelKeys({ invoke }: Call): string {
+  return listKeys(invoke).map(showKey).join(', ');
 }
 
 export function labelCall(call: Call, labels: Problem['labels']): string {

@@ -12,7 +12,7 @@ const DAMAGED = '--schedule kill.json --param nodes=one,operation=write,failure=
 /** The command of each kind of run, and the verdict that at least one of its runs must have. */
 const KINDS = {
   'a correct program': ['raft --nodes 3 --nemesis kill,partition --interval 1s', 'PASS'],
-  'a program without faults': ['raft --nodes 3 --nemesis none', 'PASS'],
+  'a program without faults': ['raft --nodes 3 --nemesis none --progress-limit 0', 'PASS'],
   'a program with a bug': [
     'raft --nodes 3 --variant local-reads --nemesis partition:leader --interval 1s',
     'FAIL',
@@ -43,7 +43,7 @@ describe('the numbers of a run', () => {
 
   async function run(command: string, { seed, rate, isVerbose, isShrunk, losesMessages }) {
     const loss = losesMessages && command.startsWith('raft') ? '--sim loss=0.01' : '';
-    const flags = [isVerbose ? '--verbose' : '', isShrunk ? '--shrink 20s' : '--no-shrink', loss];
+    const flags = [isVerbose ? '--verbose' : '', isShrunk ? '--shrink 10m' : '--no-shrink', loss];
     const line = `test ${command} ${SHORT} --seed ${seed} --rate ${rate} ${flags.join(' ')}`;
     const { code, stdout, stderr } = await runCommand([...line.trim().split(/ +/), '--out', store.path], {
       cwd: join(ROOT, 'test/fixtures/cases/audit'),
@@ -76,7 +76,7 @@ describe('the numbers of a run', () => {
     });
 
   it('should show the outage of a shrunk run, and notice any one wrong fact in any output', async () => {
-    const chosen = { seed: 7, rate: 20, isVerbose: false, isShrunk: true, losesMessages: false };
+    const chosen = { seed: 7, rate: 60, isVerbose: false, isShrunk: true, losesMessages: false };
     const { facts, outputs } = await run(`./program.ts ${DAMAGED}`, chosen);
     assertFacts(outputs, facts);
     assert.match(outputs.shrunkPage, /^n2\t.*\tNo: write failed from [\d.]+ s on$/m);

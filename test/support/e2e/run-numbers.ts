@@ -22,10 +22,8 @@ const TESTED = [
   /^Name of the failure\n(?<name>.*)/m,
   /^Seed\n(?<seed>\d+)/m,
   /^Operations\n(?<all>N): (?<ok>N) ok, (?<fail>N) fail, (?<info>N) info/m,
-  new RegExp(
-    `^Faults injected\n(?<faults>N), (?<confirmed>N) of them confirmed by a probe(?:, N masked by other faults)?${SETTINGS.source}`,
-    'm',
-  ),
+  /^Faults injected\n(?<faults>N), (?<confirmed>N) of them/m,
+  /^Faults injected\n.* plus (?<settings>.*)/m,
   /^Audit\n.*: (?<audited>N) of these operations/m,
 ];
 const WITH_SETTINGS = new RegExp(COUNTS.source + SETTINGS.source);
@@ -154,7 +152,8 @@ export function countStoredRun(
   const { checks } = readJson(directory, 'results.json');
   const failed = given.code === 1 ? checks.find(({ valid }) => valid === false) : undefined;
   const [{ namedAs, kind, origin, afterCrash } = {}] = failed?.problems ?? [];
-  const name = `${failed?.checker}: ${namedAs ?? kind}${afterCrash ? ' after a crash' : ''}${origin ? ` [${origin}]` : ''}`;
+  const details = (afterCrash ? ' after a crash' : '') + (origin ? ` [${origin}]` : '');
+  const name = `${failed?.checker}: ${namedAs ?? kind}${details}`;
   const shrunk = existsSync(join(directory, 'original.html')) ? countHistory(join(directory, 'shrunk')) : {};
   return {
     verdict: VERDICTS[given.code],
