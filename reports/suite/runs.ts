@@ -38,7 +38,7 @@ export interface SuiteRun extends RunKindMark {
   readonly failures?: readonly RunFailure[] | undefined;
   /** The id of the suite that made the run. */
   readonly suite?: string | undefined;
-  /** Repeats a run that has not passed and has no page. */
+  /** Repeats a run that has not passed and has no report of its own. */
   readonly command?: string | undefined;
 }
 
@@ -187,8 +187,8 @@ export function cellAttributes(
 }
 
 /** A run of a suite that has only its repro is better off in the list, which has the command. */
-function hasPage({ path, command }: SuiteRun): boolean {
-  return path !== '' && command === undefined;
+export function hasPage({ path, report, command }: SuiteRun): boolean {
+  return path !== '' && (command === undefined || report?.endsWith('.html') === true);
 }
 
 export function serverLink(route: 'run' | 'file' | 'archive' | 'delete', path: string): string {

@@ -4,6 +4,7 @@
  * stores a rerun for each finding.
  */
 import { join } from 'node:path';
+import { html } from '../../../reports/html/report.ts';
 import { NO_FAULTS } from '../../../reports/suite/runs.ts';
 import {
   type FindingRuns,
@@ -56,7 +57,7 @@ export function listJournalRuns({ gate, joined, runsOfFindings }: Judgement, fin
     );
     const shown = [stored, example].find(hasPlan) ?? stored;
     const repro = stored?.report === RUN_FILES.repro ? directory : undefined;
-    const needsCommand = run.valid !== true && !hasPlan(shown);
+    const needsCommand = run.valid !== true && stored?.report !== html.file;
     rows.set(run, {
       ...describeRun({ header, run }, own, stored),
       ...(shown && locate(shown)),
@@ -81,7 +82,7 @@ function hasPlan(run: ListedRun | undefined): run is ListedRun & { readonly runt
 }
 
 function locate({ path, report, repro, shrunk }: ListedRun): Partial<ListedRun> {
-  return { path, report, repro, shrunk, command: undefined };
+  return { path, report, repro, shrunk };
 }
 
 /** @param stored the directory of the run itself, and not of a rerun with fewer faults */

@@ -125,14 +125,16 @@ function readVersion(file: string): string {
  */
 function createOwnerTest({ header, lines, end }: Journal, home: string): (run: ListedRun) => boolean {
   const named = new Set<string>();
-  const failed = new Set<string>();
+  const seeds = new Set<string>();
   for (const line of lines) {
     if (line.line !== 'base' && line.directory !== undefined) named.add(posix.join(home, line.directory));
-    if (line.line === 'run' && line.valid === false) failed.add(line.seed);
+    if (line.line === 'run') seeds.add(line.seed);
   }
   const startMs = Date.parse(header.started);
   return ({ path, seed = '' }) => {
-    if (!failed.has(seed) || named.has(path)) return named.has(path);
+    // A rerun may have a seed such as `7-1`.
+    const isRerun = seeds.has(seed) || seeds.has(seed.replace(/(?:-\d+)+$/, ''));
+    if (!isRerun || named.has(path)) return named.has(path);
     const sinceMs = Date.parse(timeInName(path)) - startMs;
     const isMeanwhile = sinceMs > -STAMP_MS && sinceMs <= (end?.elapsedMs ?? Infinity);
     return isMeanwhile && posix.join(path, '../..') === posix.normalize(home);

@@ -1,5 +1,6 @@
 /** The journal of a shard of `splitbrain explore`. To `splitbrain merge`, a search is a suite of one entry. */
 import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import type { Assertion } from '../../explore/coverage/tally.ts';
 import type { ExploreRequest } from '../../explore/explore.ts';
@@ -8,7 +9,7 @@ import { JournalWriter } from '../../suite/journal.ts';
 import { version } from '../../base/version.ts';
 import type { PreparedExploration } from './plan.ts';
 import { describeTarget } from '../../suite/plan-entry.ts';
-import { keptLine, listFindingLines } from '../suite/failures.ts';
+import { keptLine, listFindingLines, storeRepro } from '../suite/failures.ts';
 import { simulatedFacts } from '../suite/lines.ts';
 import { readSource, digest, coverageIdentity } from '../suite/plan.ts';
 
@@ -49,6 +50,9 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
     ended(scenario, outcome, ms) {
       const { seed } = scenario;
       const facts = simulatedFacts(entry, scenario, outcome);
+      const { failure } = outcome;
+      // The command of the seed would inject the faults that a search which keeps going has avoided.
+      const needsRepro = failure && !isDeepStrictEqual(scenario.faults, prepared.createScenario(seed).faults);
       journal.add({
         line: 'run',
         entry: 0,
@@ -56,6 +60,7 @@ export function openSearchJournal(prepared: PreparedExploration, assertions: Ass
         seed,
         ms: Math.round(ms),
         ...facts,
+        ...(needsRepro && { directory: storeRepro(journal.store, entry, { scenario, failure }) }),
       });
     },
     close({ found, findings, interrupted, runs: made, valid }) {

@@ -3,6 +3,7 @@ import { element, make } from '../../html/page/dom.ts';
 import {
   describeOutcome,
   describeSeed,
+  hasPage,
   isExcused,
   isExcusedRun,
   reportLink,
@@ -55,14 +56,15 @@ export class RunList {
   }
 }
 
-function drawCheckbox({ path, runtime, command }: SuiteRun): HTMLElement {
+function drawCheckbox(run: SuiteRun): HTMLElement {
+  const { path, runtime } = run;
   return Object.assign(make('input'), {
     type: 'checkbox',
     value: path,
     autocomplete: 'off',
     ariaLabel: `Compare ${path}`,
     // Only a directory with a readable plan names its runtime.
-    disabled: runtime === undefined || path === '' || command !== undefined,
+    disabled: runtime === undefined || !hasPage(run),
   });
 }
 

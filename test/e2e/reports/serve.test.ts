@@ -22,11 +22,12 @@ import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
 import { ownMark } from '../../../harness/platform/owner.ts';
 import { html } from '../../../harness/stock/html-report.ts';
+import { removeFromStore } from '../../../harness/store/list.ts';
 import { loadRun } from '../../../harness/store/load.ts';
 import { writeReports } from '../../../harness/store/save.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { openPage, useBrowser } from '../../support/browser.ts';
+import { frame, openPage, useBrowser } from '../../support/browser.ts';
 import { storeRun } from '../../support/store.ts';
 import { splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
 
@@ -112,6 +113,9 @@ describe('splitbrain serve', () => {
       assert.equal(await statusOf(`/file?run=${run}&name=${name}`), 404, name);
     }
     assert.equal(await statusOf(`/file?run=${run}&name=report.html`), 422);
+    for (const path of ['..%2fnode.log', 'findings/..%2f..%2fnode.log', `${run}/nodes/n1/node.log`])
+      assert.equal(await statusOf(`/file/${path}`), 404, path);
+    assert.equal(await statusOf(`/file/${run}/test.json`), 302);
     const { headers } = await ask(`/file?run=${run}&name=%40%22a`);
     assert.equal(headers['content-disposition'], 'inline; filename="__a"');
     const archive = entriesSync((await ask(`/archive?run=${run}`)).body);
@@ -160,6 +164,85 @@ describe('splitbrain serve', () => {
       assert.equal(await page.locator('#run-rows tr').count(), 1);
       assert.equal(await page.locator('.failure:visible').count(), 0);
       assert.equal(await page.getByLabel('1 run: 1 passed').first().getAttribute('href'), `${passed}/`);
+    });
+
+    it('should go back and forward through the filters of the offline page, and say which are on', async () => {
+      await page.goto(pathToFileURL((await writeSuite(store)).page).href);
+      const readView = async () => [
+        await page.textContent('#runs-shown'),
+        await page.locator('#filters .is-active > *').evaluateAll((all) => all.map(({ value }) => value)),
+      ];
+      const views = [await readView()];
+      await page.selectOption('[name=state]', 'fail');
+      views.push(await readView());
+      await page.locator('[name=text]').pressSequentially('<img src=x>');
+      views.push(await readView());
+      assert.deepEqual(views, [
+        ['Showing 3 of 3 runs.', []],
+        ['Showing 1 of 1 run. The filters hide 2 more. Verdict: fail', ['fail']],
+        ['No run matches the filters. Verdict: fail; Text: <img src=x>', ['fail', '<img src=x>']],
+      ]);
+      for (const noun of ['failure', 'target']) await shown(`No ${noun} matches the filters.`);
+      await assertReadable();
+      for (const [step, view] of [
+        ['reload', 2],
+        ['goBack', 1],
+        ['goBack', 0],
+        ['goForward', 1],
+      ]) {
+        await page[step]();
+        await frame(page);
+        assert.deepEqual(await readView(), views[view], step);
+      }
+      await page.click('#clear');
+      await shown(views[0][0]);
+    });
+
+    it('should keep the selected runs in its address', async () => {
+      await page.goto(origin);
+      for (const run of [failed, passed]) await page.getByLabel(`Compare ${run}`).check();
+      await page.reload();
+      assert.equal(await page.locator('#run-rows :checked').count(), 2);
+      assert.ok(await page.isEnabled('#compare'));
+      await page.goBack();
+      await page.locator('#compare:disabled').waitFor();
+      assert.deepEqual(
+        await page.locator('#run-rows :checked').evaluateAll((all) => all.map(({ value }) => value)),
+        [failed],
+      );
+    });
+
+    it('should keep the focus, the caret, the filters and open folds while runs end', async () => {
+      await page.goto(`${origin}/?state=pass`);
+      const added = [];
+      const addRun = async (targetName: string): Promise<void> => {
+        added.push(storeRun(store, 10 + added.length, true, { plan: { targetName } }));
+        await page.locator(`option[value=${targetName}]`).waitFor({ state: 'attached' });
+      };
+      await page.click('#matrix summary');
+      await page.locator('[name=text]').pressSequentially('rft');
+      for (const key of ['ArrowLeft', 'ArrowLeft']) await page.keyboard.press(key);
+      await addRun('first');
+      await page.keyboard.type('a');
+      assert.equal(new URL(page.url()).search, '?state=pass&text=raft');
+      assert.equal(await page.locator('#run-rows tr').count(), 1);
+      for (const [place, selector] of [
+        '#run-rows input',
+        '#matrix summary',
+        '#matrix a[href]:visible',
+      ].entries()) {
+        await page.locator(selector).first().focus();
+        await addRun(`later${place}`);
+        assert.ok(
+          await page
+            .locator(selector)
+            .first()
+            .evaluate((one) => one === document.activeElement),
+          selector,
+        );
+      }
+      assert.equal(await page.locator('#matrix details[open]').count(), 1);
+      for (const run of added) removeFromStore(store, run);
     });
 
     it('should compare two runs, and render a missing report that survives a reload', async () => {
