@@ -207,7 +207,7 @@ export function reportLink(run: SuiteRun, served: boolean): string {
 }
 
 export function suiteLink(id: string, served: boolean): string {
-  return served ? `/suite?id=${encodeURIComponent(id)}` : filterLink({ suite: id });
+  return served ? `/suite/${encodeURIComponent(id)}` : filterLink({ suite: id });
 }
 
 /** The page of a search links to its runs by relative paths, so its address on the server mirrors the store. */

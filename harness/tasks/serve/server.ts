@@ -51,7 +51,7 @@ export async function startServer(
     return refusal === undefined ? next() : context.text(refusal, 403);
   });
   app.get('/', (context) => serveLive(context, async () => suiteView(await catalogue.suite(), true)));
-  app.get('/suite', (context) => serveSuite(context, catalogue));
+  app.get('/suite/:id', (context) => serveSuite(context, catalogue, context.req.param('id')));
   app.get('/run', (context) => watch(context, catalogue));
   app.get('/file', (context) => serveFile(context, catalogue));
   app.get('/file/:path{.+}', (context) => serveByPath(context, catalogue, context.req.param('path')));
@@ -120,8 +120,7 @@ async function serveLive(context: Context, render: () => Promise<View>): Promise
   });
 }
 
-function serveSuite(context: Context, catalogue: Catalogue): Promise<Response> {
-  const id = context.req.query('id') ?? '';
+function serveSuite(context: Context, catalogue: Catalogue, id: string): Promise<Response> {
   return serveLive(context, async () => {
     const suite = await catalogue.findSuite(id);
     if (suite !== undefined) return suiteView(suite, true);

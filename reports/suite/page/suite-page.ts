@@ -110,8 +110,8 @@ export class SuitePage {
       parentElement?.classList.toggle('is-active', name in filter);
     const clear = element('clear', HTMLAnchorElement);
     clear.hidden = active.length === 0;
-    clear.search =
-      new URLSearchParams([...readQuery()].filter(([name]) => !(name in FILTERS))).toString() || '?';
+    const kept = [...readQuery()].filter(([name]) => !Object.hasOwn(FILTERS, name));
+    clear.href = `?${new URLSearchParams(kept).toString()}`;
     showFailures(runs, filter);
     this.#showMatrix(byTarget(runs), filter);
     const shown = runs.slice(0, readRowsMax());

@@ -38,7 +38,7 @@ describe('the outputs of real commands', () => {
     const findings = /href="(\/file\/findings\/[^"]+)"/.exec(html)?.[1];
     return {
       'page of serve': html,
-      'page of the suite in serve': await read(/href="(\/suite\?[^"]+)"/.exec(html)[1]),
+      'page of the suite in serve': await read(/href="(\/suite\/[^"]+)"/.exec(html)[1]),
       ...(findings && { findingsPage: await read(findings) }),
     };
   }

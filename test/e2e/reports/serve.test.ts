@@ -225,11 +225,11 @@ describe('splitbrain serve', () => {
       await addRun('first');
       await page.keyboard.type('a');
       assert.equal(new URL(page.url()).search, '?state=pass&text=raft');
-      assert.equal(await page.locator('#run-rows tr').count(), 1);
+      assert.equal(await page.inputValue('[name=state]'), 'pass');
       for (const [place, selector] of [
-        '#run-rows input',
+        `[value="${passed}"]`,
         '#matrix summary',
-        '#matrix a[href]:visible',
+        '#matrix a[href*=raft]',
       ].entries()) {
         await page.locator(selector).first().focus();
         await addRun(`later${place}`);

@@ -46,7 +46,7 @@ describe('the pages of the suites in cases/pages', () => {
     const openSuite = async (): Promise<void> => {
       await page.goto(server.origin);
       await page.getByRole('link', { name: `Suite ${name}.config.mts` }).click();
-      await page.waitForURL(/\/suite\?id=/);
+      await page.waitForURL(/\/suite\//);
     };
     for (const open of [
       () => page.goto(pathToFileURL(join(store, 'index.html')).href),
