@@ -30,7 +30,7 @@ describe('the pages of the suites in cases/pages', () => {
   const run = (line: string) => splitbrain(line.split(' '), { cwd: copy.path });
   const listRows = () => page.locator('#run-rows tr').allInnerTexts();
 
-  /** Runs the suite, and calls `check` with its page from disk, with the page of `serve`, and with that of the suite. */
+  /** Runs the suite, and calls `check` with its page from disk, the page of `serve`, and its page in `serve`. */
   async function checkPages(name: string, check: (gate, terminal: string) => Promise<void>): Promise<void> {
     const file = join(copy.path, `${name}.config.mts`);
     // A busy machine must make all runs, and a known failure needs a date.

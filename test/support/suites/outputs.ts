@@ -189,7 +189,7 @@ const CHECKS: Record<string, (text: string, count: SuiteCount) => string> = {
 };
 
 /** The runs that the page's script lists. */
-export function readPageRuns(html: string): Record<string, any>[] {
+export function readPageRuns(html: string) {
   const packed = JSON.parse(/id="suite-data">(.*?)<\/script>/s.exec(html)[1]);
   return packed.flatMap(([run, seeds]) => seeds.map((seed) => ({ ...run, seed })));
 }
@@ -205,7 +205,7 @@ function toText(html: string): string {
   return html.replaceAll(/<[^>]*>/g, '').replaceAll(/&([\w#]+);/g, (_entity, name) => characters[name]);
 }
 
-function describeRun({ target, seed, state, families, failures = [] }: Record<string, any>): string {
+function describeRun({ target, seed, state, families, failures = [] }): string {
   const names = failures.map(({ name, excuse, status }) => `${name} ${excuse ?? status ?? 'blocking'}`);
   return [target, seed, state, families.toSorted(), names.sort()].join(' | ');
 }
