@@ -101,9 +101,10 @@ function toListItem(finding: GateFinding): ListItem {
     faults === undefined ? '' : describeNeeds(faults),
     `repro: ${describeShrunk(finding) ?? 'not shrunk'}`,
     note,
-    ...describeFollowers(finding),
+    ...describeFollowers({ ...finding, followers: [] }),
   ];
-  return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), path: report };
+  const symptoms = finding.followers?.map((follower) => follower.name ?? follower.failure) ?? [];
+  return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), symptoms, path: report };
 }
 
 /** A suite that has not passed leaves the screen to its reasons. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
+import { Catalogue } from '../../../harness/tasks/pages/catalogue.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { COUNTING, FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
 import { countJournals } from '../../support/suites/count.ts';
@@ -117,7 +118,11 @@ describe('the outputs of real commands', () => {
       const store = join(project.path, 'store');
       const pages = await readServedPages(store);
       assert.equal('findingsPage' in pages, globSync('findings/*.html', { cwd: store }).length > 0);
-      assertOutputs({ [isJson ? 'searchJson' : 'search']: stdout, ...pages }, countJournals(store));
+      const { gate } = await new Catalogue(store).suite();
+      assertOutputs(
+        { [isJson ? 'searchJson' : 'search']: stdout, ...pages },
+        countJournals(store, gate.findings),
+      );
       await assertCommands(project, pages['page of serve']);
       seen.add(`${WORDS[code] ?? 'UNKNOWN'}${'findingsPage' in pages ? ' with findings' : ''}`);
     });

@@ -2,6 +2,13 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
+interface CountedFailure {
+  readonly name: string;
+  readonly excuse?: 'known' | 'expected';
+  /** Whether reports show it under another failure with the same cause. */
+  readonly isFollower?: boolean;
+}
+
 export interface CountedRun {
   readonly entry: string;
   readonly target: string;
@@ -10,7 +17,7 @@ export interface CountedRun {
   readonly state: 'pass' | 'fail' | 'unknown';
   readonly families: readonly string[];
   /** The failures under which the run must be listed, and whether each is known or expected. */
-  readonly failures: readonly { readonly name: string; readonly excuse?: 'known' | 'expected' }[];
+  readonly failures: readonly CountedFailure[];
 }
 
 export interface SuiteCount {
@@ -20,8 +27,11 @@ export interface SuiteCount {
   readonly entries: number;
 }
 
-/** @param store has the journals of one suite, and of each shard only one */
-export function countJournals(store: string): SuiteCount {
+/**
+ * @param store has the journals of one suite, and of each shard only one
+ * @param causes the findings of the gate. Only which failures have one cause is taken from them, and no number.
+ */
+export function countJournals(store: string, causes = readCauses(store)): SuiteCount {
   const journals = readdirSync(join(store, 'gate')).map((name) =>
     readFileSync(join(store, 'gate', name), 'utf8')
       .trim()
@@ -31,7 +41,10 @@ export function countJournals(store: string): SuiteCount {
   const [[header]] = journals;
   const lines = journals.flat();
   const findings = lines.filter(({ line }) => line === 'finding');
-  const runs = lines.filter(({ line }) => line === 'run').map((run) => countRun(run, header, findings));
+  const runs = lines
+    .filter(({ line }) => line === 'run')
+    .map((run) => countRun(run, header, findings))
+    .map((run) => addCauses(run, causes));
   const hasFailed = runs.some(({ entry, failures }) => {
     const { kind } = header.entries.find(({ name }) => name === entry);
     return kind !== 'caught' && failures.some(({ excuse }) => excuse === undefined);
@@ -58,6 +71,26 @@ export function countJournals(store: string): SuiteCount {
     runs,
     entries: header.entries.length,
   };
+}
+
+function readCauses(store: string) {
+  return JSON.parse(readFileSync(join(store, 'gate.json'), 'utf8')).findings;
+}
+
+function addCauses(run: CountedRun, causes): CountedRun {
+  const failures = run.failures.flatMap((failure) => {
+    const cause = causes.find(
+      ({ entries, followers = [] }) =>
+        entries.includes(run.entry) && followers.some((one) => (one.name ?? one.failure) === failure.name),
+    );
+    return cause === undefined
+      ? failure
+      : [
+          { ...failure, isFollower: true },
+          { ...failure, name: cause.name ?? cause.failure },
+        ];
+  });
+  return { ...run, failures: [...new Map(failures.map((failure) => [failure.name, failure])).values()] };
 }
 
 function countRun(run, header, findings): CountedRun {

@@ -23,8 +23,8 @@ export function assertOutputs(outputs: Outputs, count: SuiteCount): void {
     try {
       return CHECKS[name.split(' ')[0]](text, count);
     } catch (error) {
-      error.message = `${name}: ${error.message}`;
-      throw error;
+      const message = `${name} is wrong: ${error.message}\n${text.startsWith('<!') ? '' : text}`;
+      throw new assert.AssertionError({ message });
     }
   });
   assert.equal(new Set(verdicts).size, 1, `verdicts: ${verdicts.join()}`);
@@ -47,14 +47,16 @@ const CHECKS: Record<string, (text: string, count: SuiteCount) => string> = {
       );
       assert.deepEqual([runs.passed, runs.failed, runs.unknown], counts);
     }
-    const listed = findings.map(({ targetName, variant, failure, name = failure, runs, seed }) => {
-      const target = variant === undefined ? targetName : `${targetName} / ${variant}`;
-      assert.ok(
-        listRuns(count, target, name).some((run) => run.seed === seed),
-        seed,
-      );
-      return `${target}: ${name}: ${runs}`;
-    });
+    const listed = findings
+      .filter(({ shownUnder }) => shownUnder === undefined)
+      .map(({ targetName, variant, failure, name = failure, runs, seed }) => {
+        const target = variant === undefined ? targetName : `${targetName} / ${variant}`;
+        assert.ok(
+          listRuns(count, target, name).some((run) => run.seed === seed),
+          seed,
+        );
+        return `${target}: ${name}: ${runs}`;
+      });
     assert.deepEqual(listed.sort(), listFailures(count));
     assert.equal(exitCode === 0, valid === true);
     return toWord(valid);
@@ -75,7 +77,7 @@ const CHECKS: Record<string, (text: string, count: SuiteCount) => string> = {
         : blocks.map(([, target, name, runs]) => `${target}: ${name}: ${runs}`);
     assertSome(
       listed,
-      /and (\d+) more (?:failure|finding)/.exec(line)?.[1],
+      /… and (\d+) more (?:failure|finding)/.exec(line)?.[1],
       listFailures(count, isNotExpected),
     );
     return /^\w+/.exec(text)[0];
@@ -148,7 +150,7 @@ const CHECKS: Record<string, (text: string, count: SuiteCount) => string> = {
     if (items.length > 0) {
       assert.equal(Number(/(\d+) findings?\b/.exec(line)[1]), listFailures(count).length);
       const listed = items.map(([, name, runs]) => `${count.runs[0].target}: ${name}: ${runs}`);
-      assertSome(listed, /and (\d+) more finding/.exec(line)?.[1], listFailures(count));
+      assertSome(listed, /… and (\d+) more finding/.exec(line)?.[1], listFailures(count));
     } else {
       const kinds = /failures: (.*?) Found/.exec(line)?.[1].match(/\d+/g) ?? [];
       assert.equal(
@@ -217,7 +219,7 @@ function listRuns({ runs }: SuiteCount, target: string, name: string): CountedRu
 /** `raft: safe: lost write: 3`, for each failure of each target. */
 function listFailures({ runs }: SuiteCount, isWanted = (_failure): boolean => true): string[] {
   const all = runs.flatMap(({ target, failures }) =>
-    failures.filter(isWanted).map(({ name }) => `${target}: ${name}`),
+    failures.filter((one) => !one.isFollower && isWanted(one)).map(({ name }) => `${target}: ${name}`),
   );
   return [...Map.groupBy(all, (name) => name)].map(([name, { length }]) => `${name}: ${length}`).sort();
 }

@@ -94,7 +94,7 @@ function listFindings(runs, place: number, store: string) {
       directory: storeRun(store, Number(seeds[0]), false),
       hasReport: true,
     };
-    const needs = [['kill'], ['pause'], ['partition']][bug];
+    const needs = [['kill'], ['pause'], ['pause']][bug];
     const name = `${failure} under ${needs[0]}`;
     return {
       line: 'finding',
