@@ -278,12 +278,13 @@ function noteRefusals(history: History, answers: Answers): string[] {
   });
 }
 
-function summaryOf(groups: readonly ErrorGroup[]): string {
+function summaryOf(groups: readonly ErrorGroup[], hasAuditErrors: boolean): string {
+  const when = hasAuditErrors ? ' before the audit' : '';
   const most = groups.at(0);
-  if (most === undefined) return 'No operation ended with an error.';
+  if (most === undefined) return `No operation ended with an error${when}.`;
   const total = groups.reduce((sum, { operations }) => sum + operations.length, 0);
   const kinds = groups.length === 1 ? '1 kind' : `${groups.length} kinds`;
-  const ended = `${formatCount(total)} operations ended with an error`;
+  const ended = `${formatCount(total)} operations ended with an error${when}`;
   return `${ended}, of ${kinds}; most often ${errorWords(most.operations)}.`;
 }
 
@@ -296,6 +297,7 @@ export const errors: Checker = {
   check(whole, context) {
     // The check `recovery` judges the failures in the audit.
     const history = beforeAudit(whole);
+    const hasAuditErrors = whole.slice(history.length).some((entry) => entry.error !== undefined);
     const groups = groupErrors(history);
     const { misreports = [] } = context;
     const misreported = misreports
@@ -317,7 +319,8 @@ export const errors: Checker = {
     ];
     return {
       valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 || 'unknown']),
-      summary: found.at(0)?.problem.sentence ?? misreported.at(0)?.sentence ?? summaryOf(groups),
+      summary:
+        found.at(0)?.problem.sentence ?? misreported.at(0)?.sentence ?? summaryOf(groups, hasAuditErrors),
       problems: [...found.map(({ problem }) => problem), ...bugs],
       examined: {
         judged: history.reduce((sum, entry) => sum + Number(isClient(entry) && entry.type !== 'invoke'), 0),

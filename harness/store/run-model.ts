@@ -68,7 +68,7 @@ export function buildRunModel({ plan, results, repro }: Run): RunModel {
     sentence: headline?.sentence ?? results.summary,
     isSentenceShrunk: diagnosis !== undefined && shrunk !== undefined,
     operations: sumOperations(results.counts),
-    faults: countFaults(plan, results),
+    faults: countFaults(plan, results, shrunk?.faults.settings),
     shrunk,
   };
 }
@@ -79,10 +79,14 @@ export function sumOperations(counts: RunResults['counts']): OperationTotals {
   return { ...outcomes, all: outcomes.ok + outcomes.fail + outcomes.info };
 }
 
-function countFaults(plan: TestPlan, { faults }: RunResults): RunFaults {
+/** @param needed the fault settings that the shrunk run still has */
+function countFaults(plan: TestPlan, { faults }: RunResults, needed: readonly string[] = []): RunFaults {
   // Every simulated run has the default share of duplicates, even one of servers, on which it has no effect.
   const chosen = listFaultSettings(plan).filter(
-    ({ field }) => field !== 'duplicates' || plan.settings?.[field] !== DEFAULT_SETTINGS.duplicates,
+    ({ field, words }) =>
+      field !== 'duplicates' ||
+      needed.includes(words) ||
+      plan.settings?.[field] !== DEFAULT_SETTINGS.duplicates,
   );
   const byFamily = [...Map.groupBy(faults, ({ family }) => family)];
   return {

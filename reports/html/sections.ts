@@ -138,7 +138,7 @@ export function faultsSection({ results, original }: ToldRun): Markup | undefine
   const table = scrollingTable(
     'Table of faults',
     ['Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', ''],
-    results.faults.map(narrowToHeld).map(faultRow),
+    results.faults.map(faultRow),
     'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
       'could have seen it. A fault that is neither seen nor masked makes the verdict unknown.',
   );
@@ -148,13 +148,17 @@ export function faultsSection({ results, original }: ToldRun): Markup | undefine
 /** A storm of restarts loses bytes many times. results.json has them all. */
 const LOSSES_MAX = 10;
 
-function faultRow(fault: FaultRecord, place: number): Markup {
+function faultRow(record: FaultRecord, place: number): Markup {
+  const fault = narrowToHeld(record);
+  // Checkers date a fault by the start of its injection, which takes a while on real nodes.
+  const begun = seconds(record.start);
+  const injection = begun === seconds(fault.start) ? '' : `; the injection began at ${begun}`;
   const link = linkTo({ fault: place });
   const { done, how } = faultWords(fault);
   const lost = describeLostBytes(fault, LOSSES_MAX).map((sentence) => markup`<br>${sentence}`);
   const hidden = ` ${fault.family} at ${seconds(fault.start)} on the timeline`;
   return markup`<tr${link}>
-    <th scope="row">${nameFault(fault)}</th><td class="wide">${done}${lost}</td><td>${how}</td>
+    <th scope="row">${nameFault(fault)}</th><td class="wide">${done}${injection}${lost}</td><td>${how}</td>
     ${numberCells(seconds(fault.start), fault.end === undefined ? 'never' : seconds(fault.end))}
     ${answer(SIGHT[confirmationWords(fault)], fault.evidence)}${answer(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
     <td>${showButton(link, 'Show', hidden)}</td></tr>`;

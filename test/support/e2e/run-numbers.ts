@@ -23,7 +23,7 @@ const TESTED = [
   /^Seed\n(?<seed>\d+)/m,
   /^Operations\n(?<all>N): (?<ok>N) ok, (?<fail>N) fail, (?<info>N) info/m,
   /^Faults injected\n(?<faults>N), (?<confirmed>N) of them/m,
-  /^Faults injected\n.* plus (?<settings>.*)/m,
+  /^Faults injected\n.* plus (?<settings>lost messages)/m,
   /^Audit\n.*: (?<audited>N) of these operations/m,
 ];
 const WITH_SETTINGS = new RegExp(COUNTS.source + SETTINGS.source);

@@ -31,6 +31,13 @@ describe('the model of a run', () => {
     );
   });
 
+  it('should name the default share of duplicates if the shrunk run still has it', () => {
+    const settings = ['messages that arrive twice'];
+    const repro = { shrunk: { ...SHRUNK, faults: settings, settings } };
+    const plan = { ...FAILED.plan, settings: DEFAULT_SETTINGS };
+    assert.deepEqual(buildRunModel({ ...FAILED, plan, repro }).faults.settings, settings);
+  });
+
   it('should not count the fault settings that a repro lists', () => {
     assert.deepEqual(countShrunkFaults(LABELS, { settings: LATE }), { injected: 1, settings: [LABELS[1]] });
     assert.deepEqual(countShrunkFaults(LABELS.slice(0, 1), { settings: {} }), { injected: 1, settings: [] });
