@@ -123,6 +123,7 @@ module.exports = {
       '^reports/',
       '^harness/(base/|history/|findings/[^/]+\\.ts|suite/gate\\.ts)',
       '^harness/store/(results|diagnosis|directory|fault-record|headline|reporter|secrets)\\.ts',
+      '^harness/store/(run-model|audit-model|fault-count)\\.ts',
       '^harness/explore/(coverage/tally|pairs)\\.ts',
     ]),
     only(
