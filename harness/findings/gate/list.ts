@@ -99,8 +99,9 @@ export function listGateFindings(
   return [...comparable.values()]
     .flatMap((own) => [
       ...groupTriaged(own, countRuns(own[0])),
-      ...groupByCause(own.filter(({ line }) => line === undefined)),
+      ...groupByCause(own.filter(({ line }) => line === undefined)).map((members) => ({ members })),
     ])
+    .sort((left, right) => findings.indexOf(left.members[0]) - findings.indexOf(right.members[0]))
     .flatMap(linkFollowers)
     .sort((left, right) => rank(left) - rank(right));
 }
@@ -115,40 +116,41 @@ interface Listed extends Finding, ListedFinding {
   readonly line: FindingLine | undefined;
 }
 
-function groupTriaged(findings: readonly Listed[], runCount: number): ListedFinding[][] {
-  const symptoms = findings.flatMap(({ key, line, shown, runs }) => {
-    if (line === undefined) return [];
-    return {
-      ...line,
-      key: { ...key, triggers: findTriggersForName(line) },
-      runs: runs.length,
-      seeds: runs.map(identifyRun),
-      listed: { shown, runs },
-    };
-  });
-  return groupSymptoms(symptoms, runCount).map(({ members, similar }) => {
-    const [first, ...others] = members.map(({ symptom }) => symptom.listed);
-    const mayBeOneWith = similar.map(({ name }) => name);
-    return [{ ...first, shown: { ...first.shown, ...(similar.length > 0 && { mayBeOneWith }) } }, ...others];
-  });
+/** The findings with one cause, of which reports show the first. */
+interface CauseGroup {
+  readonly members: readonly Listed[];
+  readonly mayBeOneWith?: readonly string[];
 }
 
-/** @param group the findings with one cause, of which reports show the first */
-function linkFollowers(group: readonly ListedFinding[]): ListedFinding[] {
-  const [first, ...others] = group;
-  if (others.length === 0) return [first];
-  const runs = [...new Set(group.flatMap((finding) => finding.runs))];
+function groupTriaged(findings: readonly Listed[], runCount: number): CauseGroup[] {
+  const symptoms = findings.flatMap((listed) => {
+    const { key, line, runs } = listed;
+    if (line === undefined) return [];
+    const triggers = findTriggersForName(line);
+    return { ...line, key: { ...key, triggers }, runs: runs.length, seeds: runs.map(identifyRun), listed };
+  });
+  return groupSymptoms(symptoms, runCount).map(({ members, similar }) => ({
+    members: members.map(({ symptom }) => symptom.listed),
+    mayBeOneWith: similar.map(({ name }) => name),
+  }));
+}
+
+function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFinding[] {
+  const [first, ...others] = members;
+  const runs = [...new Set(members.flatMap((member) => member.runs))];
+  const followers = others.map(({ shown: { failure, name, sentence } }) => ({
+    failure,
+    ...defined({ name }),
+    sentence,
+  }));
   const shown = {
     ...first.shown,
     runs: runs.length,
-    entries: [...new Set(group.flatMap((finding) => finding.shown.entries))],
-    followers: others.map(({ shown: { failure, name, sentence } }) => ({
-      failure,
-      ...defined({ name }),
-      sentence,
-    })),
+    entries: [...new Set(members.flatMap((member) => member.shown.entries))],
+    ...(followers.length > 0 && { followers }),
+    ...(mayBeOneWith.length > 0 && { mayBeOneWith }),
   };
-  const shownUnder = first.shown.failure;
+  const shownUnder = shown.failure;
   return [
     { shown, runs },
     ...others.map((other) => ({ runs: other.runs, shown: { ...other.shown, shownUnder } })),

@@ -67,7 +67,9 @@ export function areKnownToDiffer(a: Profile, b: Profile, linkedBy: Evidence): bo
 
 /** Whether there is any evidence for one cause, however weak. */
 export function mayBeOneBug(a: Profile, b: Profile): boolean {
-  if (haveSameLine(a, b) || measureSharedRuns(a, b) >= SHARED_RUNS_MIN) return true;
+  if (haveSameLine(a, b)) return true;
+  const areTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
+  if (areTogether && (!needDifferentFaults(a, b) || measureChance(a, b) <= CHANCE_MAX)) return true;
   return !areSeparateRules(a, b) && (haveSameCheck(a, b) || needSameFaults(a, b));
 }
 
