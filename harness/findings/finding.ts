@@ -53,6 +53,9 @@ export interface Clues {
     | undefined;
 }
 
+/** What is known of the faults that cause a symptom. */
+export type NeededFaults = Pick<Sightings, 'needs' | 'triggers' | 'isProved'> & Pick<Clues, 'smallest'>;
+
 export type Symptom = Finding & Sightings & Clues;
 
 /** The reasons to believe that two symptoms have one cause, the strongest first. */

@@ -2,7 +2,7 @@
 import type { AssertionCount } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 import type { CodePlace } from '../history/code-place.ts';
-import type { Sightings } from '../findings/finding.ts';
+import type { NeededFaults } from '../findings/finding.ts';
 import type { RunKindMark } from '../history/external/run-traits.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */
@@ -78,7 +78,7 @@ export interface GateFinding extends Telling, RunKindMark {
   /** The name for `knownFailures`, such as `linearizable: stale read under kill`. Present only with `keepGoing`. */
   readonly name?: string;
   /** The faults that the failure needs, and whether reruns have confirmed that. */
-  readonly faults?: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>;
+  readonly faults?: NeededFaults;
   /** Other kinds of failure that occurred in the same runs. */
   readonly also: readonly string[];
   /** Another finding with the same cause and status. If present, reports show this finding under that finding. */

@@ -5,7 +5,7 @@ import { formatCount, formatList, plural } from '../../harness/base/words.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
 import { attribute } from '../../harness/history/failure-name.ts';
 import { parseName } from '../../harness/findings/key.ts';
-import type { Clues, Evidence, Sightings } from '../../harness/findings/finding.ts';
+import type { Clues, Evidence, NeededFaults, Sightings } from '../../harness/findings/finding.ts';
 import type { Recipe } from '../../harness/store/reporter.ts';
 import type { Gate, GateFinding } from '../../harness/suite/gate.ts';
 
@@ -96,9 +96,16 @@ type ReproSize = Pick<
 >;
 
 /** `needs kill and pause`. Without a proof it says only what was seen. */
-export function describeNeeds(finding: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>): string {
-  const { needs, triggers = [needs], isProved } = finding;
-  if (needs.length === 0) return isProved ? 'needs no fault' : 'may need no fault (not proved)';
+export function describeNeeds(finding: NeededFaults): string {
+  const { needs, triggers = [needs], isProved, smallest } = finding;
+  if (needs.length === 0) {
+    if (isProved) return 'needs no fault';
+    if (smallest === undefined) return 'may need no fault (not proved)';
+    // The runs had no fault in common, so only the repro tells anything.
+    return smallest.faults.length > 0
+      ? `its repro needs ${formatList(smallest.faults)}`
+      : 'needs no injected fault';
+  }
   const faults = triggers.map((trigger) => formatList(trigger)).join(', or ');
   return isProved ? `needs ${faults}` : `may need ${faults} (not proved)`;
 }

@@ -64,7 +64,12 @@ export function listGateFindings(
       failure,
       ...(finding && {
         name: finding.name,
-        faults: { needs: finding.needs, triggers: finding.triggers, isProved: finding.isProved },
+        faults: {
+          needs: finding.needs,
+          triggers: finding.triggers,
+          isProved: finding.isProved,
+          smallest: finding.smallest,
+        },
       }),
       also: [...new Set(runs.flatMap(({ failures = [] }) => failures))].filter((other) => other !== failure),
       status,

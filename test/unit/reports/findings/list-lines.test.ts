@@ -28,6 +28,13 @@ describe('the findings in the summary of a search', () => {
     );
   });
 
+  it('should take the cause from the repro if the runs had no fault in common', () => {
+    const tell = (smallest) => summarize(createReport([{ ...createFinding(6), smallest }]));
+    assert.match(tell({ failures: [], faults: ['pause'] }), /runs; its repro needs pause;/);
+    assert.match(tell({ failures: [], faults: [], needsSettings: true }), /runs; needs no injected fault;/);
+    assert.match(tell(undefined), /runs; may need no fault \(not proved\);/);
+  });
+
   it('should name their other symptoms, and the findings that may be the same bug', () => {
     const [first, second, third] = [1, 2, 3].map((number) => createFinding(number));
     const text = summarize(

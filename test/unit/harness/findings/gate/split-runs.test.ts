@@ -119,7 +119,7 @@ describe('the findings of shards', () => {
       judge(journalWith(first, 1, 2), journalWith(stuck.with(2, { ...stuck[2], ...clues }), 2, 2));
     const [lead, follower] = judgeWith({ smallest }).findings;
     assert.deepEqual([lead.runs, lead.followers.length, follower.shownUnder], [3, 1, lead.failure]);
-    const apart = judgeWith({ needs: ['pause'] }).findings;
+    const apart = judgeWith({ needs: ['pause'], isProved: false }).findings;
     assert.deepEqual(
       apart.map(({ shownUnder }) => shownUnder),
       [undefined, undefined],
