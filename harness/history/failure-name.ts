@@ -1,4 +1,4 @@
-/** Names the failures of a run (harness/findings/key.ts), and takes out of their messages what changes from run to run. */
+/** Names the failures of a run, and takes out of their messages what changes from run to run. */
 import { formatName } from '../findings/key.ts';
 import { problemKind, type Titled } from './problem-kind.ts';
 import { PLACEHOLDER } from '../base/passwords.ts';
