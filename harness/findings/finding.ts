@@ -61,6 +61,7 @@ export type Symptom = Finding & Sightings & Clues;
 /** The reasons to believe that two symptoms have one cause, the strongest first. */
 export const EVIDENCE = ['repro', 'line', 'faults', 'runs'] as const;
 
+/** Why a symptom belongs to its finding: one shrunk repro, the same line, the same faults, or the same runs. */
 export type Evidence = (typeof EVIDENCE)[number];
 
 export function decodeFinding(name: string, cause?: string): Finding {

@@ -149,9 +149,11 @@ describe('what a report attributes', () => {
         runs: 1,
         needs: [],
         example,
+        symptoms: [],
+        mayBeOneWith: [],
       }));
       assert.match(
-        listFindings(findings, 20, 80).join(' '),
+        listFindings(findings, 2, 20, 80).join(' '),
         /Crash +n1 crashed.*lost +From another check, "crashes": n1 crashed/,
       );
     });
