@@ -42,8 +42,8 @@ export async function followUpFindings(triage: Triage, context: FindingsContext)
   );
   const waiting = new Map(stored);
   let leftMs = context.shrinking?.allMs ?? 0;
-  for (let next = pickNext(followed, waiting, runCount); next; next = pickNext(followed, waiting, runCount)) {
-    const { symptom, run, shares } = next;
+  while (waiting.size > 0) {
+    const { symptom, run, shares } = pickNext(followed, waiting, { runCount, hasTime: leftMs > 0 });
     waiting.delete(symptom);
     // Later symptoms get the time that earlier ones did not need.
     const shareMs = Math.max(1, leftMs / shares);
@@ -64,16 +64,17 @@ export async function followUpFindings(triage: Triage, context: FindingsContext)
 function pickNext(
   followed: ReadonlyMap<TriagedSymptom, Followed>,
   waiting: ReadonlyMap<TriagedSymptom, StoredFailure>,
-  runCount: number,
-): { symptom: TriagedSymptom; run: StoredFailure; shares: number } | undefined {
+  { runCount, hasTime }: { readonly runCount: number; readonly hasTime: boolean },
+): { symptom: TriagedSymptom; run: StoredFailure; shares: number } {
   const members = groupSymptoms([...followed.values()], runCount).flatMap((group) => group.members);
   const listWaiting = (wanted: Evidence | undefined): [TriagedSymptom, StoredFailure][] =>
     [...waiting].filter(([triaged]) =>
       members.some(({ symptom, evidence }) => symptom === followed.get(triaged) && evidence === wanted),
     );
-  const toShrink = [listWaiting(undefined), listWaiting('runs')].find(({ length }) => length > 0) ?? [];
-  const next = toShrink.at(0) ?? waiting.entries().next().value;
-  return next && { symptom: next[0], run: next[1], shares: toShrink.length };
+  const firsts = listWaiting(undefined);
+  const toShrink = firsts.length === 0 && hasTime ? listWaiting('runs') : firsts;
+  const [[symptom, run]] = [...toShrink, ...waiting];
+  return { symptom, run, shares: toShrink.length };
 }
 
 function describeFollowed(
