@@ -43,7 +43,7 @@ export interface OperationTotals extends OutcomeCounts {
 export interface RunFaults extends FaultCount, FaultTally {
   /** In the order of their first faults. */
   readonly byFamily: ReadonlyMap<string, FaultTally>;
-  /** The families that the run has tested: those with a confirmed fault, but for the progress check. */
+  /** The fault families with a confirmed fault. The fault of the progress check does not count. */
   readonly families: readonly string[];
 }
 

@@ -126,7 +126,10 @@ function measureSharedRuns(a: Profile, b: Profile): number {
   return a.seeds.intersection(b.seeds).size / Math.min(a.seeds.size, b.seeds.size);
 }
 
-/** An upper bound for the probability that unrelated symptoms share so many runs. A frequent one meets all others. */
+/**
+ * An upper bound for the probability that two unrelated symptoms share this many runs. A symptom that most runs show
+ * shares runs with every other symptom by chance.
+ */
 function measureChance(a: Profile, b: Profile): number {
   const rarerRuns = Math.min(a.seeds.size, b.seeds.size);
   const share = measureSharedRuns(a, b);

@@ -40,7 +40,10 @@ const MS_PER_SECOND = 1000;
  * rerun for every two runs, and `min` even in a short search.
  */
 const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
-/** The reruns that look behind failures have a smaller share, and end after so many in a row without a new name. */
+/**
+ * Limits for the reruns that uncover hidden failures: their share of the budget, and the number of successive reruns
+ * without a new failure after which they stop.
+ */
 const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20 };
 
 export class Triage {

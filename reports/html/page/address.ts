@@ -133,7 +133,7 @@ export function bindControls(
   let clicks = 0;
   for (const [name, control] of named) {
     for (const input of [control].flat()) {
-      // Otherwise the browser restores the control after Back, and tells nobody.
+      // With autocomplete, Back restores the control's value without an event, so the page would not be redrawn.
       input.autocomplete = 'off';
       const isTyped = input.type === 'text' || input.type === 'search';
       input.addEventListener('input', () => update(isTyped ? name : `${name} ${clicks++}`));
