@@ -18,7 +18,7 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base findings history node cluster platform programs simulator client generator databases external project ' +
+    'base findings steps history node cluster platform programs simulator client generator databases external project ' +
     'store run explore stock plan suite races tasks api',
   'harness/base': 'threads loading secrets',
   'harness/cli': 'common',
@@ -27,19 +27,22 @@ const LAYERS = {
   'harness/databases': 'sql',
   'harness/explore/shrink': 'simplify',
   'harness/history': 'external',
-  'harness/findings': 'run search gate tasks',
+  'harness/findings': 'run search gate',
+  'harness/invariants': 'external',
+  'harness/repro': 'run',
+  'harness/steps': 'run search',
   'harness/history/formats': 'entries',
   'harness/external':
-    'assertions exchanges http mocks clients strace origins app invariants cluster pods compose simulated',
+    'assertions exchanges http mocks clients strace origins app cluster pods compose simulated',
   'harness/external/vm': 'guest',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/project': 'files',
   'harness/simulator/builtins': 'files modules',
-  'harness/run': 'target script faults checks application repro',
-  'harness/run/drive': 'load loop',
+  'harness/run': 'target script faults checks application',
+  'harness/run/drive': 'loop',
   'harness/simulator': 'guard builtins',
-  'harness/tasks': 'common pages failure repro suite',
+  'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',
   'targets/coordination': 'recipes',
@@ -51,19 +54,22 @@ const LAYERS = {
 /** A database describes its server as users describe theirs, so it may import the types of those descriptions. */
 const UPWARD_TYPES = { 'harness/databases': ['^harness/external/system\\.ts$'] };
 
-/** A feature with parts in several layers has one folder, and each of its subfolders belongs to one of those layers. */
+/** A feature with parts in several layers has one folder. The name of each subfolder says which layer it belongs to. */
+const FEATURES = 'findings|invariants|repro|steps';
 const PARTS = {
-  'harness/run': 'harness/findings/run',
-  'harness/explore': 'harness/findings/search',
-  'harness/suite': 'harness/findings/gate',
-  'harness/tasks': 'harness/findings/tasks',
+  'harness/external': 'external',
+  'harness/run': 'run',
+  'harness/explore': 'search|shrink',
+  'harness/suite': 'gate',
+  'harness/races': 'races',
+  'harness/tasks': 'tasks',
 };
 
-/** A pattern for the files of a folder's layer. */
+/** Patterns for the files of a folder's layer. Only the files at the top of a feature are a layer of their own. */
 function filesOf(folder) {
-  const foreign = Object.values(PARTS).filter((part) => part.startsWith(`${folder}/`));
-  const own = `^${foreign.map((part) => `(?!${part}/)`).join('')}${folder}/`;
-  return folder in PARTS ? [own, `^${PARTS[folder]}/`] : [own];
+  if (new RegExp(`^harness/(${FEATURES})$`).test(folder)) return [`^${folder}/[^/]+$`];
+  const parts = folder in PARTS ? [`^harness/(${FEATURES})/(${PARTS[folder]})/`] : [];
+  return [`^${folder}/`, ...parts];
 }
 
 /** One rule for each folder below `parent`, at any depth. */
@@ -164,8 +170,8 @@ module.exports = {
     only(
       'core-imports-no-stock',
       'The core imports no target, checker, fault or report; only stock/ and the layers above it do.',
-      '^harness/(?!stock/|plan/|races/kind/|tasks/|findings/tasks/|api/|cli/)',
-      ['^harness/(?!stock/|tasks/|findings/tasks/|api/|cli/)'],
+      `^harness/(?!stock/|plan/|races/kind/|tasks/|(${FEATURES})/tasks/|api/|cli/)`,
+      [`^harness/(?!stock/|tasks/|(${FEATURES})/tasks/|api/|cli/)`],
     ),
     {
       name: 'product-needs-no-tests',

@@ -42,7 +42,7 @@ const SLOW_UNIT = named(
   'unit/harness/{databases/statements/proxy,external/plan}',
   'unit/harness/history/formats/{formats,fuzz,stream}',
   'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,run,target/names}',
-  'unit/harness/run/{drive/loop/triggers,repro/recorded-scenario}',
+  'unit/harness/{run/drive/loop/triggers,repro/run/recorded-scenario}',
   'unit/harness/simulator/{application/disk,builtins/{differential,network/{dgram,install,net},sqlite}}',
   'unit/harness/suite/{plan,races}',
   'unit/harness/tasks/{check/{numbers,properties,reading/*},suite/{base-checkout,kubernetes/job}}',

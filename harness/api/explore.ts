@@ -8,4 +8,4 @@ export type { Failure } from '../explore/evaluate/evaluate.ts';
 export { assertMended } from './mended.ts';
 export { clusterProperty } from './property.ts';
 export type { ClusterPropertyOptions } from './property.ts';
-export type { Scenario } from '../run/repro/scenario.ts';
+export type { Scenario } from '../repro/run/scenario.ts';

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { shrunkJson, formatShrunk } from '../tasks/failure/messages.ts';
-import { SHRINK_BUDGET, type ShrinkStoredOptions, shrinkStored } from '../tasks/repro/shrink-stored.ts';
+import { SHRINK_BUDGET, type ShrinkStoredOptions, shrinkStored } from '../repro/tasks/shrink-stored.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { print } from './common/print.ts';
 import { verboseOption } from './common/verbose.ts';

@@ -15,7 +15,7 @@ import type { ScheduledFault } from '../run/script/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
 import { describeTrigger } from '../run/script/triggers.ts';
 import { isPath } from '../run/target/reference.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import { narrowToHeld } from '../store/fault-record.ts';
 import type { FaultRecord } from '../store/results.ts';
 

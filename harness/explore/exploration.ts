@@ -5,7 +5,7 @@
  * user has listed as *known* is only counted, and forms no group.
  */
 import { isKnownFailure } from '../findings/finding.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import { type Failure, type Outcome, listFailureNames } from './evaluate/evaluate.ts';
 import { listPlannedKinds } from '../findings/search/scenarios.ts';
 import { UnknownRunTally, type UnknownRunSummary } from './unknown-runs.ts';

@@ -9,7 +9,7 @@
  */
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import { type Evaluator, type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate/evaluate.ts';
 import { type Exploration, ExplorationTally, type FailurePolicy } from './exploration.ts';
 import type { Rerun, Triage } from '../findings/search/triage.ts';

@@ -16,7 +16,7 @@ import type { NodeId } from '../node/program.ts';
 import { lacksSuccess } from '../run/checks/claims.ts';
 import type { ClaimResult, FaultRecord } from '../store/results.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 
 /**
  * The durations of the phases, in order: the start, which leaves time for the first election and is not measured; the

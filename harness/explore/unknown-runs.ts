@@ -8,7 +8,7 @@
  */
 import { tellsOfNoMemory } from '../base/threads/memory.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 
 interface SomeRuns {
   readonly runs: number;

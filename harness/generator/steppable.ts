@@ -1,5 +1,5 @@
 /**
- * The contract by which a search in steps (run/drive/load) chooses a workload's operations. It is part of the
+ * The contract by which a search in steps (harness/steps) chooses a workload's operations. It is part of the
  * generator. So a copy of a workload that replaces or wraps the generator does not inherit operations that no longer
  * suit it.
  */

@@ -14,7 +14,7 @@ import { createMeasurementScenario } from '../explore/measurement.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { listUsableFamilies, parseNemesis, type NemesisPart } from '../run/script/nemesis-spec.ts';
 import { assertNodeProgram } from '../run/target/load-target.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import { findRuntime, targets } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type RunOptions, formatCommand, withDefaults } from './options.ts';

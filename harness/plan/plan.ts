@@ -20,7 +20,7 @@ import { findWorkload, assertHasWorkloads } from '../run/target/load-target.ts';
 import { isPath } from '../run/target/reference.ts';
 import { assertClaimedFaultsExist, assertClientHasOperations } from '../run/target/assert-names.ts';
 import { canProveProgress, defaultRecoveryMs, planAudit } from '../run/drive/closing/plan.ts';
-import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
+import type { FixedFields, Scenario } from '../repro/run/scenario.ts';
 import type { Target } from '../run/target/target.ts';
 import type { Devices, Workload } from '../run/target/workload.ts';
 import { GUEST_SETTINGS } from '../simulator/options.ts';

@@ -36,7 +36,7 @@ import {
 } from '../run/script/schedule.ts';
 import { generateDeviceStretches } from '../run/script/stretches.ts';
 import { hasLeadsFunction } from '../run/kind.ts';
-import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
+import type { RequestedFaults, Scenario } from '../repro/run/scenario.ts';
 import type { Driver } from '../run/test-request.ts';
 import { parseSettings } from '../simulator/options.ts';
 import {

@@ -15,7 +15,7 @@
  */
 import { ownMark } from '../platform/owner.ts';
 import { HarnessError } from '../base/errors.ts';
-import { loadRunRepro } from './repro/run-repro.ts';
+import { loadRunRepro } from '../repro/run/run-repro.ts';
 import { RUN_FILES, writeRunJson, discardDisks } from '../store/directory.ts';
 import { openTrace } from '../store/load.ts';
 import { describeUnreadLogs, readNodeLogs } from '../store/node-logs.ts';

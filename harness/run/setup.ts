@@ -14,7 +14,7 @@ import { isPrefixClosed } from './checks/online-checks.ts';
 import { selectStoppingCheckers } from './checks/stop-rules.ts';
 import { planClusterNodes } from './cluster-nodes.ts';
 import type { RunSetup } from './drive/request.ts';
-import type { Scenario } from './repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import { collectAbilities, listFamilyNames, listUsableFamilies } from './script/nemesis-spec.ts';
 import { listScheduledFamilies } from './script/schedule.ts';
 import { findWorkload } from './target/load-target.ts';

@@ -34,7 +34,7 @@ export interface LoadedRun extends RunRecord {
 
 /**
  * Loads the run in this directory. Throws a UsageError if it is not the directory of a run. If a file is malformed,
- * the error names the file and the field. The record has no repro; `withRepro` in run/repro/run-repro.ts adds it.
+ * the error names the file and the field. The record has no repro; `withRepro` in repro/run/run-repro.ts adds it.
  */
 export async function loadRun(directory: string): Promise<LoadedRun> {
   const { plan, results: written } = loadOutline(directory);

@@ -28,7 +28,7 @@ import {
 } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
-import type { StepSettings } from './step-settings.ts';
+import type { StepSettings } from '../steps/settings.ts';
 
 /** The fields that a stored plan and a scenario share. */
 export interface RunFields extends RunKindSettings {

@@ -19,7 +19,7 @@ import { migrateFacts, migratePlan, migrateResults } from './migrations.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
-import { stepSettingsShape } from './step-settings.ts';
+import { stepSettingsShape } from '../steps/settings.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {

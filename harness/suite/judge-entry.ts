@@ -16,7 +16,7 @@ import {
   OUTDATED_NOTE,
   REGRESSION_REMEDY,
   listRegressionPreconditions,
-} from '../run/repro/regression-rules.ts';
+} from '../repro/run/regression-rules.ts';
 import { NoteTally } from '../run/checks/note-tally.ts';
 import { Checklist } from '../run/checks/checklist.ts';
 import { describeMissing } from '../run/checks/missing-requirements.ts';

@@ -7,7 +7,7 @@ import { EXIT } from '../base/errors.ts';
 import { worst } from '../history/checker.ts';
 import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
-import { OUTDATED_NOTE } from '../run/repro/regression-rules.ts';
+import { OUTDATED_NOTE } from '../repro/run/regression-rules.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
 import { type FailedRuns, applyShares, groupFailures } from '../findings/gate/findings.ts';
 import { listGateFindings } from '../findings/gate/list.ts';

@@ -12,7 +12,7 @@ import type { EvaluateOptions } from '../explore/evaluate/evaluate.ts';
 import { dropUnplannedAttack } from '../explore/strategies/requirements.ts';
 import { hasFirstAttacks } from '../explore/strategies/attacks.ts';
 import { listPlannedKinds } from '../findings/search/scenarios.ts';
-import type { Scenario } from '../run/repro/scenario.ts';
+import type { Scenario } from '../repro/run/scenario.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { relativeTargetPath } from '../run/checkout.ts';
 import { findKind } from '../run/kind.ts';

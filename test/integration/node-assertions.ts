@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { assertions } from '../../checkers/standard/assertions.ts';
 import { assertionsIn } from '../../harness/history/assertions.ts';
-import { watchInvariants } from '../../harness/run/drive/invariants.ts';
+import { watchInvariants } from '../../harness/invariants/run/node-watch.ts';
 import { readNodeLogs } from '../../harness/store/node-logs.ts';
 
 /** The text of the line that `file:line` names. */

@@ -5,7 +5,7 @@
 import { simRuntime } from '../../harness/simulator/runtime.ts';
 import { parseSettings } from '../../harness/simulator/options.ts';
 import { loadTestbed, type Testbed } from '../../harness/run/testbed.ts';
-import type { Scenario } from '../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../harness/repro/run/scenario.ts';
 import { nodeNames } from '../../harness/run/cluster-nodes.ts';
 import { simulate as run, type SimulatedRun } from '../../harness/explore/evaluate/simulate.ts';
 import { formatLine } from '../../harness/history/formats/jsonl.ts';

@@ -7,14 +7,14 @@ import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { VM } from '../../base/simulators.ts';
 import { plural, printable } from '../../base/words.ts';
-import { type StoredRun, readStoredRun } from '../../run/repro/stored-run.ts';
-import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../run/repro/replay.ts';
-import { slowDownForRealNodes } from '../../tasks/repro/slow-down.ts';
+import { type StoredRun, readStoredRun } from '../../repro/run/stored-run.ts';
+import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../repro/run/replay.ts';
+import { slowDownForRealNodes } from '../../repro/tasks/slow-down.ts';
 import { isSameFinding } from '../../findings/finding.ts';
 import { formatName } from '../../findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { toFlag } from '../../plan/options.ts';
-import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
+import { countRepeats, summarizeRecipe } from '../../repro/run/recipe.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Target } from '../../run/target/target.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
@@ -25,28 +25,28 @@ import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
-import * as messages from '../../tasks/repro/messages.ts';
+import * as messages from '../../repro/tasks/messages.ts';
 import {
   type SearchResult,
   describeSearch,
   searchOutdated,
   describeInexact,
   searchIfInexact,
-} from '../../tasks/repro/outdated.ts';
+} from '../../repro/tasks/outdated.ts';
 import {
   type Replay,
   type StoredVerdict,
   replayOnClusters,
   replaySimulated,
   type SimulatedReplay,
-} from '../../tasks/repro/replay.ts';
+} from '../../repro/tasks/replay.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printError, printLabelled, printNote } from '../common/print.ts';
 import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
 import type { GuestDebugOptions } from './debug-guest.ts';
-import { InexactReplay } from '../../run/repro/exactness.ts';
+import { InexactReplay } from '../../repro/run/exactness.ts';
 import { assertSeesNodes } from '../../plan/plan.ts';
 
 export interface ReplayOptions extends DebugOptions, GuestDebugOptions, RunsOptions {

@@ -8,7 +8,7 @@ import { printable } from '../../base/words.ts';
 import { annotate } from '../../tasks/common/annotations.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { terminalStyle } from '../../tasks/common/terminal.ts';
-import { type KeepOptions, keepRegression, renewRegressions } from '../../tasks/repro/keep.ts';
+import { type KeepOptions, keepRegression, renewRegressions } from '../../repro/tasks/keep.ts';
 import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
 import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
 import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';

@@ -16,7 +16,7 @@
 import { UsageError, ignoreErrors } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
 import { FUTURE_COUNT, WORST_FUTURE, type FuturePlan } from '../evaluate/future.ts';

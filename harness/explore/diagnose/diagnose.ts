@@ -12,7 +12,7 @@
 import { HarnessError, ignoreErrors } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { STARTUP } from '../../history/external/startup.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/death.ts';

@@ -26,7 +26,7 @@ import type { RunObserver } from '../../run/drive/request.ts';
 import { type NemesisPart, collectAbilities } from '../../run/script/nemesis-spec.ts';
 import { listScheduledFamilies } from '../../run/script/schedule.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { WrittenRun } from '../../run/write-run.ts';

@@ -8,7 +8,7 @@
 import { UsageError } from '../../base/errors.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { Journal } from './journal.ts';

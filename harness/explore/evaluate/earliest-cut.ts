@@ -8,7 +8,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { type Judgement, type SimulatedRun, judge } from './simulate.ts';

@@ -1,6 +1,6 @@
 /**
  * The contract of an *evaluator*, which runs a scenario, checks it, and returns an `Outcome`. A scenario describes a
- * run completely, as plain data (run/repro/scenario.ts). An outcome is a summary that is small enough to send between
+ * run completely, as plain data (repro/run/scenario.ts). An outcome is a summary that is small enough to send between
  * processes.
  *
  * Searches and shrinking see only this interface. local-evaluator.ts implements it for simulations in the current
@@ -10,7 +10,7 @@ import type { Validity } from '../../history/checker.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import type { OutcomeCounts } from '../../history/operation.ts';
 import type { Kind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import type { WriteRunOptions } from '../../run/write-run.ts';
 import type { Sighting } from '../../store/diagnosis.ts';

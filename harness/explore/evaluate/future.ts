@@ -10,7 +10,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { PacketLabel } from '../../simulator/application/tap.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import { type SimFuture, EVENT, TURN } from '../../simulator/world.ts';

@@ -13,7 +13,7 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import { phases, timeLimit } from '../../generator/index.ts';
 import { type History, isClient } from '../../history/operation.ts';
 import { createGenerator } from '../../run/operations.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
 import type { Workload } from '../../run/target/workload.ts';
 import type { Testbed } from '../../run/testbed.ts';

@@ -6,7 +6,7 @@
 import { defined } from '../../base/json.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { TypesSent } from '../../simulator/late.ts';
 import type { CheckResult } from '../../store/results.ts';
@@ -23,7 +23,7 @@ import {
 } from './evaluate.ts';
 import { toOutcome } from './outcome.ts';
 import { type SimulateOptions, type SimulatedRun, judge, simulate } from './simulate.ts';
-import { listChanges, InexactReplay } from '../../run/repro/exactness.ts';
+import { listChanges, InexactReplay } from '../../repro/run/exactness.ts';
 
 /** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
 const CHECKER_LIMIT_MIN_MS = 2000;

@@ -14,7 +14,7 @@ import type { Channel } from '../../base/threads/thread.ts';
 import { formatDuration } from '../../base/time.ts';
 import { findMigrated, nameMigration } from '../../external/app/migration.ts';
 import { processorMsOf } from '../../platform/process-table.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { CRASH, RUN_AWAY } from './death.ts';
 import { type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate.ts';

@@ -7,7 +7,7 @@ import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import type { CoverageCounters } from '../coverage/counters.ts';
 import type { Evaluator, EvaluateOptions, Outcome } from './evaluate.ts';

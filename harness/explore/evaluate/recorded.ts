@@ -6,8 +6,8 @@
 import { defined } from '../../base/json.ts';
 import { pairCalls } from '../../history/operation.ts';
 import { listRecordedOperations } from '../../run/operations.ts';
-import { hasOperationsWithNodes, type Scenario } from '../../run/repro/scenario.ts';
-import { withRecordedOperations } from '../../run/repro/recorded-scenario.ts';
+import { hasOperationsWithNodes, type Scenario } from '../../repro/run/scenario.ts';
+import { withRecordedOperations } from '../../repro/run/recorded-scenario.ts';
 import type { SimulatedRun } from './simulate.ts';
 
 type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;

@@ -8,7 +8,7 @@ import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { findFunctions } from '../../external/clients/client.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
 import { type Target, findSystem } from '../../run/target/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';

@@ -25,8 +25,8 @@ import {
   createEmptyOutcome,
 } from '../../run/drive/request.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { toTestPlan } from '../../run/repro/stored-plan.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
+import { toTestPlan } from '../../repro/run/stored-plan.ts';
 import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
@@ -37,7 +37,7 @@ import type { SimFuture, SimJournal, World } from '../../simulator/world.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { planCluster, prepareRun, startFollower } from '../../run/setup.ts';
-import { StepBudget } from './step-budget.ts';
+import { StepBudget } from '../../steps/search/budget.ts';
 
 export interface SimulatedRun extends DriveOutcome {
   /** The scenario that repeats the run. If the run ended early, `eventLimit` or `stepsMax` ends it there too. */

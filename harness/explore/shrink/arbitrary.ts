@@ -3,7 +3,7 @@
  * seed, and shrinks a failing scenario through the same rounds as reduce.ts, but without guesses.
  */
 import * as fc from 'fast-check';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { BEGINNING, type Position, listRound, reseed } from './candidates.ts';
 import type { ShrinkRules } from './rules.ts';
 

@@ -4,7 +4,7 @@
  * pass, and not from the beginning.
  */
 import { createRandom } from '../../base/random.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { ShrinkRules } from './rules.ts';
 import { countPortabilityGain } from './simplify/faults.ts';
 import { type PassKind, REMOVING_PASSES } from './simplify/index.ts';

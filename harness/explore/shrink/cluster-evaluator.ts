@@ -19,7 +19,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type Kind, findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { writeRun } from '../../run/write-run.ts';
 import { discardDisks } from '../../store/directory.ts';

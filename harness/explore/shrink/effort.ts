@@ -5,7 +5,7 @@
  * Each round makes finer cuts, or gives its candidates more tries, than the round before. It can afford that, because
  * the earlier rounds have made the runs short.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
 import { failsAlike, failsSameCheck } from './same-failure.ts';
 import { COARSE_PASSES, PASSES, type PassKind, type PassTable } from './simplify/index.ts';

@@ -6,7 +6,7 @@
  * candidate, and the best scenario stays as it is if that candidate does not fail.
  */
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
-import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
+import { type Scenario, hasOperationsWithNodes } from '../../repro/run/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { byName } from '../../simulator/late.ts';
 import { isImplicit } from './runner.ts';

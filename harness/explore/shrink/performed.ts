@@ -4,7 +4,7 @@
  * result of shrinking must not exceed those of the original run. size.ts measures what scenarios plan.
  */
 import type { ScheduledFault } from '../../run/script/schedule.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 
 interface FinishedRun {
   readonly scenario: Scenario;

@@ -8,14 +8,14 @@ import { createHash } from 'node:crypto';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { EvaluateOptions, Outcome } from '../evaluate/evaluate.ts';
 import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
 import { type Try, reseed, withOwnSeed } from './candidates.ts';
 import { type RunEvidence, readClues } from './guess/clues.ts';
 import { listGuesses } from './guess/guesses.ts';
 import type { Guess } from './guess/schedule.ts';
-import { withStepsAsRun } from './guess/steps.ts';
+import { withStepsAsRun } from '../../steps/shrink/guesses.ts';
 import { isLong } from './size.ts';
 
 /** Shrinking gives up after the harness has failed in this many runs in a row. */

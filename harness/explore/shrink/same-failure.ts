@@ -8,7 +8,7 @@
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { isKnownFailure } from '../../findings/finding.ts';
 import { parseName } from '../../findings/key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 
 /** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */

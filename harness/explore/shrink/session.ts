@@ -7,9 +7,9 @@
  *   *oversized* if it performs more operations or faults than the original did. No result may be oversized.
  * - Unless runs repeat exactly, a failure can be luck. So the session *measures* the best scenario by reruns.
  */
-import { countRunsToFail } from '../../run/repro/recipe.ts';
-import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
-import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
+import { countRunsToFail } from '../../repro/run/recipe.ts';
+import type { MeasuredFailureRate } from '../../repro/run/repro.ts';
+import { type Scenario, hasOperationsWithNodes } from '../../repro/run/scenario.ts';
 import type { Try } from './candidates.ts';
 import { type Clock, readRealTime } from './clock.ts';
 import { countPerformed, exceedsLimit } from './performed.ts';

@@ -12,8 +12,8 @@
  */
 import { defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { MeasuredFailureRate } from '../../repro/run/repro.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';

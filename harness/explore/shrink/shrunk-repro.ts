@@ -4,7 +4,7 @@
  */
 import { PROGRESS } from '../../history/progress.ts';
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
-import type { Repro, ReproDraft } from '../../run/repro/repro.ts';
+import type { Repro, ReproDraft } from '../../repro/run/repro.ts';
 import { labelFault } from '../../store/fault-record.ts';
 import type { Failure } from '../evaluate/evaluate.ts';
 import { countPerformed } from './performed.ts';

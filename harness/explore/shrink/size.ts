@@ -11,8 +11,8 @@ import { type Json, type JsonObject, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
-import type { Repro } from '../../run/repro/repro.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Repro } from '../../repro/run/repro.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 
 /** A repro with this many faults is easy to read. In a guest, where tries are slow, shrinking then ends early. */

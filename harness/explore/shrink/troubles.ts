@@ -5,7 +5,7 @@
  * one of these. So shrinking tries the scenario without each trouble, and reports name the troubles that remain.
  */
 import { plansRemoval, withoutRemoval } from '../../run/drive/closing/plan.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { type FaultSetting, listFaultSettings } from '../../store/fault-count.ts';
 import { withFaults } from './simplify/faults.ts';
 import { withLateRules } from './simplify/settings.ts';

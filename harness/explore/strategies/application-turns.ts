@@ -15,7 +15,7 @@ import { countSeed } from '../../base/seeds.ts';
 import { splitKind } from '../../cluster/fault.ts';
 import type { StartTrouble } from '../../history/external/startup.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { type NemesisPart, filterKinds } from '../../run/script/nemesis-spec.ts';
 import { generateDeviceStretches, generateStretches } from '../../run/script/stretches.ts';
 import { APPLICATION_TURNS, type ApplicationTurn, DEVICE_TURNS } from './application-turn-lists.ts';

@@ -5,7 +5,7 @@
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/service/stalls.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { countSpareNodes } from '../../run/script/nemesis-spec.ts';
 import { findLongestFaultMs, listScheduledFamilies } from '../../run/script/schedule.ts';
 import { drawOptions } from '../../run/target/search-options.ts';

@@ -9,7 +9,7 @@
 import { defined } from '../../base/json.ts';
 import { type LogRange, type Random, logBetween } from '../../base/random.ts';
 import type { Habits } from '../../history/habits.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { roundShare } from './draw-settings.ts';
 import type { SearchSpace } from './strategy.ts';
 import { type ClientWeights, WEIGHTS } from './weights.ts';

@@ -8,7 +8,7 @@
  * A run whose faults follow a schedule needs its full time limit. A run in *steps* (a fault, a wait, some operations)
  * can end its work at any moment, so it can use the rest of a budget.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 
 /** The allowance for slow failovers, the recovery and the audit of one run. */
 const OVERHEAD_MS = 120_000;

@@ -12,7 +12,7 @@ import {
   listRequiredFaults,
   underFaultRequirement,
 } from '../../run/checks/requirements.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { hasFirstAttacks } from './attacks.ts';
 import { type SearchSpace, type Strategy, listParts } from './strategy.ts';
 

@@ -49,6 +49,6 @@ export const ROUND_WEIGHTS = {
   runMsMin: 10_000,
   /** The chance that a server's clients work at full speed, in a run with only short faults. */
   fullSpeedChance: 0.85,
-  /** In a run in steps, each node has its own clients (run/drive/load/burst-load.ts). */
+  /** In a run in steps, each node has its own clients (steps/run/burst-load.ts). */
   stepClients: { perNode: 16, countMax: 64 },
 } as const;

@@ -26,7 +26,7 @@ import {
   numberFaults,
 } from '../../run/script/schedule.ts';
 import { type DrawnRun, buildScenario, createSearchRandom } from './build-scenario.ts';
-import { drawRealSteps } from './draw-steps.ts';
+import { drawRealSteps } from '../../steps/search/draw-steps.ts';
 import { type Recipe, type RoundSpace, type Stretch, findParts, planRound } from './plan-round.ts';
 import { ROUND_WEIGHTS } from './round-weights.ts';
 import type { Strategy } from './strategy.ts';

@@ -11,7 +11,7 @@ import { interleave } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { countSeed } from '../../base/seeds.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
-import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
+import type { FixedFields, Scenario } from '../../repro/run/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
 import type { AttackRequest } from './attacks.ts';
 

@@ -11,7 +11,7 @@
  * has survived some change of timing while they were present.
  */
 import { hasFaults } from '../key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { hasNoFaultAtAll, hasScheduledFaults, keepFaults, withoutAnyFault } from './scenarios.ts';
 

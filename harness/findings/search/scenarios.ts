@@ -12,7 +12,7 @@ import { createRandom } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { MILD_FAULTS } from '../../history/external/background.ts';
 import { type Triggers, hasFaults, parseName } from '../key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { withFaults } from '../../explore/shrink/simplify/faults.ts';
 import { listUnscheduledTroubles } from '../../explore/shrink/troubles.ts';
 

@@ -13,7 +13,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { isKnownFailure } from '../finding.ts';
 import { formatName, parseName } from '../key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { type Outcome, listFailureNames } from '../../explore/evaluate/evaluate.ts';
 import { FailureRecord, type TriagedSymptom } from './failure-record.ts';
 import { findTriggersForName, joinSymptoms } from './join.ts';

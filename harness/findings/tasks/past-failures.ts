@@ -4,7 +4,7 @@ import { UsageError, didYouMean } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { parseParam, readParam } from '../../base/loading/parameters.ts';
 import { withKeepGoing, withKnownFailures as avoidKnown } from '../search/scenarios.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
 import type { KnownFailure, SuiteConfig } from '../../suite/config.ts';
 import { findFaultTypo } from '../gate/fault-typos.ts';

@@ -8,7 +8,7 @@ import { messageOf } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { failureName } from '../../history/failure-name.ts';
 import { createRun } from '../../run/new-run.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { loadRun } from '../../store/load.ts';
 import { findDecidingCheck, namedFailures } from '../../store/results.ts';
 import {

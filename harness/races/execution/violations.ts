@@ -6,7 +6,7 @@
  * So it gets the successes that have built the starting data, followed by the successes of the trial.
  */
 import { type Violation, isOk } from '../observation/observation.ts';
-import type { Invariants } from './invariants.ts';
+import type { Invariants } from '../../invariants/races/check.ts';
 import type { Response, Success } from './response.ts';
 import type { TrialPlan } from './trial-plan.ts';
 

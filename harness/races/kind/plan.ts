@@ -24,7 +24,7 @@ import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../hi
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
 import { formatTargetForCommand } from '../../run/checkout.ts';
 import { assertClientHasOperations } from '../../run/target/assert-names.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { findSystem } from '../../run/target/target.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { parseSettings } from '../../simulator/options.ts';

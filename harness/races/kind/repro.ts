@@ -24,9 +24,9 @@ import {
 import type { KeptFinding } from '../../findings/finding.ts';
 import { formatName } from '../../findings/key.ts';
 import type { History } from '../../history/operation.ts';
-import { type ReproDraft, type Repro, writeRepro } from '../../run/repro/repro.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { toScenario } from '../../run/repro/stored-plan.ts';
+import { type ReproDraft, type Repro, writeRepro } from '../../repro/run/repro.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
+import { toScenario } from '../../repro/run/stored-plan.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import type { SuiteTest } from '../../suite/config.ts';

@@ -16,7 +16,7 @@ import {
 import { formatName } from '../../findings/key.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
 import { COMPLETE_RUN } from '../../run/checks/requirements.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { loadRun } from '../../store/load.ts';
 import { type CheckResult, namedFailures } from '../../store/results.ts';
 import { withoutSecrets } from '../../store/secrets.ts';

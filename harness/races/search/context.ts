@@ -10,7 +10,7 @@ import { tryReadFile } from '../../base/attempt.ts';
 import { timerMs } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Requests } from '../../external/app/requests.ts';
-import type { DataInvariant } from '../../external/invariants/invariant.ts';
+import type { DataInvariant } from '../../invariants/external/invariant.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
 import { type FileRules, createFileRules, resolvePath } from '../../project/files/rules.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';

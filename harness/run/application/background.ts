@@ -35,7 +35,7 @@ import { stopsAtFailure } from '../checks/stop-rules.ts';
 import { type Target, listDataInvariants } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import { awaitBacklog } from './backlog.ts';
-import { InvariantWatch } from './invariants.ts';
+import { InvariantWatch } from '../../invariants/run/data-watch.ts';
 
 /** The last check of an invariant may take the recovery limit, but at least this long. */
 const LAST_CHECK_MS = 10_000;

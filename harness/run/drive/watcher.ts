@@ -5,7 +5,7 @@
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { BackgroundWork } from '../application/background.ts';
 import type { ProgramTarget } from '../target/target.ts';
-import { watchInvariants } from './invariants.ts';
+import { watchInvariants } from '../../invariants/run/node-watch.ts';
 import type { LiveRun } from './live-run.ts';
 
 /** A run calls these methods in this order. A watcher omits the methods that it does not need. */

@@ -4,7 +4,7 @@
  * steps*, the faults with the same `start` form one step, and the times give only their order.
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
-import type { StepSettings } from '../../store/step-settings.ts';
+import type { StepSettings } from '../../steps/settings.ts';
 import { type ScheduledFault, groupSteps } from './schedule.ts';
 import type { Pacing } from './pacing.ts';
 import type { Condition, Rejoin, Script, ScriptedFault, Series, Work } from './script.ts';

@@ -4,7 +4,7 @@
  */
 import type { LogRange } from '../../base/random.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import type { StepSettings } from '../../store/step-settings.ts';
+import type { StepSettings } from '../../steps/settings.ts';
 import type { Takeover } from './script.ts';
 
 export interface Pacing {

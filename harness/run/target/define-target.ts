@@ -14,7 +14,7 @@
  */
 import type { ClientFactory } from '../../client/client.ts';
 import type { Driver } from '../../external/clients/client.ts';
-import type { DataInvariant } from '../../external/invariants/invariant.ts';
+import type { DataInvariant } from '../../invariants/external/invariant.ts';
 import type { System } from '../../external/system.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { TagsOf } from '../../history/tag.ts';

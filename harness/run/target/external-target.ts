@@ -11,7 +11,7 @@
 import type { ClientFactory } from '../../client/client.ts';
 import { forwardToInstance } from '../../external/app/instance-client.ts';
 import { type Driver, type Operations, clientOf } from '../../external/clients/client.ts';
-import type { DataInvariant } from '../../external/invariants/invariant.ts';
+import type { DataInvariant } from '../../invariants/external/invariant.ts';
 import type { Role, System } from '../../external/system.ts';
 import type { Claim } from './claim.ts';
 import type { DefinedTarget, ExternalTarget, CommonField, Target, Variant } from './target.ts';

@@ -12,7 +12,7 @@ import type { JsonObject } from '../../base/json.ts';
 import type { ClientFactory } from '../../client/client.ts';
 import type { Membership } from '../../cluster/membership.ts';
 import type { Requests } from '../../external/app/requests.ts';
-import type { DataInvariant } from '../../external/invariants/invariant.ts';
+import type { DataInvariant } from '../../invariants/external/invariant.ts';
 import { listNodes, placeRoles } from '../../external/roles.ts';
 import type { System } from '../../external/system.ts';
 import type { AllowedErrors, Checker } from '../../history/checker.ts';

@@ -5,7 +5,7 @@
  */
 import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import type { MeasurementResult } from '../../explore/measurement.ts';
 import { recoveryMs, servedShare } from '../../history/availability.ts';
 import type { Validity } from '../../history/checker.ts';

@@ -9,7 +9,7 @@ import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts
 import { unknownIfHarnessFails } from '../../explore/explore.ts';
 import { MEASUREMENT_PHASES } from '../../explore/measurement.ts';
 import type { CapPlan, PlannedTarget } from '../../plan/cap.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { reporters } from '../../stock/reports.ts';
 import { createRunDirectory, writeRunJson } from '../../store/directory.ts';
 import type { Watch } from '../common/cluster-steps.ts';

@@ -7,7 +7,7 @@ import { UsageError } from '../../base/errors.ts';
 import { printableIndented } from '../../base/words.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/death.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
-import { withRepro } from '../../run/repro/run-repro.ts';
+import { withRepro } from '../../repro/run/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
 import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';

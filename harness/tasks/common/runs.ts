@@ -3,7 +3,7 @@ import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { requireDeterminism } from '../../explore/evaluate/determinism.ts';
 import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write-run.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { createRun } from '../../run/new-run.ts';
 import { reporters } from '../../stock/reports.ts';
 import type { Watch } from './cluster-steps.ts';

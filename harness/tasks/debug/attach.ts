@@ -3,7 +3,7 @@ import inspector from 'node:inspector';
 import { UsageError } from '../../base/errors.ts';
 import type { SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
 import type { Stop } from './first-line.ts';
 import { revisitTurns, type Rehearsal } from './rehearsal.ts';

@@ -5,8 +5,8 @@ import type { StoppedNode } from '../../external/vm/inspect/stopped-guest.ts';
 import { faultSpans } from '../../history/faults.ts';
 import { type History, callsAt } from '../../history/operation.ts';
 import { callWords } from '../../history/words.ts';
-import type { HistoryComparison } from '../../run/repro/compare-histories.ts';
-import { formatEntry } from '../repro/messages.ts';
+import type { HistoryComparison } from '../../repro/run/compare-histories.ts';
+import { formatEntry } from '../../repro/tasks/messages.ts';
 import type { GuestChoice } from './guest-points.ts';
 import type { GuestStop } from './guest-stop.ts';
 

@@ -11,7 +11,7 @@ import { Guest } from '../../external/vm/guest/guest.ts';
 import type { GuestParts } from '../../external/vm/inspect/stopped-guest.ts';
 import type { History } from '../../history/operation.ts';
 import { EVENT } from '../../simulator/world.ts';
-import type { Replay } from '../repro/replay.ts';
+import type { Replay } from '../../repro/tasks/replay.ts';
 import type { Point } from './points.ts';
 
 export interface GuestStop {

@@ -4,7 +4,7 @@ import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import { callsAt, type Call } from '../../history/operation.ts';
-import type { Repro } from '../../run/repro/repro.ts';
+import type { Repro } from '../../repro/run/repro.ts';
 import type { Rehearsal, Turn } from './rehearsal.ts';
 
 /** The times of log entries are rounded by less than this. */

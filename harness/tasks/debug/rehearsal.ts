@@ -13,7 +13,7 @@ import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findClient } from '../../run/drive/find-client.ts';
 import { findWorkload, assertNodeProgram } from '../../run/target/load-target.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../simulator/guard/supervisor.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
 

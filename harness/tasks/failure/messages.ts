@@ -9,7 +9,7 @@ import { buildShrunkRepro } from '../../explore/shrink/shrunk-repro.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import { type ReproDraft, formatCommand } from '../../run/repro/repro.ts';
+import { type ReproDraft, formatCommand } from '../../repro/run/repro.ts';
 import { type FaultCount, countShrunkFaults, describeFaultCount } from '../../store/fault-count.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';

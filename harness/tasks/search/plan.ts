@@ -11,7 +11,7 @@ import { type Subject, loadSubject, assertSeesNodes } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { findFaultTypo } from '../../findings/gate/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';

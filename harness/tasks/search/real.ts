@@ -19,7 +19,7 @@ import { waitsIn } from '../../history/recovery.ts';
 import { explainLeftOut } from '../../plan/search.ts';
 import type { MissingRequirement } from '../../run/checks/checklist.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { CLIENTS_AND_NEMESIS, type Driver } from '../../run/test-request.ts';
 import { createRun } from '../../run/new-run.ts';
 import type { WrittenRun } from '../../run/write-run.ts';

@@ -15,9 +15,9 @@ import { fatalName } from '../../history/failure-name.ts';
 import { type Finding, isKnownFailure, isSameFinding } from '../../findings/finding.ts';
 import { parseName } from '../../findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import { readRepro } from '../../run/repro/repro.ts';
+import { readRepro } from '../../repro/run/repro.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -38,7 +38,7 @@ import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './bas
 import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
-import { writeReplay } from '../repro/suite-entry.ts';
+import { writeReplay } from '../../repro/tasks/suite-entry.ts';
 import { isSimulator, SIM } from '../../base/simulators.ts';
 
 /** The most failed runs of one kind that are repeated on the base. */

@@ -8,7 +8,7 @@ import { fatalName } from '../../history/failure-name.ts';
 import { listTestedClaims } from '../../run/checks/claims.ts';
 import { keepRelevantEvidence } from '../../run/checks/checklist.ts';
 import { withMoreTime } from '../../history/time-up.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
 import {
   confirmedFamilies,
   confirmedKinds,

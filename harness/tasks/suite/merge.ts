@@ -5,8 +5,8 @@
 import { constants, cpSync, existsSync, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { formatRepro } from '../../run/repro/repro.ts';
-import { readStoredRepro } from '../../run/repro/run-repro.ts';
+import { formatRepro } from '../../repro/run/repro.ts';
+import { readStoredRepro } from '../../repro/run/run-repro.ts';
 import { relativeTargetPath } from '../../run/checkout.ts';
 import { isPath } from '../../run/target/reference.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';

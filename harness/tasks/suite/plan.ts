@@ -30,7 +30,7 @@ import {
   withExpectedFailure,
   withKnown,
 } from '../../findings/tasks/past-failures.ts';
-import { findRegressions, planRegression } from '../repro/suite-entry.ts';
+import { findRegressions, planRegression } from '../../repro/tasks/suite-entry.ts';
 
 export interface SuiteSource {
   readonly config: SuiteConfig;

@@ -26,7 +26,7 @@ import { type FirstFailure, followUpFirstFailures, journalFindings, storeRepro }
 import { launch } from './launch.ts';
 import { type RunFacts, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
-import { writeReplay } from '../repro/suite-entry.ts';
+import { writeReplay } from '../../repro/tasks/suite-entry.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
 /** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */

@@ -8,7 +8,7 @@ import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
 import { prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
-import type { RegressionsFolder } from '../repro/keep.ts';
+import type { RegressionsFolder } from '../../repro/tasks/keep.ts';
 import { type Selection, type SuitePlan, type SuiteSource, planSuite, regressionsDirectory } from './plan.ts';
 import { type ShardContext, Simulators, runShard } from './run.ts';
 import { type WrittenVerdict, clearVerdict, readLastFailed, writeVerdict } from './verdict.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readStoredRun } from '../../../harness/run/repro/stored-run.ts';
-import { writeRepro } from '../../../harness/run/repro/repro.ts';
+import { readStoredRun } from '../../../harness/repro/run/stored-run.ts';
+import { writeRepro } from '../../../harness/repro/run/repro.ts';
 import type { RunResults, TestPlan } from '../../../harness/store/results.ts';
 import { readHistory } from '../../../harness/history/formats/read.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { withRepro } from '../../../harness/run/repro/run-repro.ts';
+import { withRepro } from '../../../harness/repro/run/run-repro.ts';
 import { loadOutline } from '../../../harness/store/load.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { LOSING, TEST, newestRun, troubledProject } from '../../support/e2e/troubled.ts';

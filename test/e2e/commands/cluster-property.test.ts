@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { mocha } from '../../support/e2e/mocha.ts';
 import { DEADLINE_MS } from '../../support/until.ts';

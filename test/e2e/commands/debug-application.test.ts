@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../../harness/base/attempt.ts';
-import { writeRepro } from '../../../harness/run/repro/repro.ts';
+import { writeRepro } from '../../../harness/repro/run/repro.ts';
 import { COUNT, listedScenario, statementFault } from '../../fixtures/external/app/scenarios.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../support/e2e/debugger.ts';

@@ -7,7 +7,7 @@ import { chooseTurns, parsePoint, chooseDefaultTurns } from '../../../harness/ta
 import { rehearse, type Rehearsal } from '../../../harness/tasks/debug/rehearsal.ts';
 import { writeRun } from '../../../harness/run/write-run.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
-import { writeRepro } from '../../../harness/run/repro/repro.ts';
+import { writeRepro } from '../../../harness/repro/run/repro.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommandLines } from '../../support/e2e/command-lines.ts';
 import { Attached, startDebugging } from '../../support/e2e/debugger.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { problemSentence } from '../../../harness/history/problem-kind.ts';
-import { withRepro } from '../../../harness/run/repro/run-repro.ts';
+import { withRepro } from '../../../harness/repro/run/run-repro.ts';
 import { loadRun } from '../../../harness/store/load.ts';
 import { buildStory } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal/summary.ts';

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { readResults } from '../../../harness/store/shapes.ts';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand, runCommandLines, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';

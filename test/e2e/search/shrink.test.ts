@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand, runCommandLines, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { mocha } from '../../support/e2e/mocha.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { requireDeterminism } from '../../../harness/explore/evaluate/determinism.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';

@@ -12,7 +12,7 @@ import { toRun } from '../../../harness/explore/shrink/runner.ts';
 import { shrink } from '../../../harness/explore/shrink/shrink.ts';
 import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.ts';
 import { listUnscheduledTroubles } from '../../../harness/explore/shrink/troubles.ts';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { symptomsOf } from '../../../harness/store/results.ts';
 import { runsMistake, untruths } from '../../tools/mutants/untruths.ts';

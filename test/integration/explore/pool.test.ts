@@ -12,7 +12,7 @@ import type { Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
 import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
 import { CRASH, RUN_AWAY } from '../../../harness/explore/evaluate/death.ts';
 import { poolEvaluator, type PoolOptions } from '../../../harness/explore/evaluate/pool.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { MARKER } from '../../fixtures/targets/fatal-target.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';

@@ -7,7 +7,7 @@ import { withLateRules } from '../../../harness/explore/shrink/simplify/settings
 import { RECOVERY } from '../../../harness/history/recovery.ts';
 import { byName } from '../../../harness/simulator/late.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { shrink, type Shrunk } from '../../../harness/explore/shrink/shrink.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 /** Its checker rejects every history, so the one real run fails for sure. */

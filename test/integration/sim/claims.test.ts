@@ -3,7 +3,7 @@
  * run of a single operation meets no need. For events that nearly meet a need, see test/unit/targets/needs.test.ts.
  */
 import assert from 'node:assert/strict';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { targets } from '../../../targets/index.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { tryWithOtherTiming } from '../../support/targets/other-timing.ts';
 import { testbedOf } from '../../support/simulate.ts';
 

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { CHECKER_LIMIT_MS } from '../../../harness/explore/evaluate/evaluate.ts';
 import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { makeNeighbour } from '../../../harness/tasks/repro/neighbours.ts';
-import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { makeNeighbour } from '../../../harness/repro/tasks/neighbours.ts';
+import { readRepro } from '../../../harness/repro/run/repro.ts';
 import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
 import { testbedOf } from '../../support/simulate.ts';
 

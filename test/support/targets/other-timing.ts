@@ -1,7 +1,7 @@
 /** Tries a kept failure as if the system had become slower since, for the test and the benchmark of regressions. */
 import type { Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
-import { type Regression, runRegression } from '../../../harness/tasks/repro/regression.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import { type Regression, runRegression } from '../../../harness/repro/tasks/regression.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import type { Distribution } from '../../../harness/simulator/options.ts';
 
 function slower(delay: Distribution, plusMs: number): Distribution {

@@ -10,7 +10,7 @@
  */
 import { join, resolve } from 'node:path';
 import type { Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import { targets } from '../../../targets/index.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';

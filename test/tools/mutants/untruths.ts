@@ -2,7 +2,7 @@
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { faultSpans } from '../../../harness/history/faults.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
-import type { Scenario } from '../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../harness/repro/run/scenario.ts';
 import type { NodeEvent } from '../../../harness/store/diagnosis.ts';
 import type { Diagnosis } from '../../../harness/store/results.ts';
 

@@ -94,12 +94,12 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: '[]',
   },
   'regression-without-neighbours': {
-    file: 'harness/tasks/repro/regression.ts',
+    file: 'harness/repro/tasks/regression.ts',
     correct: 'runs: replays + neighbours * (isOutdated ? effort : 1),',
     wrong: 'runs: replays,',
   },
   'regression-needs-no-fault': {
-    file: 'harness/tasks/repro/regression.ts',
+    file: 'harness/repro/tasks/regression.ts',
     correct: 'occurredTypes?.includes(plan.family) ?? true',
     wrong: 'occurredTypes?.includes(plan.kind) ?? true',
   },
@@ -139,7 +139,7 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: "state === 'unknown' && (state",
   },
   'race-skips-final-invariants': {
-    file: 'harness/races/execution/invariants.ts',
+    file: 'harness/invariants/races/check.ts',
     correct: 'if (isEventual && !isFinal) continue;',
     wrong: 'if (isEventual || !isFinal) continue;',
   },

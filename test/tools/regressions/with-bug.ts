@@ -2,8 +2,8 @@
 import { globSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { isOwnFailure } from '../../../harness/tasks/repro/regression.ts';
-import { readStoredRun } from '../../../harness/run/repro/stored-run.ts';
+import { isOwnFailure } from '../../../harness/repro/tasks/regression.ts';
+import { readStoredRun } from '../../../harness/repro/run/stored-run.ts';
 import { BUGS } from '../../fixtures/regressions/bugs.ts';
 import { plant } from '../mutants/catalogue/patch.ts';
 import { PROJECT, splitbrain } from '../mutants/command.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { listAddedFaults } from '../../../harness/run/repro/added-faults.ts';
-import { writeRepro } from '../../../harness/run/repro/repro.ts';
-import { loadRunRepro } from '../../../harness/run/repro/run-repro.ts';
-import { toScenario } from '../../../harness/run/repro/stored-plan.ts';
+import { listAddedFaults } from '../../../harness/repro/run/added-faults.ts';
+import { writeRepro } from '../../../harness/repro/run/repro.ts';
+import { loadRunRepro } from '../../../harness/repro/run/run-repro.ts';
+import { toScenario } from '../../../harness/repro/run/stored-plan.ts';
 import { failureName } from '../../../harness/history/failure-name.ts';
 import { joinAttempts } from '../../../harness/suite/attempts.ts';
 import { judgeSuite } from '../../../harness/suite/judge.ts';

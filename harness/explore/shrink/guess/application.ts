@@ -10,7 +10,7 @@ import type { FaultPlan } from '../../../cluster/fault.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { findSourceRequests } from '../../../run/checks/evidence/sources.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Clues, type RecordedCall, getEndMs, toMsSinceStart } from './clues.ts';
 import { type ExcerptPlan, arrangeInSequence, cutExcerpt } from './cut-excerpt.ts';
 import { MARGIN_MS } from '../simplify/timeline.ts';

@@ -14,8 +14,8 @@ import { type Call, type History, callsAt, pairCalls } from '../../../history/op
 import type { Access } from '../../../run/checks/evidence/accesses.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import { withRecordedOperations } from '../../../run/repro/recorded-scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
+import { withRecordedOperations } from '../../../repro/run/recorded-scenario.ts';
 import type { Evidence } from '../../evaluate/evaluate.ts';
 import { listSetupOperations } from '../simplify/operations.ts';
 import { pickTimedProblem } from './pick-problem.ts';

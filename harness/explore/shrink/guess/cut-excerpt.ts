@@ -5,8 +5,8 @@
  */
 import type { FaultPlan } from '../../../cluster/fault.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
-import { LISTED_OPERATIONS_MAX } from '../../../run/repro/recipe.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import { LISTED_OPERATIONS_MAX } from '../../../repro/run/recipe.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Clues, type RecordedCall, getEndMs } from './clues.ts';
 import { routeToInstances, routeToNodes } from './route-calls.ts';
 import { withFaults } from '../simplify/faults.ts';

@@ -3,7 +3,7 @@
  * cited calls alone to all calls on their keys.
  */
 import type { Runtime } from '../../../cluster/cluster.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import { listLeaves } from '../size.ts';
 import { type Clues, EVIDENCE_MARGIN_MS, type RecordedCall, getEndMs } from './clues.ts';

@@ -5,18 +5,18 @@
  */
 import type { Runtime } from '../../../cluster/cluster.ts';
 import { RECOVERY } from '../../../history/recovery.ts';
-import { hasShortOperationList } from '../../../run/repro/recipe.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import { hasShortOperationList } from '../../../repro/run/recipe.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { isChaotic } from '../rules.ts';
 import { endedAt } from '../simplify/timeline.ts';
 import { isLong } from '../size.ts';
 import { guessForApplication } from './application.ts';
 import { type Clues, EVIDENCE_MARGIN_MS } from './clues.ts';
 import { listExcerpts } from './excerpts.ts';
-import { guessStepsInGuest } from './guest-steps.ts';
+import { guessStepsInGuest } from '../../../steps/shrink/guest-guesses.ts';
 import { listShorterRecipes } from './recipes.ts';
 import type { Guess } from './schedule.ts';
-import { guessFewerSteps } from './steps.ts';
+import { guessFewerSteps } from '../../../steps/shrink/guesses.ts';
 import { zoomIn } from './zoom.ts';
 
 export function listGuesses(clues: Clues, runtime: Runtime): Guess[] {

@@ -4,7 +4,7 @@
  * Most guesses list their operations, but a listed operation is sent whatever the earlier operations returned. Only a
  * generator can follow a protocol such as "release the lock that you have acquired".
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Clues, EVIDENCE_MARGIN_MS } from './clues.ts';
 import { findFaultsAround } from './cut-excerpt.ts';
 import { sliceRecipe } from '../simplify/load.ts';

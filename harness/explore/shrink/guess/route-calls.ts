@@ -7,7 +7,7 @@
  * longer for a response (`patienceMs`), giving up early (`impatience`), or starting at one node (`crowd`).
  */
 import { getOrInsert } from '../../../base/collections.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type RecordedCall, getEndMs } from './clues.ts';
 
 /**

@@ -3,7 +3,7 @@
  * fail only in some tries. So each gets equal effort: a guess of rank 100 is tried ten times before a guess of rank
  * 1000 is tried once (Levin's universal search). Guesses of equal rank take turns, in their order.
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import type { Try } from '../candidates.ts';
 
 export interface Guess {

@@ -7,7 +7,7 @@
  * on the simulated moment (simulator/moment-random.ts), so such a run stays close to the failed run, and often fails at
  * its only try. *Moved* to time 0, it is a new run that needs luck. But it is cheap enough for many seeds.
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { withListedOperations } from '../../evaluate/recorded.ts';
 import { endedAt, startedAt } from '../simplify/timeline.ts';
 import { countListed, estimateCost } from '../size.ts';

@@ -3,7 +3,7 @@
  * options, unusual habits of the clients, and rare paths in the program's code. A pass offers simpler versions of a
  * failing scenario (pass.ts). A choice that survives these passes is one that the failure needs.
  */
-import { type Scenario, isScenario } from '../../../run/repro/scenario.ts';
+import { type Scenario, isScenario } from '../../../repro/run/scenario.ts';
 import { listOptionalObjects } from '../size.ts';
 import { type Pass, withoutParts } from './pass.ts';
 

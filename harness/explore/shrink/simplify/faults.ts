@@ -15,7 +15,7 @@ import {
 } from '../../../cluster/fault.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { simRuntime } from '../../../simulator/runtime.ts';
 import { measureFaultPlan } from '../size.ts';
 import { type Pass, type ProcessSupport, mapNumbers, withoutParts } from './pass.ts';

@@ -5,7 +5,7 @@
  * To add a pass, write it in the file for its subject, and add a line here. The size of a scenario (../size.ts) must
  * count what the pass reduces, or its candidates are skipped as not simpler.
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { fewerChoices, fewerRarePaths, smallerLimits } from './choices.ts';
 import {
   fewerFamilies,

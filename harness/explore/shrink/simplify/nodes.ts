@@ -8,7 +8,7 @@ import type { NodeId } from '../../../node/program.ts';
 import { nodeNames } from '../../../run/cluster-nodes.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { listLeaves } from '../size.ts';
 import type { Pass } from './pass.ts';
 

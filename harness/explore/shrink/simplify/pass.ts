@@ -9,7 +9,7 @@
 import { type Json, isJsonObject } from '../../../base/json.ts';
 import type { Abilities } from '../../../cluster/abilities.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import type { RangesByWorkload } from '../../../run/target/search-options.ts';
 
 /**

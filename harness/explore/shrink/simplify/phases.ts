@@ -8,7 +8,7 @@
  * ../make-explicit.ts lists them for the other passes if the failing checker allows that.
  */
 import { plansRemoval, withoutRemoval } from '../../../run/drive/closing/plan.ts';
-import { withoutAudit } from '../../../run/repro/scenario.ts';
+import { withoutAudit } from '../../../repro/run/scenario.ts';
 import type { Pass } from './pass.ts';
 
 /** Removes both phases, then each phase alone, and then only the audit's removal of a minority. */

@@ -6,7 +6,7 @@
  * rule in `late` makes messages of certain types arrive late at random.
  */
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type LateRule, parseSettings } from '../../../simulator/options.ts';
 import { type Cursor, type Pass, withoutParts } from './pass.ts';
 

@@ -6,7 +6,7 @@
  * `concurrency - 1`. After the list, the workload makes its *final operations*, such as a read by each client.
  */
 import type { ScheduledOperation } from '../../../run/operations.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Pass, withoutParts } from './pass.ts';
 
 /** Removes all operations of some clients. */

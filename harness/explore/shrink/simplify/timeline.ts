@@ -5,7 +5,7 @@
  * A *moment* is a time at which the scenario plans something: an operation, the start or end of a fault, or the time
  * limit. All times are milliseconds since the start of the test.
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Scenario } from '../../../repro/run/scenario.ts';
 import { listTimes } from '../size.ts';
 import { listSetupOperations } from './operations.ts';
 import { withLateRules } from './settings.ts';

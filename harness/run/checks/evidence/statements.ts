@@ -24,7 +24,7 @@ import { describeResends } from './resends.ts';
 import { tabulateCalls, tabulateStart } from './table.ts';
 import { type Access, listAccesses } from './accesses.ts';
 import { type RunStatements, isSentBy, chooseBackgroundStatements } from './related-statements.ts';
-import { withCulprits } from './invariant-statements.ts';
+import { withCulprits } from '../../../invariants/run/data-evidence.ts';
 
 // These limits keep a report readable, and bound the work for a check with thousands of problems.
 const PROBLEMS_PER_CHECK_MAX = 3;

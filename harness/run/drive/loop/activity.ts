@@ -7,7 +7,7 @@ import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { Rejoin, Series } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
-import type { Load } from '../load/load.ts';
+import type { Load } from '../load.ts';
 
 /**
  * Each client's first `baseline` writes of a series show what the nodes normally do to their files. A series ends after

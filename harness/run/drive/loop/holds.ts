@@ -8,7 +8,7 @@ import type { NodeId } from '../../../node/program.ts';
 import type { Takeover } from '../../script/script.ts';
 import { type ActiveFault, findVictims, takesNodesAway } from '../faults.ts';
 import type { LiveRun } from '../live-run.ts';
-import type { Load } from '../load/load.ts';
+import type { Load } from '../load.ts';
 import { Failovers, PATIENCE_MS } from './failovers.ts';
 import { TakeoverWatch } from './takeover.ts';
 

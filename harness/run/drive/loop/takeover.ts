@@ -12,7 +12,7 @@ import type { NodeId } from '../../../node/program.ts';
 import type { FaultRecord } from '../../../store/results.ts';
 import type { Takeover } from '../../script/script.ts';
 import type { LiveRun } from '../live-run.ts';
-import type { Load } from '../load/load.ts';
+import type { Load } from '../load.ts';
 
 /** An operation is *common* if it has at least this share of all successes. A wait for a rarer one would be long. */
 const COMMON_SHARE = 0.05;

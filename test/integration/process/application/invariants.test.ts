@@ -6,7 +6,7 @@ import { postgres } from '../../../../harness/databases/postgres/service.ts';
 import { redis } from '../../../../harness/databases/redis/service.ts';
 import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
 import { withRedis } from '../../../../harness/databases/redis/client.ts';
-import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
+import { InvariantReader } from '../../../../harness/invariants/external/invariant.ts';
 import { FakeClock } from '../../../support/clock.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { startServer } from '../statements/conversation.ts';

@@ -6,7 +6,7 @@ import { createConnection } from 'mysql2/promise';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
 import { DATABASES } from '../../../../harness/databases/kinds.ts';
 import { mysql } from '../../../../harness/databases/mysql/service.ts';
-import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
+import { InvariantReader } from '../../../../harness/invariants/external/invariant.ts';
 import { MysqlFraming } from '../../../../harness/databases/mysql/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { judge, startServer } from './conversation.ts';

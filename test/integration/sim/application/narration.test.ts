@@ -7,7 +7,7 @@ import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { Dialogue } from '../../../../harness/external/simulated/narration/words.ts';
 import { COUNT, listedScenario, statementFault } from '../../../fixtures/external/app/scenarios.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
-import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
+import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { testbedOf } from '../../../support/simulate.ts';

@@ -1,7 +1,7 @@
 /** The network between ordinary Node servers, from the faults of a test to what its observers are told. */
 import assert from 'node:assert/strict';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
+import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

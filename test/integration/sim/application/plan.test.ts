@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
-import { slowDownForRealNodes } from '../../../../harness/tasks/repro/slow-down.ts';
+import { slowDownForRealNodes } from '../../../../harness/repro/tasks/slow-down.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';

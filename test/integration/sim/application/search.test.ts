@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { planRegression } from '../../../../harness/tasks/repro/suite-entry.ts';
+import { planRegression } from '../../../../harness/repro/tasks/suite-entry.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { SHOP, createShop, fixShop } from '../../../support/e2e/shop.ts';
 import { PACKAGES, requireLibraries } from '../../../support/libraries.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { shrink } from '../../../../harness/explore/shrink/shrink.ts';
-import { writeRepro } from '../../../../harness/run/repro/repro.ts';
+import { writeRepro } from '../../../../harness/repro/run/repro.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { listDifferences, planShortTest, transcribe } from '../../../tools/determinism/transcript.ts';

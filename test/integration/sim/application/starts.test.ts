@@ -1,8 +1,8 @@
 /** Instances that race as they start: from the finding to its regression. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { listRegressionRequirements } from '../../../../harness/tasks/repro/regression.ts';
-import { readRepro } from '../../../../harness/run/repro/repro.ts';
+import { listRegressionRequirements } from '../../../../harness/repro/tasks/regression.ts';
+import { readRepro } from '../../../../harness/repro/run/repro.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';

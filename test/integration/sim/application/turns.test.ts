@@ -6,7 +6,7 @@ import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.t
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { ANY_FAULT } from '../../../../harness/run/checks/requirements.ts';
-import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
+import { parseScenario } from '../../../../harness/repro/run/scenario.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { readRepro } from '../../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../../harness/repro/run/repro.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { runCommand, shareCommandProcess } from '../../../support/e2e/command-lines.ts';

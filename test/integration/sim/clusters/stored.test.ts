@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
+import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
 import { HARNESS } from '../../../../harness/simulator/application/tcp.ts';
 import { currentHost } from '../../../../harness/simulator/guard/host.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { verify } from '../../../../harness/api/mocha.ts';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
-import { readRepro } from '../../../../harness/run/repro/repro.ts';
+import { readRepro } from '../../../../harness/repro/run/repro.ts';
 import { listUsableFamilies } from '../../../../harness/run/script/nemesis-spec.ts';
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { EPOCH_MS } from '../../../../harness/simulator/world.ts';

@@ -9,8 +9,8 @@
 import { join } from 'node:path';
 import { sum } from '../../../../harness/base/collections.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
-import { runRegression } from '../../../../harness/tasks/repro/regression.ts';
-import { readStoredRun } from '../../../../harness/run/repro/stored-run.ts';
+import { runRegression } from '../../../../harness/repro/tasks/regression.ts';
+import { readStoredRun } from '../../../../harness/repro/run/stored-run.ts';
 import { type Shrunk, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrunk-repro.ts';
 import { listProcesses, processorMsOf } from '../../../../harness/platform/process-table.ts';

@@ -15,7 +15,7 @@ import type { WorkerRequest } from '../../../../harness/explore/evaluate/pool-wo
 import type { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { TestbedModules } from '../../../../harness/run/testbed.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 
 interface Functions {

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assertMended } from '../../../../harness/api/mended.ts';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
-import { writeRepro } from '../../../../harness/run/repro/repro.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import { writeRepro } from '../../../../harness/repro/run/repro.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import { testbedOf, scenarioOf } from '../../../support/simulate.ts';
 
 describe('assertMended', () => {

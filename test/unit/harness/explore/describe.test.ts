@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describeActualFaults, describeScenario } from '../../../../harness/explore/describe.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import { madeUp } from './scenarios.ts';
 
 const SMALL: Scenario = {

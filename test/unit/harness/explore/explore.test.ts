@@ -5,7 +5,7 @@ import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/ev
 import { Explorer, type ExploreRequest } from '../../../../harness/explore/explore.ts';
 import type { Exploration } from '../../../../harness/explore/exploration.ts';
 import { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import { didHarnessFail, judgeSearch } from '../../../../harness/tasks/search/search.ts';
 
 const RIGHT: Outcome = {

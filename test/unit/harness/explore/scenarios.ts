@@ -1,7 +1,7 @@
 /** Invented scenarios for tests, and an evaluator that judges them by a predicate. */
 import { parseSettings } from '../../../../harness/simulator/options.ts';
 import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { generateSchedule } from '../../../../harness/run/script/schedule.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { OUT_OF_MEMORY } from '../../../../harness/base/threads/memory.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import {
   type UnknownRunSummary,
   UnknownRunTally,

@@ -8,7 +8,7 @@ import { isClaimed } from '../../../../harness/run/checks/claims.ts';
 import { parseClaimRequirement } from '../../../../harness/run/checks/requirements.ts';
 import { listSeeds } from '../../../../harness/plan/values.ts';
 import type { Claim } from '../../../../harness/run/target/claim.ts';
-import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../harness/repro/run/scenario.ts';
 import type { Target } from '../../../../harness/run/target/target.ts';
 
 const PROGRAM = './test/fixtures/targets/ailing-target.ts';

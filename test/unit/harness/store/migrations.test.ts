@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readRepro } from '../../../../harness/run/repro/repro.ts';
-import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
-import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';
+import { readRepro } from '../../../../harness/repro/run/repro.ts';
+import { withRepro } from '../../../../harness/repro/run/run-repro.ts';
+import { toScenario } from '../../../../harness/repro/run/stored-plan.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
 import {

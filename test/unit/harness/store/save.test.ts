@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ownMark } from '../../../../harness/platform/owner.ts';
 import { writeRunFile } from '../../../../harness/base/files/run-file.ts';
 import { writeRunJson } from '../../../../harness/store/directory.ts';
-import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
+import { withRepro } from '../../../../harness/repro/run/run-repro.ts';
 import { isRunning, loadOutline, loadRun } from '../../../../harness/store/load.ts';
 import { noteFacts, reserveDiskSpace } from '../../../../harness/store/running.ts';
 import { saveRun, writeReports } from '../../../../harness/store/save.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { restoreSecrets } from '../../../../../harness/base/secrets/operations.ts';
 import { learnVariables } from '../../../../../harness/base/secrets/variables.ts';
-import { compareHistories } from '../../../../../harness/run/repro/compare-histories.ts';
+import { compareHistories } from '../../../../../harness/repro/run/compare-histories.ts';
 import { recordTo } from '../../../../../harness/history/recorder.ts';
 
 /** Records each call, given as its argument and its result. Returns the entries in memory and those in the file. */

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
 import { CHEAP_RUNS } from '../../../../../harness/explore/shrink/effort.ts';
 import type { ShrinkRules } from '../../../../../harness/explore/shrink/rules.ts';
-import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
+import { parseScenario, type Scenario } from '../../../../../harness/repro/run/scenario.ts';
 import { isSimpler } from '../../../../../harness/explore/shrink/size.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { madeUp } from '../scenarios.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Evaluator, Failure, Outcome } from '../../../../../harness/explore/evaluate/evaluate.ts';
-import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../../harness/repro/run/scenario.ts';
 import { failsAlike } from '../../../../../harness/explore/shrink/same-failure.ts';
 import type { ShrinkProgress } from '../../../../../harness/explore/shrink/session.ts';
 import { type ShrinkOptions, shrink } from '../../../../../harness/explore/shrink/shrink.ts';

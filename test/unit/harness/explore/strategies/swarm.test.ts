@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../harness/simulator/options.ts';
-import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';
+import { parseScenario } from '../../../../../harness/repro/run/scenario.ts';
 import type { SearchSpace } from '../../../../../harness/explore/strategies/strategy.ts';
 import { drawScenario } from '../../../../../harness/explore/strategies/swarm.ts';
 import { faults } from '../../../../../nemesis/index.ts';

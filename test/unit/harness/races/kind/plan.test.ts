@@ -13,7 +13,7 @@ import { planRaces } from '../../../../../harness/races/kind/plan.ts';
 import { assertCanRace } from '../../../../../harness/races/kind/preconditions.ts';
 import { planTest } from '../../../../../harness/plan/test.ts';
 import { assertTarget } from '../../../../../harness/run/target/load-target.ts';
-import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';
+import { parseScenario } from '../../../../../harness/repro/run/scenario.ts';
 import { stockTestbed } from '../../../../../harness/stock/testbed.ts';
 import { register } from '../../../../../targets/workloads/index.ts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { selectFindings } from '../../../../../harness/run/repro/replay.ts';
+import { selectFindings } from '../../../../../harness/repro/run/replay.ts';
 import { listFailingRaces } from '../../../../../harness/history/external/races.ts';
 import { decodeFinding } from '../../../../../harness/findings/finding.ts';
 import { formatName } from '../../../../../harness/findings/key.ts';
@@ -8,7 +8,7 @@ import {
   narrowToFindings,
   requireChanges,
 } from '../../../../../harness/races/kind/repro.ts';
-import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
+import { readRepro, writeRepro } from '../../../../../harness/repro/run/repro.ts';
 import { migrateRepro } from '../../../../../harness/store/migrations.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { racesRecord, sampleFinding } from '../../../reports/races/sample.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
-import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../../harness/repro/run/scenario.ts';
 import { judge, simulate, type Judgement } from '../../../../../harness/explore/evaluate/simulate.ts';
 import type { ScheduledFault } from '../../../../../harness/run/script/schedule.ts';
 

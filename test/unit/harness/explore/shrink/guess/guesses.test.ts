@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { pickProblem } from '../../../../../../harness/explore/shrink/guess/pick-problem.ts';
 import { toRun } from '../../../../../../harness/explore/shrink/runner.ts';
-import { withRecordedOperations } from '../../../../../../harness/run/repro/recorded-scenario.ts';
+import { withRecordedOperations } from '../../../../../../harness/repro/run/recorded-scenario.ts';
 import { madeUp } from '../../scenarios.ts';
 import { listGuessed } from './guessing.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { parseSettings } from '../../../../../../harness/simulator/options.ts';
-import type { Scenario } from '../../../../../../harness/run/repro/scenario.ts';
+import type { Scenario } from '../../../../../../harness/repro/run/scenario.ts';
 import { fewerNodes } from '../../../../../../harness/explore/shrink/simplify/nodes.ts';
 import { constantSettings, fewerDelays } from '../../../../../../harness/explore/shrink/simplify/settings.ts';
 import {

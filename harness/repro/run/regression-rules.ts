@@ -1,0 +1,24 @@
+/**
+ * The rules and words for a *regression*, a repro that the user keeps to see that its bug stays fixed. A suite judges
+ * by them from its journals, and repro/tasks/regression.ts from runs in memory.
+ */
+import { ANY_FAULT, type Requirement, isFaultRequirement } from '../../run/checks/requirements.ts';
+
+/** Marks a regression that has passed although it is outdated. */
+export const OUTDATED_NOTE =
+  'predates the engine, so it may miss its bug. To renew it: npx splitbrain keep --renew';
+
+/** The advice for a regression whose runs do not meet its requirements. */
+export const REGRESSION_REMEDY =
+  'if the system was changed on purpose, change the faults in the file or add operations';
+
+/**
+ * What a single run must meet before it counts towards the requirements: it passed the check that had failed, and it
+ * had some fault if the bug needs a fault.
+ */
+export function listRegressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
+  const checks = requirements.filter(
+    (requirement) => requirement.startsWith('check ') || requirement.startsWith('invariant '),
+  );
+  return requirements.some(isFaultRequirement) ? [...checks, ANY_FAULT] : checks;
+}

@@ -1,0 +1,46 @@
+/**
+ * A *load* sends the clients' operations of the main phase. steady-load.ts runs a generator. In a run in steps, the
+ * harness may choose each operation itself: a few if operations are costly (sparse-load.ts), and else as many as it can
+ * (burst-load.ts). The script's conditions tell the load what happens, and a load omits the methods that it ignores.
+ */
+import type { Random } from '../../base/random.ts';
+import type { Interruption } from '../../base/time.ts';
+import type { Operation } from '../../history/operation.ts';
+import type { ServiceRecord } from '../../history/service/record.ts';
+import type { NodeId } from '../../node/program.ts';
+
+/** One wait for the nodes that a fault spares to serve. */
+export interface ServiceWait {
+  readonly victims: readonly NodeId[];
+  /** What the other nodes have served since the wait began. */
+  readonly served: ServiceRecord;
+  /** The node to poll first: the node that served last, or a node that has just died at a crash point. */
+  readonly firstAsked?: NodeId | undefined;
+  /** How long a failover of this system takes, as far as the run has shown. */
+  readonly failoverMs: number;
+  readonly random: Random;
+  readonly ended: Interruption;
+}
+
+export interface Load {
+  /** Begins the work. A load that can run out of operations returns a promise of that. */
+  run?(): Promise<void> | undefined;
+  /** Tries each operation while no fault is active. */
+  exercise(servingNode: NodeId): Promise<void>;
+  /** Sends operations that show whether the system serves, until the wait has ended. */
+  seekService(wait: ServiceWait): void;
+  /** Whether the success of this invocation shows that its node accepts updates. If absent, nothing marks updates. */
+  isPoll?(invoke: Operation): boolean;
+  /** Called when the wait has ended with a success, or a step goes on without a wait. */
+  beginWork?(): void;
+  /** Sends updates that the next fault may interrupt. */
+  sendUpdates?(node: NodeId, random: Random): void;
+  /** Called during a wait when a node has synced a file, as it does when it takes over. */
+  noteSync?(node: NodeId): void;
+  /** Updates a key at the node, and returns whether that succeeded. Calls with the same `slot` share their keys. */
+  addData?(node: NodeId, slot: number): Promise<boolean>;
+  /** Reads the keys of `addData` that the node has not returned since their update, or since its crash. */
+  readData?(node: NodeId): Promise<void>;
+  /** Called when the script has ended. The closing phase needs operations to see whether the system recovers. */
+  keepTrying?(): void;
+}

@@ -1,0 +1,106 @@
+/**
+ * Performs one read or update of a key at a chosen node, on any client that is idle. In a run in steps, the
+ * loads choose each operation's key and node (keys.ts), instead of the workload's main
+ * generator. This class finds a client thread, takes the operation from the key's generators, and sends it.
+ */
+import { type Random, createRandom } from '../../base/random.ts';
+import { type Interruption, NANOS_PER_MS } from '../../base/time.ts';
+import type { Invocation } from '../../client/client.ts';
+import { isOperation, settle } from '../../generator/step.ts';
+import type { Operation } from '../../history/operation.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { LiveRun } from '../../run/drive/live-run.ts';
+import type { Draw, Key } from './key.ts';
+
+/**
+ * Each simulated operation begins at a time of its own, so that a list of the recorded times repeats the run: `min`
+ * nanoseconds after the previous operation or the current time, plus a counter modulo `variants`. With equal gaps, two
+ * operations that wait for equal timers could meet in the same nanosecond again.
+ */
+const GAP_NS = { min: 1000, variants: 997 };
+
+export class StepClients {
+  readonly #run: LiveRun;
+  readonly #stopped: Interruption;
+  readonly #random: Random;
+  readonly #busyThreads = new Set<number>();
+  #drawCount = 0;
+  #latestNs = 0;
+
+  constructor(run: LiveRun, stopped: Interruption) {
+    this.#stopped = stopped;
+    this.#run = run;
+    this.#random = createRandom(run.request.plan.seed).fork('step-operations');
+  }
+
+  /** Returns the operation's completion. Undefined if no client is idle, or if `take` finds no operation. */
+  async perform(
+    node: NodeId,
+    key: Key,
+    take: (draw: Draw) => Invocation | undefined,
+  ): Promise<Operation | undefined> {
+    const thread = this.#findIdleThread(node);
+    if (thread === undefined) return undefined;
+    const invocation = take(this.#createDraw(thread));
+    if (invocation === undefined) return undefined;
+    this.#busyThreads.add(thread);
+    const completion = await this.#send(invocation, key, thread, node);
+    this.#run.spawn(this.#followUp(completion, key, thread, node));
+    return completion;
+  }
+
+  /**
+   * Performs what the workload wants the same client to do after a success, such as releasing a lock, and then frees
+   * the thread. The step does not wait for these operations, so a lock may still be held when the next fault hits.
+   */
+  async #followUp(completion: Operation | undefined, key: Key, thread: number, node: NodeId): Promise<void> {
+    const draw = this.#createDraw(thread);
+    const followUps = completion?.type === 'ok' ? key.operations.after?.(completion) : undefined;
+    if (followUps !== undefined)
+      for (let step = draw(followUps); step !== undefined && !this.#stopped.aborted; step = draw(step.next))
+        await this.#send(step.operation, key, thread, node);
+    this.#busyThreads.delete(thread);
+  }
+
+  async #send(
+    { f, value }: Invocation,
+    { operations: { key } }: Key,
+    thread: number,
+    node: NodeId,
+  ): Promise<Operation | undefined> {
+    const { time, threads, isSimulated } = this.#run;
+    if (isSimulated) {
+      this.#latestNs =
+        Math.max(this.#latestNs, time.now()) + GAP_NS.min + (this.#drawCount % GAP_NS.variants);
+      await time.sleep((this.#latestNs - time.now()) / NANOS_PER_MS);
+    }
+    if (this.#stopped.aborted) return undefined;
+    return threads.perform(thread, { f, value, ...(key !== undefined && { key }) }, { node });
+  }
+
+  /** Prefers a client that is connected to the node, and then a client without a connection. */
+  #findIdleThread(node: NodeId): number | undefined {
+    const { workers } = this.#run.clients;
+    const idle = [...workers.keys()].filter((thread) => !this.#busyThreads.has(thread));
+    const findAt = (wanted: NodeId | undefined): number | undefined =>
+      idle.find((thread) => workers[thread].node === wanted);
+    return findAt(node) ?? findAt(undefined) ?? idle.at(-1);
+  }
+
+  /** Each draw gets a context with only this thread, and with a fresh random stream. */
+  #createDraw(thread: number): Draw {
+    const { time, clients, request } = this.#run;
+    return (generator) => {
+      this.#drawCount++;
+      const { step } = settle(generator, {
+        time: time.now(),
+        threads: [thread],
+        free: [thread],
+        processOf: () => clients.workers[thread].process,
+        random: this.#random.fork(this.#drawCount),
+        seed: `${request.plan.seed}/${this.#drawCount}`,
+      });
+      return isOperation(step) ? step : undefined;
+    };
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * One key of the workload in a run *in steps*. In such a run, the harness picks the key and the node of each
+ * operation. For every key, the workload supplies two generators: one of reads, and one of updates. A `Key` takes
+ * operations from these generators, and keys.ts keeps its counts.
+ */
+import { equal } from '../../base/json.ts';
+import type { Invocation } from '../../client/client.ts';
+import type { Generator, OperationStep } from '../../generator/generator.ts';
+import type { KeyOperations } from '../../generator/steppable.ts';
+import type { NodeId } from '../../node/program.ts';
+
+/** A key is used up after this many updates, or this many unknown outcomes. More would be slow to check. */
+const KEY_LIFE = { updates: 30, unknownOutcomes: 4 };
+/** A generator of updates may also yield reads or unwanted operations, so it is asked up to this many times. */
+const DRAWS_MAX = 4;
+/** Key number `n` skips its first `n % 4` updates. So keys start with different values, and a mix-up of keys shows. */
+const SKIP_PERIOD = 4;
+
+/**
+ * Asks a generator for its next operation, with new random values at each call. Undefined if the generator has none.
+ * Generators are immutable, so a draw does not advance the generator: the step has its successor.
+ */
+export type Draw = (generator: Generator) => OperationStep | undefined;
+
+export class Key {
+  /** The workload's name for this key, and its generators in their current state. */
+  operations: KeyOperations;
+  /** The number of updates that may have taken effect. */
+  updates = 0;
+  unknownOutcomes = 0;
+  /** Whether the generator of reads or of updates has run out of operations. */
+  isExhausted = false;
+  /** The nodes that have returned the key since its latest update. */
+  readonly readAt = new Set<NodeId>();
+  #updatesToSkip: number;
+
+  /** @param index the key's number in the run, from 0 */
+  constructor(operations: KeyOperations, index: number) {
+    this.#updatesToSkip = index % SKIP_PERIOD;
+    this.operations = operations;
+  }
+
+  /** Whether the key should get no more updates. */
+  get isUsedUp(): boolean {
+    const { isExhausted, updates, unknownOutcomes } = this;
+    return isExhausted || updates >= KEY_LIFE.updates || unknownOutcomes >= KEY_LIFE.unknownOutcomes;
+  }
+
+  takeRead(draw: Draw): Invocation | undefined {
+    return this.#advance('reads', draw(this.operations.reads));
+  }
+
+  /**
+   * Takes the next update. It tries to avoid reads and the `avoided` operations, but returns one if it finds no other.
+   *
+   * @param avoided operations by their `f`, such as the operations that even a healthy node may refuse
+   */
+  takeUpdate(draw: Draw, avoided: readonly string[]): Invocation | undefined {
+    for (; this.#updatesToSkip > 0; this.#updatesToSkip--)
+      this.#advance('updates', draw(this.operations.updates));
+    const { reads, updates } = this.operations;
+    // Nothing marks an operation as a read. So this draws a sample from the reads, which is never sent, and treats an
+    // operation that equals the sample as a read.
+    const sampleRead = draw(reads)?.operation;
+    const isRead = ({ f, value }: Invocation): boolean =>
+      f === sampleRead?.f && equal(value, sampleRead.value);
+    const isUnwanted = (operation: Invocation): boolean => avoided.includes(operation.f) || isRead(operation);
+    let step = draw(updates);
+    for (let draws = 1; draws < DRAWS_MAX; draws++) {
+      if (step === undefined || !isUnwanted(step.operation)) break;
+      step = draw(updates);
+    }
+    return this.#advance('updates', step);
+  }
+
+  /** Advances one of the two generators past this step, and returns the step's operation. */
+  #advance(generator: 'reads' | 'updates', step: OperationStep | undefined): Invocation | undefined {
+    if (step === undefined) this.isExhausted = true;
+    else this.operations = { ...this.operations, [generator]: step.next };
+    return step?.operation;
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Picks the faults of a run in steps, from those in step-faults.ts. A *step* is a fault, a wait until some node serves,
+ * and operations that would show damage. The result is an ordinary schedule, in which the faults with the same `start`
+ * are one step (run/script/compile.ts).
+ *
+ * A simulated step has a main fault, and each extra fault by its own chance, so a new extra fault makes no other fault
+ * rarer. Most of these chances are 0, because a fault that is always there hides the bugs that show only without it. A
+ * run picks them anew for each *phase*, which in the simulator is the whole run.
+ *
+ * A minute holds about twenty real steps, which is too few to leave their faults to chance. So such a run plays the
+ * cards of a *deck* (decks.ts) in order, and then shuffles the deck until the time limit is filled.
+ */
+import { defined } from '../../base/json.ts';
+import type { Random } from '../../base/random.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Scenario } from '../../repro/run/scenario.ts';
+import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
+import {
+  type ScheduledFault,
+  createDealer,
+  createFaultDealer,
+  numberFaults,
+} from '../../run/script/schedule.ts';
+import type { StepSettings } from '../settings.ts';
+import { countLargestMinority } from '../../explore/strategies/covering.ts';
+import { type Card, DECKS, DECK_DEFAULTS, type DeckName } from './decks.ts';
+import { INTERVAL_PER_FAULT_DURATION } from '../../explore/strategies/draw-faults.ts';
+import { CARDS, EXTRA_FAULTS, MAIN_FAULTS, REAL_FAULT_MS, type Step, type StepFault } from './step-faults.ts';
+import type { SearchSpace } from '../../explore/strategies/strategy.ts';
+import { planUnevenRestart } from './uneven-restarts.ts';
+import {
+  type ExtraFault,
+  type MainFault,
+  type StepWeights,
+  WEIGHTS,
+  getFamilyWeights,
+} from '../../explore/strategies/weights.ts';
+
+/** The seed for the choices of the loop that takes the steps is below this bound. */
+const LOOP_SEED_BOUND = 2 ** 30;
+
+/** Fills the search's time limit. Undefined if the search allows none of the main faults. */
+export function drawSimulatedSteps(
+  space: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+  weights: StepWeights = WEIGHTS.steps,
+): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
+  const { mainFaults, stepShare, phaseSteps } = weights;
+  const aimAt = createAimer(space, space.parts, nodes, random);
+  // A main fault is allowed if planning it for a sample step gives a result.
+  const allowedLists = mainFaults
+    .map((names: readonly MainFault[]) =>
+      names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0),
+    )
+    .filter((names) => names.length > 0);
+  if (allowedLists.length === 0) return undefined;
+  const stepCount = Math.ceil((stepShare * space.fixed.timeLimitMs) / WEIGHTS.steps.stepMs);
+  const steps: StepFault[][] = [];
+  while (steps.length < stepCount) {
+    const planSteps = drawPhase(weights, { nodes, aimAt, mainNames: random.pick(allowedLists) }, random);
+    const phaseEnd = Math.min(stepCount, steps.length + phaseSteps);
+    while (steps.length < phaseEnd) steps.push(...planSteps());
+  }
+  return {
+    faults: scheduleSteps(steps.slice(0, stepCount)),
+    steps: drawStepSettings(space, weights, random),
+  };
+}
+
+interface Phase {
+  readonly nodes: readonly NodeId[];
+  readonly aimAt: (victim: NodeId) => Step;
+  readonly mainNames: readonly MainFault[];
+}
+
+/** Picks the chances of a phase. Returns a function that plans its next step, or the steps of an uneven restart. */
+function drawPhase(
+  { extraChances, servingNodeChance, uneven }: StepWeights,
+  { nodes, aimAt, mainNames }: Phase,
+  random: Random,
+): () => StepFault[][] {
+  // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
+  const lastsSteps = 1 + random.int(countLargestMinority(nodes));
+  const extras = (Object.keys(EXTRA_FAULTS) as ExtraFault[]).map((name) => ({
+    planFaults: EXTRA_FAULTS[name],
+    chance: random.pick<number>(extraChances[name]),
+  }));
+  const unevenChance = random.pick<number>(uneven.chances);
+  return () => {
+    const step = aimAt(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
+    const restart = random.chance(unevenChance)
+      ? planUnevenRestart(step, random.chance(uneven.longChance))
+      : [];
+    if (restart.length > 0) return restart;
+    const [main] = MAIN_FAULTS[random.pick(mainNames)](step);
+    const added = extras.flatMap(({ planFaults, chance }) => (random.chance(chance) ? planFaults(step) : []));
+    return [[{ ...main, lastsSteps }, ...added]];
+  };
+}
+
+export interface DeckRequest {
+  readonly deck: DeckName;
+  /** The fault types that can take the leader away, each with its allowed kinds. */
+  readonly attacks: readonly NemesisPart[];
+  /** The fault types that the card `any` goes through. */
+  readonly parts: readonly NemesisPart[];
+}
+
+export function drawRealSteps(
+  space: SearchSpace,
+  { deck: name, attacks, parts }: DeckRequest,
+  nodes: readonly NodeId[],
+  random: Random,
+): Required<Pick<Scenario, 'faults' | 'steps' | 'timeLimitMs'>> {
+  const { cards, triesEveryFamily, anyFaultMs, timeLimitFactor = 1, settings } = DECKS[name];
+  const timeLimitMs = (space.allowsLongRuns ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
+  const aimAt = createAimer(space, attacks, nodes, random);
+  const turns = parts.map((part) => createTurns(part, nodes, random.fork(part.family.name)));
+  const dealTurn = createDealer(turns, random);
+  const play = (card: Card): StepFault[][] => {
+    if (card === 'uneven' || card === 'absence')
+      return planUnevenRestart(aimAt(nodes[0]), card === 'absence');
+    if (card !== 'any') return CARDS[card](aimAt(nodes[0])).map((fault) => [fault]);
+    return turns.length === 0 ? [] : [[{ ...dealTurn()(), ...defined({ lastsMs: anyFaultMs }) }]];
+  };
+
+  const steps = cards.flatMap(play);
+  const isMissed = ({ family }: NemesisPart): boolean =>
+    steps.every(([{ plan }]) => plan.family !== family.name);
+  if (triesEveryFamily)
+    steps.push(...turns.flatMap((planTurn, index) => (isMissed(parts[index]) ? [[planTurn()]] : [])));
+  const families = triesEveryFamily ? steps.map(([{ plan }]) => plan.family) : [];
+  const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
+  const stepsMin = Math.max(DECK_DEFAULTS.stepsMin, lastNewFamilyIndex + 1);
+  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
+  const lacksAttacks = (): boolean =>
+    attacks.length > 0 && steps.filter(([{ lastsMs }]) => lastsMs === undefined).length < nodes.length;
+  const dealCard = createDealer(cards, random);
+  while (steps.length * WEIGHTS.steps.stepMs < timeLimitMs || lacksAttacks()) steps.push(...play(dealCard()));
+  return {
+    faults: scheduleSteps(steps),
+    steps: { ...drawStepSettings(space, WEIGHTS.steps, random), ...DECK_DEFAULTS, stepsMin, ...settings },
+    timeLimitMs,
+  };
+}
+
+/** Returns a function that begins the planning of a step with this victim. */
+function createAimer(
+  { hasCrashPoints = false }: SearchSpace,
+  parts: readonly NemesisPart[],
+  nodes: readonly NodeId[],
+  random: Random,
+): (victim: NodeId) => Step {
+  const run = { parts, hasCrashPoints, nodes, random, delayMs: random.pick(WEIGHTS.steps.delayMs) };
+  return (victim) => ({ ...run, victim, peers: random.shuffle(nodes.filter((node) => node !== victim)) });
+}
+
+/** Returns a function that plans the next fault of this type, for a step of its own. */
+function createTurns(part: NemesisPart, nodes: readonly NodeId[], random: Random): () => StepFault {
+  const deal = createFaultDealer([part], nodes, random);
+  // A fault type that needs time to have an effect lasts as long as it would in a schedule.
+  const { intervalMsMin = 0 } = getFamilyWeights(part.family);
+  const lastsMs = Math.max(REAL_FAULT_MS, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
+  return () => ({ plan: deal(), lastsMs, keepsNodes: true });
+}
+
+/** With `keepsLength`, the run heals a fault after its planned time. Otherwise it waits for the step at `end`. */
+function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault[] {
+  const { stepMs } = WEIGHTS.steps;
+  const faults = steps.flatMap((step, index) =>
+    step.map(({ lastsMs, lastsSteps = 1, ...fault }) => ({
+      ...fault,
+      start: index * stepMs,
+      end: index * stepMs + (lastsMs ?? lastsSteps * stepMs),
+      ...(lastsMs !== undefined && { keepsLength: true }),
+    })),
+  );
+  return numberFaults(faults);
+}
+
+/** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
+function drawStepSettings(space: SearchSpace, { settings }: StepWeights, random: Random): StepSettings {
+  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare, rejoinShare, lagShare } =
+    settings;
+  return {
+    seed: random.int(LOOP_SEED_BOUND),
+    // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
+    isSteady: space.rate !== undefined,
+    dwell: random.pick<number>(dwell),
+    earlyShare: random.pick<number>(earlyShare),
+    overlapShare: random.pick<number>(overlapShare),
+    newKeyShare: random.pick<number>(newKeyShare),
+    burstShare: random.pick<number>(burstShare),
+    bulkShare: random.pick<number>(bulkShare),
+    rejoinShare: random.pick<number>(rejoinShare),
+    lagShare: random.pick<number>(lagShare),
+  };
+}
