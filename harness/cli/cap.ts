@@ -33,10 +33,7 @@ clients of these nodes. The table has these columns:
   served     requests that succeeded during the fault, as a percentage of those that succeeded before it
   minority   the same percentage, for clients whose side of a partition has at most half of the nodes
   majority   the same percentage, for clients on the other side of the partition
-  back       how long the slowest client was kept waiting after the fault (median of the runs)
-
-Exit codes: 0 every tested claim held, 1 a claim was violated, 2 a claim is unknown or was not tested,
-            254 bad usage or configuration, 255 splitbrain itself failed in most runs.`;
+  back       how long the slowest client was kept waiting after the fault (median of the runs)`;
 
 export function capCommand(): Command {
   return addRunOptions(new Command('cap'))

@@ -6,9 +6,7 @@ import { print } from './common/print.ts';
 
 const HELP = `
 The next test rebuilds the images that it needs. Your own images and BuildKit's cache are not removed.
-If Docker is not running, the command says so, and removes only the leftovers outside Docker.
-
-Exit codes: 0 everything was removed, 2 something is in use and was kept, 255 Docker stopped responding.`;
+If Docker is not running, the command says so, and removes only the leftovers outside Docker.`;
 
 export function cleanCommand(): Command {
   return new Command('clean')

@@ -48,10 +48,7 @@ export const BASE: RunOptions = {
 const EXAMPLES = `
 Examples:
   splitbrain demo                      both tests, in containers if Docker is running, otherwise as processes
-  splitbrain demo --runtime process    both tests as processes
-
-Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise, 2 interrupted,
-            255 splitbrain itself failed.`;
+  splitbrain demo --runtime process    both tests as processes`;
 
 export function demoCommand(): Command {
   return new Command('demo')

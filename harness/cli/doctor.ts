@@ -18,10 +18,7 @@ Examples:
   splitbrain doctor --install --vm
                               install QEMU and the guest's kernel for --runtime vm. --install alone does
                               so too if the suite uses that runtime, or if there is no configuration
-  splitbrain doctor --json    print the results as JSON
-
-Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 254 Node is too old.
-            With --install: 0 done, 254 bad configuration, 255 a database or compiler could not be installed.`;
+  splitbrain doctor --json    print the results as JSON`;
 
 export function chooseExitCode(findings: readonly Finding[]): number {
   return findings.some(({ status }) => status === 'missing') ? EXIT.unknown : EXIT.valid;

@@ -70,9 +70,7 @@ The verdict of a search is unknown in any of these cases:
   - A fault that --nemesis names never occurred.
   - Acknowledged writes were not read back.
   - A required sometimes(…) assertion was never true.
-  - The search was interrupted.
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed in most runs.`;
+  - The search was interrupted.`;
 
 export function exploreCommand(): Command {
   return addRunOptions(new Command('explore'))

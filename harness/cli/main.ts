@@ -9,6 +9,7 @@ import { hideInStream } from '../base/secrets/hide.ts';
 import { shareDigestKey } from '../base/secrets/registry.ts';
 import { learnVariables } from '../base/secrets/variables.ts';
 import { COMMANDS } from './commands.ts';
+import { EXIT_MEANINGS, formatExitCodes } from './common/exit-help.ts';
 import { groupOptions, listCommandsFirst, shortenHelp } from './common/help.ts';
 
 const EXAMPLES = `
@@ -26,9 +27,7 @@ Examples:
   splitbrain job run word-count book.txt                run a batch job on a temporary cluster
   splitbrain faults                                     show which faults each runtime can inject
   splitbrain init --ci github                           create an example target, a configuration and a CI workflow
-  splitbrain doctor                                     check that this machine has what splitbrain needs
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
+  splitbrain doctor                                     check that this machine has what splitbrain needs`;
 
 /** How long a finished command waits for abandoned work. */
 const ABANDONED_MS = 1000;
@@ -62,9 +61,11 @@ export async function program(first = ''): Promise<Command> {
   return root;
 }
 
-/** Groups the help, and makes a usage error throw instead of exiting with 1. Subcommands inherit neither. */
+/** Completes the help, and makes a usage error throw instead of exiting with 1. Subcommands inherit neither. */
 function configure(command: Command, path: string): void {
   groupOptions(command);
+  const meanings = EXIT_MEANINGS.get(path.split(' ').slice(1).join(' '));
+  if (meanings !== undefined) command.addHelpText('after', `\n${formatExitCodes(meanings)}`);
   command.exitOverride().showHelpAfterError(`(see ${path} --help)`);
   for (const child of command.commands) configure(child, `${path} ${child.name()}`);
 }

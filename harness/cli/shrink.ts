@@ -26,10 +26,7 @@ that the failure needs. It also names the point of no return: the event after wh
 A server or an application is shrunk on the runtime on which it failed. A node program is shrunk in the simulator,
 unless you choose another runtime with --runtime. If a node program failed on a real cluster and does not fail in the
 simulator, it is shrunk on real clusters. On real clusters, a failure does not show in every run. The command therefore
-tries each smaller run several times, and reports how often the result fails.
-
-Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 the run fails, 2 unknown,
-            254 bad usage or configuration, 255 splitbrain itself failed.`;
+tries each smaller run several times, and reports how often the result fails.`;
 
 export function shrinkCommand(): Command {
   return new Command('shrink')

@@ -47,9 +47,7 @@ Examples:
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results as JSON
 
 In the simulator, an endless loop in a node ends the command with exit code 1. If a node uses a feature that the
-simulator lacks, such as threads, the command exits with 254.
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
+simulator lacks, such as threads, the command exits with 254.`;
 
 export function testCommand(): Command {
   return addRunOptions(new Command('test'))

@@ -86,10 +86,7 @@ a violation. It is also unknown if the check had to skip operations that could c
 
 splitbrain recognises the format of a file by its content, also if the file is compressed with gzip. If you pass a
 directory or a pattern, files that contain no history are skipped. A run directory from Jepsen or Maelstrom counts as
-one history. For a run from Maelstrom, splitbrain picks the checker that belongs to the run's workload.
-
-Exit codes: 0 every history passed, 1 a history failed, 2 a verdict is unknown, 254 bad usage or an unreadable file
-            (the readable files are still checked), 255 splitbrain itself failed.`;
+one history. For a run from Maelstrom, splitbrain picks the checker that belongs to the run's workload.`;
 
 function describeProperties(names: readonly (Consistency | CheckerName)[]): string {
   return formatTable(...names.map((name) => [name, PROPERTIES[name].meaning])).join('\n');

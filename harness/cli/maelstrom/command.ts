@@ -24,10 +24,6 @@ Examples:
   splitbrain maelstrom test -w broadcast --bin ./node --node-count 25 --time-limit 20 --rate 100 --latency 100
   splitbrain maelstrom test -w g-counter --bin python3 --nemesis partition,pause -- counter.py --verbose`;
 
-const EXIT_CODES = `
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
-
 /** Maelstrom's other commands, and what to do instead. */
 const REFUSED = {
   analyze: 'check a stored run again with "splitbrain check store/latest"',
@@ -40,7 +36,7 @@ export function maelstromCommand(serve: Command): Command {
   const test = new Command('test')
     .description("test a program that speaks Maelstrom's protocol, with Maelstrom's flags and defaults")
     .argument('[arguments...]', 'arguments for the program; put -- before them if one begins with a dash')
-    .addHelpText('after', EXAMPLES + EXIT_CODES)
+    .addHelpText('after', EXAMPLES)
     .action((args: string[]): Promise<void> => runTests(test, args));
   const command = new Command('maelstrom')
     .addHelpText('after', EXAMPLES)

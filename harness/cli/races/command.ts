@@ -42,9 +42,7 @@ Examples:
 Two concurrent requests must leave the same data as if they had run one after the other, in either order. To test that,
 splitbrain holds one request just before a write, runs the second request, and then lets the first request continue. It
 repeats this for each write, and also for the background jobs that the requests start. splitbrain also breaks
-connections, loses replies and kills processes. It omits these faults when it races the requests inside your tests.
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
+connections, loses replies and kills processes. It omits these faults when it races the requests inside your tests.`;
 
 export function racesCommand(): Command {
   return addRunOptions(new Command('races'))

@@ -30,10 +30,7 @@ Containers and processes ignore the simulator's settings, such as message loss, 
 runtimes, a fault that was aimed at the leader hits whichever node leads at that moment.
 
 For a run of "splitbrain races", the command tries one pair of requests for each finding. If the requests came from your
-tests, the command runs those tests again.
-
-Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but a run is
-            unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
+tests, the command runs those tests again.`;
 
 /** Default for `--runs` on real runtimes, where each repetition is different. */
 const TIMES_REAL = 5;

@@ -18,12 +18,10 @@ import { print } from '../common/print.ts';
 import { verboseOption } from '../common/verbose.ts';
 import { formatPlan } from './list.ts';
 
-const EXIT_CODES = `
+const VERDICTS = `
 The suite fails if a test finds a violation, if a broken variant is not caught, or if a known failure has expired.
 The suite is unknown if a test is unknown, or if a shard is missing or incomplete. It is also unknown if a shard tested
-a different commit or configuration. A failure takes precedence over every other result.
-
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
+a different commit or configuration. A failure takes precedence over every other result.`;
 
 const SUITE_EXAMPLES = `
 Examples:
@@ -37,7 +35,7 @@ Examples:
                                                  run 20 shards as pods, and merge their results
 
 The command writes index.html, summary.md, junit.xml, gate.json and durations.json to the results directory.
-${EXIT_CODES}`;
+${VERDICTS}`;
 
 const MERGE_EXAMPLES = `
 Examples:
@@ -45,7 +43,7 @@ Examples:
   splitbrain merge a b c --commit "$GITHUB_SHA"
 
 If you have retried a shard, pass the results of all its attempts. A violation in any attempt fails the suite.
-${EXIT_CODES}`;
+${VERDICTS}`;
 
 const KEEP_EXAMPLES = `
 Examples:

@@ -17,10 +17,7 @@ Examples:
   splitbrain job run word-count book.txt                        in containers; the result goes to standard output
   splitbrain job run sort a.txt b.txt --output sorted.txt --runtime process
   splitbrain job run page-rank links.txt --engine dataflow --set iterations=10
-  splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"
-
-Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted or cancelled, 254 bad usage or input,
-            255 the cluster failed.`;
+  splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"`;
 
 const WATCH_EXAMPLES = `
 The master is the node n1. Its address is the first that "splitbrain up" or "splitbrain test" prints. The command runs
@@ -67,10 +64,6 @@ function cancelCommand(): Command {
     .description('cancel a job on a running cluster. A cancelled job produces no output')
     .argument('<id>', 'the id that job run and job watch print')
     .requiredOption('--at <address>', "address of the cluster's master node (n1)")
-    .addHelpText(
-      'after',
-      '\nExit codes: 0 the job is cancelled, 1 the job had already ended, 254 there is no such job.',
-    )
     .action(cancel);
 }
 

@@ -1,5 +1,6 @@
 /** The groups of commands and options in the help, and its short form. */
 import assert from 'node:assert/strict';
+import { EXIT_MEANINGS, formatExitCodes } from '../../../../../harness/cli/common/exit-help.ts';
 import { shortenHelp } from '../../../../../harness/cli/common/help.ts';
 import { program } from '../../../../../harness/cli/main.ts';
 import { RUN_OPTIONS } from '../../../../../harness/plan/options.ts';
@@ -47,6 +48,21 @@ describe('--help', () => {
     );
     assert.ok(description.includes(`up to ${RUN_OPTIONS.timeLimit.default} for an application;`));
     assert.ok(description.includes(`otherwise up to ${await seconds('raft', 'process')},`));
+  });
+
+  it('should end with the exit codes of each command that has them in the table', () => {
+    const printHelp = (name) => {
+      const findChild = (parent, word) => parent.commands.find((command) => command.name() === word);
+      const command = name.split(' ').filter(Boolean).reduce(findChild, root);
+      let printed = '';
+      command.configureOutput({ writeOut: (text) => void (printed += text) }).outputHelp();
+      return printed;
+    };
+    for (const [name, meanings] of EXIT_MEANINGS)
+      assert.ok(printHelp(name).endsWith(`\n\n${formatExitCodes(meanings)}\n`), name);
+    assert.match(printHelp('test'), /^Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage.*, 255 .*\.$/m);
+    assert.match(printHelp('cap'), /not tested,\n {12}254 bad usage/);
+    assert.doesNotMatch(printHelp('list'), /Exit codes/);
   });
 
   it('should not group a few options', () => {
