@@ -1,7 +1,7 @@
 /**
  * The store as a target, with sloppy quorums as in the paper: it answers on both sides of a partition, and merges
- * afterwards. It does not claim to be linearizable, because it is not: docs/primitives/dynamo-kv.md has a
- * command that shows it.
+ * afterwards. It does not claim to be linearizable, because it is not: README.md has a command that
+ * shows it.
  */
 import { progress } from '../../checkers/replication/progress.ts';
 import { isJsonObject } from '../../harness/base/json.ts';

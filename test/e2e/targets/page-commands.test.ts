@@ -7,7 +7,7 @@ import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { hasCommands, runCommands } from '../../support/e2e/page-commands.ts';
 import { PAGES } from '../../support/targets/examples.ts';
 
-const DYNAMO = 'docs/primitives/dynamo-kv.md';
+const DYNAMO = 'targets/dynamo-kv/README.md';
 
 describe('the commands on the pages of the primitives', () => {
   const folder = temporaryDirectory();

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
-const PAGE = readFileSync(join(ROOT, 'docs/primitives/transactions.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'targets/three-phase-commit/README.md'), 'utf8');
 
 describe('the network is cut when all have voted yes', () => {
   shareCommandProcess();

@@ -1,7 +1,7 @@
 /**
  * Generated requests to every target: no node dies, and a refused request changes nothing.
  *
- * The requests are mutants of the examples in docs/primitives, and each is sent just after its original. So it meets a
+ * The requests are mutants of the examples in the targets' READMEs. Each is sent just after its original, so it meets a
  * state in which it can matter, and names the keys that later examples read. The first round sends all mutants, and
  * then restarts the nodes. The second sends only the refused ones, and all examples must be answered as shown.
  * SPLITBRAIN_REQUEST_RUNS=100 searches longer.

@@ -1,9 +1,9 @@
 /**
- * Reads and performs the example requests on the pages of the primitives. docs/primitives/README.md describes their
+ * Reads and performs the example requests in the READMEs of the primitives. docs/primitives.md describes their
  * form. A session is a block that begins with `splitbrain up`, with the blocks that follow it.
  */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { upCommand } from '../../../harness/cli/up.ts';
@@ -38,12 +38,13 @@ export type Nodes = Pick<ClientContext, 'nodes' | 'call' | 'sleep' | 'now'>;
 /** The values that answers gave to names such as `$token`. */
 export type Bindings = Map<string, Json>;
 
-const FOLDER = 'docs/primitives';
 const PATIENCE_MS = 20_000;
 const TEXT = /"(?:[^"\\]|\\.)*"/.source;
 const LINE = new RegExp(`^(\\S+) +(\\S+) +((?:${TEXT}|[^"#])+)# (soon |refused: )?(.*)$`);
 
-export const PAGES = readdirSync(join(ROOT, FOLDER)).map((name) => `${FOLDER}/${name}`);
+export const PAGES = globSync(['docs/primitives.md', 'targets/*/README.md'], { cwd: ROOT })
+  .filter((page) => !/^targets\/(?:examples|external)\//.test(page))
+  .sort();
 
 export function sessionsOf(page: string, markdown = readFileSync(join(ROOT, page), 'utf8')): Session[] {
   const sessions: Session[] = [];
