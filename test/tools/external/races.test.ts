@@ -20,12 +20,12 @@ describe('races in real applications', () => {
     assert.ok(listPairs(report, 'failed').includes('acceptCat,acceptCat'), report.output);
   });
 
-  it('should fail as many pairs of Better Auth 1.7.30 as the track record says', async function () {
+  it('should fail 13 pairs of Better Auth 1.7.30', async function () {
     requireLibraries(this);
     await assertFailedPairs(13, BETTER_AUTH);
   });
 
-  it('should fail as many pairs of Gitea 1.25.5 as the track record says', async function () {
+  it('should fail 14 pairs of Gitea 1.25.5', async function () {
     // conda-forge has it.
     if (!isInstalled('gitea')) this.skip();
     await assertFailedPairs(14, GITEA);

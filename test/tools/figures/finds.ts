@@ -12,8 +12,10 @@ import { type Cell, type Tables, describeVersions, formatShare, formatTable } fr
 const SERVERS = BUGS.filter(({ buggy, isExtra }) => buggy.program !== undefined && !isExtra);
 const LIBRARIES = BUGS.filter(({ buggy }) => buggy.program === undefined);
 
-export function isMostlyFound({ seconds }: Pick<BugResult, 'seconds'>): boolean {
-  return 2 * seconds.filter((one) => one !== null).length > seconds.length;
+/** A search finishes its last run after its budget has ended. A find in that extra time does not count. */
+export function isMostlyFound({ seconds, budgetMs }: Pick<BugResult, 'seconds' | 'budgetMs'>): boolean {
+  const inTime = seconds.filter((time) => time !== null && time * 1000 <= budgetMs);
+  return 2 * inTime.length > seconds.length;
 }
 
 const readBugs = (bugs: readonly Bug[]) => bugs.map(({ name }) => BUG_RESULTS.find(name));
@@ -24,8 +26,9 @@ function nameVersion({ program, packages = {}, param }: Version): string {
   return param === undefined ? number : `${number}, \`${param}\``;
 }
 
-function formatTimes({ seconds }: BugResult): string {
-  return seconds.map((one) => (one === null ? 'missed' : `${Math.round(one)} s`)).join(', ');
+function formatTimes({ seconds, budgetMs }: BugResult): string {
+  const format = (time: number): string => `${Math.round(time)} s${time * 1000 > budgetMs ? ' (late)' : ''}`;
+  return seconds.map((time) => (time === null ? 'missed' : format(time))).join(', ');
 }
 
 function tabulateInGuest(): string {
@@ -74,11 +77,13 @@ async function tabulateMutants(): Promise<string> {
       formatShare(missed, ({ witness }) => witness?.verdict === 'found'),
     ],
   ];
-  return `${formatTable(['result', 'count'], rows)}\n\n${describeVersions(all)}`;
+  return formatTable(['result', 'count'], rows);
 }
 
+export const readVariants = () => readResults().filter(({ runtime }) => runtime === 'sim');
+
 function tabulateVariants(): string {
-  const all = readResults().filter(({ runtime }) => runtime === 'sim');
+  const all = readVariants();
   const broken = all.filter(({ variant }) => variant !== CORRECT);
   const finds = broken.flatMap(({ tries }) => tries.filter(({ found }) => found));
   const correct = runsOf({ tries: all.flatMap(({ variant, tries }) => (variant === CORRECT ? tries : [])) });
@@ -88,13 +93,13 @@ function tabulateVariants(): string {
     ['runs of correct primitives that failed', `${correct.failed} of ${correct.runs}`],
     ['runs of correct primitives with the verdict unknown', `${correct.notJudged} of ${correct.runs}`],
   ];
-  return `${formatTable(['result', 'in the simulator'], rows)}\n\n${describeVersions(all)}`;
+  return formatTable(['result', 'in the simulator'], rows);
 }
 
 export const FIND_TABLES: Tables = {
   totals: () =>
     formatTable(
-      ['published bugs', 'found', 'in a search of'],
+      ['published bugs', 'found by most searches', 'within'],
       [
         listTotal('in etcd, NATS, PostgreSQL, MySQL and MariaDB', SERVERS),
         listTotal('in npm libraries, such as BullMQ, knex and ioredis', LIBRARIES),

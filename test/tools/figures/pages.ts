@@ -6,13 +6,9 @@ import { fillPage } from './markdown.ts';
 import { SPEED_TABLES } from './speed.ts';
 import { YARDSTICK_TABLES } from './yardstick.ts';
 
-export const PAGES = [
-  'README',
-  'docs/figures',
-  'docs/track-record',
-  'docs/broken-variants',
-  'docs/mutants',
-].map((name) => new URL(`../../../${name}.md`, import.meta.url));
+export const PAGES = ['README', 'docs/figures', 'docs/track-record', 'docs/mutants'].map(
+  (name) => new URL(`../../../${name}.md`, import.meta.url),
+);
 
 export function renderPage(page: URL): Promise<string> {
   return fillPage(readFileSync(page, 'utf8'), {

@@ -1,7 +1,6 @@
 /** The committed results of a measurement. Each row says which code it measured, and can be measured again alone. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { format } from 'oxfmt';
 import { attempt } from '../../../harness/base/attempt.ts';
 import { version } from '../../../harness/base/version.ts';
@@ -27,10 +26,10 @@ export class ResultFile<Row extends { readonly name: string }> {
     return row;
   }
 
-  keep(row: Row, checkout?: string): Promise<void> {
+  keep(row: Row): Promise<void> {
     const rows = [
       ...this.read().filter(({ name }) => name !== row.name),
-      { ...row, version: describeVersion(checkout) },
+      { ...row, version: describeVersion() },
     ];
     return writeRows(
       rows.sort((a, b) => (a.name < b.name ? -1 : 1)),
@@ -46,13 +45,9 @@ export async function writeRows(rows: readonly object[], file: URL): Promise<voi
 }
 
 /** Version and commit. `-dirty` means that other files than results have uncommitted changes. */
-export function describeVersion(checkout?: string): string {
-  const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: checkout, encoding: 'utf8' }).trim();
-  const release =
-    checkout === undefined
-      ? version()
-      : JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
+export function describeVersion(): string {
+  const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trim();
+  const release = version();
   const commit = attempt(() => git('rev-parse', '--short', 'HEAD'));
   if (commit === undefined) return release;
   const changes = git('diff', '--name-only', 'HEAD', '--', ':!test/tools/*/results.json');

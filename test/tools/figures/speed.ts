@@ -60,7 +60,8 @@ export const SPEED_TABLES: Tables = {
     'system',
     { 'simulated time per real second': ({ values }) => `${round(values.speed)} s` },
     ['five Raft nodes under faults, with 100 requests a second', 'simulator', /five Raft nodes/],
-    ['three nodes of antietcd, an unmodified Node server, nearly idle', 'idle-cluster', /second run/],
+    ['three nearly idle nodes of antietcd, an unmodified Node server', 'idle-cluster', /first run/],
+    ['a second run of those nodes, whose modules are now compiled', 'idle-cluster', /second run/],
   ),
   requests: defineTable(
     'one request',
@@ -83,7 +84,7 @@ export const SPEED_TABLES: Tables = {
   'vm-times': defineTable(
     'what',
     { time },
-    ['a guest for three nodes, until the first program starts', 'vm-start', /guest/],
+    ['starting a guest for three nodes, until the first program starts', 'vm-start', /guest/],
     ...VM_SERVERS.map(([label, name]): Row => [
       `a test of five seconds: ${label}`,
       'vm-repeats',

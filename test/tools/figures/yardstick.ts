@@ -1,16 +1,19 @@
 /** The tables that say how many bugs of the yardstick a search finds, and whether its correct servers pass. */
 import { sum } from '../../../harness/base/collections.ts';
+import { medianOf } from '../bench/benchmark.ts';
+import { RESULTS as FINDINGS } from '../findings/subjects.ts';
 import type { Finding, Search } from '../mutants/catalogue/findings.ts';
 import { readBugs } from '../mutants/yardstick/bugs.ts';
 import {
   REAL_RESULTS,
   type Search as RealSearch,
+  type Subject,
   listSubjects,
   nameRow,
 } from '../mutants/yardstick/real/subjects.ts';
 import { readYardstick } from '../mutants/yardstick/results.ts';
-import { isFound, readUnseenMutants } from './finds.ts';
-import { type Tables, formatShare, formatTable } from './markdown.ts';
+import { isFound, readUnseenMutants, readVariants } from './finds.ts';
+import { type Cell, type Tables, describeVersions, formatShare, formatTable } from './markdown.ts';
 
 const UNSEEN_SET = 'fourth';
 
@@ -19,7 +22,8 @@ type Searched = Finding & { readonly repeats?: readonly Search[] };
 /** The mean over each bug's searches. A share of only the measured bugs would look like a share of all. */
 export function formatFinds(bugs: readonly { name: string }[], findings: readonly Searched[]): string {
   const measured = findings.filter(({ name }) => bugs.some((bug) => bug.name === name));
-  if (measured.length === 0 || measured.length < bugs.length) return 'not measured';
+  if (measured.length < bugs.length)
+    throw new Error('some bugs have no result; run "npm run tool -- mutants --yardstick --missing"');
   const searches = measured.map(({ search, repeats = [] }) => [search, ...repeats]);
   const rounds = Math.min(...searches.map(({ length }) => length));
   const counts = Array.from(
@@ -34,15 +38,13 @@ async function tabulateYardstick(): Promise<string> {
   const bugs = await readBugs();
   const known = bugs.filter(({ set }) => set !== UNSEEN_SET);
   const unseen = bugs.filter(({ set }) => set === UNSEEN_SET);
-  const baseline = readYardstick('baseline');
-  const releases = new Set(baseline.map(({ version }) => version.split(' ')[0]));
-  const searches = [
-    ['current', readYardstick('search')],
-    [['baseline', ...releases].join(', '), baseline],
-  ] as const;
+  const searches = readYardstick('search');
   const finds = formatTable(
-    ['search', 'found among the bugs used for tuning', 'found among the new bugs'],
-    searches.map(([label, findings]) => [label, formatFinds(known, findings), formatFinds(unseen, findings)]),
+    ['bugs', 'found'],
+    [
+      ['bugs that the search was tuned to', formatFinds(known, searches)],
+      ['new bugs', formatFinds(unseen, searches)],
+    ],
   );
   const correct = formatTable(
     ['correct server', 'runs', 'failed', 'unknown'],
@@ -59,7 +61,7 @@ async function tabulateYardstick(): Promise<string> {
 async function tabulateUnseen(): Promise<string> {
   const unseen = (await readBugs()).filter(({ set }) => set === UNSEEN_SET);
   return formatTable(
-    ['planted bugs', 'found', 'in a search of'],
+    ['mutants', 'found', 'in a search of'],
     [
       ['in four small Node servers', formatFinds(unseen, readYardstick('search')), '1 minute'],
       [
@@ -71,70 +73,96 @@ async function tabulateUnseen(): Promise<string> {
   );
 }
 
-function describeRealSearch({ valid, seconds }: RealSearch): string {
-  return { true: 'pass', false: `${seconds} s`, unknown: 'unknown' }[`${valid}`];
+interface Searches {
+  readonly subject: Subject;
+  readonly searches: readonly RealSearch[];
 }
 
-function sumPerSecond(searches: readonly RealSearch[], field: 'leaderChanges' | 'faultSeconds'): number {
-  return sum(searches.map((search) => search[field] ?? 0)) / sum(searches.map(({ seconds }) => seconds));
-}
-
-function tabulateContainers(): string {
+/** The recorded searches by the first two cells of their row in a table: the server and the runtime. */
+function groupRealSearches(isCorrect: boolean): { cells: Cell[]; subjects: Searches[] }[] {
   const rows = REAL_RESULTS.read();
-  const subjects = listSubjects().map((subject) => ({
-    ...subject,
-    label: `\`${nameRow(subject)}\``,
-    columns: ([undefined, 'vm', 'baseline'] as const).map(
-      (column) => rows.find(({ name }) => name === nameRow(subject, column))?.searches ?? [],
-    ),
-  }));
-  const tabulate = (
-    title: string,
-    listed: typeof subjects,
-    describe: (searches: readonly RealSearch[]) => string,
-  ): string =>
-    formatTable(
-      [title, 'in containers', 'in a guest', 'in containers, 0.4.0'],
-      listed
-        .filter(({ columns }) => columns.flat().length > 0)
-        .map(({ label, columns }) => [
-          label,
-          ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
-        ]),
-    );
-  const correct = subjects.filter(({ isCorrect }) => isCorrect);
-  return [
-    tabulate('server and bug', subjects, (searches) => searches.map(describeRealSearch).join(', ')),
-    tabulate('changes of leader in a minute', correct, (searches) =>
-      (60 * sumPerSecond(searches, 'leaderChanges')).toFixed(1),
-    ),
-    tabulate('time in a fault or a failover', correct, (searches) =>
-      searches[0].faultSeconds === undefined
-        ? 'not measured'
-        : `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
-    ),
-  ].join('\n\n');
+  const chosen = listSubjects().filter((subject) => (subject.isCorrect ?? false) === isCorrect);
+  return [...Map.groupBy(chosen, ({ server }) => server)].flatMap(([server, ofServer]) =>
+    [false, true].flatMap((isInGuest) => {
+      const subjects = ofServer.flatMap((subject) =>
+        rows
+          .filter(({ name }) => name === nameRow(subject, isInGuest))
+          .map(({ searches }) => ({ subject, searches })),
+      );
+      const cells = [`\`${server}\``, isInGuest ? '`vm`' : '`docker`'];
+      return subjects.length === 0 ? [] : [{ cells, subjects }];
+    }),
+  );
+}
+
+const listSearches = (subjects: readonly Searches[]): RealSearch[] =>
+  subjects.flatMap(({ searches }) => searches);
+const hasFailed = ({ valid }: RealSearch): boolean => valid === false;
+const formatMedianTime = (timed: readonly { seconds: number }[]): string =>
+  timed.length === 0 ? 'none' : `${Math.round(medianOf(timed.map(({ seconds }) => seconds)))} s`;
+
+function tabulateRealBugs(): string {
+  const rows = groupRealSearches(false).map(({ cells, subjects }) => {
+    const all = listSearches(subjects);
+    const missed = subjects.filter(({ searches }) => !searches.every(hasFailed));
+    return [
+      ...cells,
+      formatShare(all, hasFailed),
+      formatMedianTime(all.filter(hasFailed)),
+      missed.map(({ subject }) => `\`${subject.name}\``).join(', ') || 'none',
+    ];
+  });
+  return formatTable(
+    ['server', 'runtime', 'searches that found their bug', 'median time', 'bugs that a search missed'],
+    rows,
+  );
+}
+
+function tabulateCorrectServers(): string {
+  const rows = groupRealSearches(true).map(({ cells, subjects }) => {
+    const all = listSearches(subjects);
+    const minutes = sum(all.map(({ seconds }) => seconds)) / 60;
+    const changes = sum(all.map(({ leaderChanges }) => leaderChanges));
+    return [...cells, formatShare(all, ({ valid }) => valid === true), (changes / minutes).toFixed(1)];
+  });
+  return formatTable(['correct server', 'runtime', 'searches that passed', 'failovers in a minute'], rows);
 }
 
 function tabulateShrinking(): string {
-  const rows = listSubjects().flatMap((subject) => {
-    const { searches = [] } = REAL_RESULTS.read().find(({ name }) => name === nameRow(subject, 'vm')) ?? {};
-    return searches
-      .flatMap(({ shrunk }) => shrunk ?? [])
-      .map(({ faultsBefore, faults, seconds, fails }) => [
-        `\`${nameRow(subject)}\``,
-        faultsBefore,
-        faults,
-        `${seconds} s`,
-        `${fails?.times} of ${fails?.of}`,
-      ]);
+  const rows = groupRealSearches(false).flatMap(({ cells, subjects }) => {
+    const failures = listSearches(subjects).flatMap(({ shrunk }) => shrunk ?? []);
+    if (failures.length === 0) return [];
+    const replays = failures.flatMap(({ fails }) => fails ?? []);
+    return [
+      [
+        ...cells,
+        failures.length,
+        medianOf(failures.map(({ faultsBefore }) => faultsBefore)),
+        medianOf(failures.map(({ faults }) => faults)),
+        formatMedianTime(failures),
+        `${sum(replays.map(({ times }) => times))} of ${sum(replays.map(({ of }) => of))}`,
+      ],
+    ];
   });
-  return formatTable(['failure in a guest', 'faults before', 'faults after', 'time', 'exact replays'], rows);
+  return formatTable(
+    ['server', 'runtime', 'failures', 'faults before', 'faults after', 'time', 'replays that failed'],
+    rows,
+  );
 }
 
 export const YARDSTICK_TABLES: Tables = {
-  'guest-shrinking': tabulateShrinking,
-  containers: tabulateContainers,
+  'mutant-versions': async () =>
+    describeVersions([
+      ...readVariants(),
+      ...(await readUnseenMutants()),
+      ...readYardstick('search'),
+      ...readYardstick('correct'),
+      ...FINDINGS.read(),
+      ...REAL_RESULTS.read(),
+    ]),
+  'real-bugs': tabulateRealBugs,
+  'real-correct': tabulateCorrectServers,
+  'real-shrinking': tabulateShrinking,
   yardstick: tabulateYardstick,
   unseen: tabulateUnseen,
 };

@@ -8,8 +8,7 @@ import { HarnessError } from '../../../harness/base/errors.ts';
 import { suiteRunEnvironment } from '../../../harness/tasks/common/suite-run.ts';
 
 export const PROJECT = fileURLToPath(new URL('../../../', import.meta.url));
-/** Within a checkout. */
-export const LAUNCHER = 'harness/cli/splitbrain.js';
+const LAUNCHER = join(PROJECT, 'harness/cli/splitbrain.js');
 /** A command that takes longer hangs. */
 const LIMIT_MS = 30 * 60_000;
 /** Most characters of a command's errors to show. */
@@ -29,10 +28,9 @@ export async function splitbrain(
   args: readonly string[],
   signal: AbortSignal,
   nodeArgs: readonly string[] = [],
-  checkout = PROJECT,
 ): Promise<Ran> {
   const begun = performance.now();
-  const child = spawn(process.execPath, [...nodeArgs, join(checkout, LAUNCHER), ...args], {
+  const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     // A try names families in turn, and some cannot occur in its target. As in a suite, one fault is enough for a run.
     env: { ...process.env, ...suiteRunEnvironment(undefined) },

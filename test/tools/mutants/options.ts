@@ -30,7 +30,6 @@ Examples:
   npm run tool -- mutants --runtime sim --quick                     one search for each variant; writes nothing
   npm run tool -- mutants --catalogue                               the mutants that the search has not seen
   npm run tool -- mutants --catalogue raft --prove                  those in raft, with a longer search for each miss
-  npm run tool -- mutants --yardstick --checkout ../old             the baseline: the search of another checkout
   npm run tool -- mutants --yardstick quorum --correct 40 --quick   40 runs of one correct server
 
 Exit codes:
@@ -53,7 +52,6 @@ export interface MutantsOptions extends Choice {
   readonly repeat?: boolean;
   readonly witnesses?: boolean;
   readonly correct?: string | true;
-  readonly checkout?: string;
   readonly copy?: string;
   readonly set?: string;
   readonly budget?: string;
@@ -64,7 +62,7 @@ export interface MutantsOptions extends Choice {
 
 const names = (text: string): string[] => text.split(',');
 
-const YARDSTICK_MODES = ['repeat', 'witnesses', 'correct', 'checkout', 'copy'];
+const YARDSTICK_MODES = ['repeat', 'witnesses', 'correct', 'copy'];
 
 function yardstickMode(flags: string, description: string): Option {
   const option = new Option(flags, `with --yardstick: ${description}`);
@@ -98,7 +96,6 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .addOption(yardstickMode('--repeat', 'add one more search to the recorded searches of each bug'))
     .addOption(yardstickMode('--witnesses', 'run the schedule that shows each bug'))
     .addOption(yardstickMode('--correct [runs]', 'search the correct servers (default: 500 runs)'))
-    .addOption(yardstickMode('--checkout <directory>', 'measure the search of this checkout as the baseline'))
     .addOption(yardstickMode('--copy <directory>', 'only write the patched servers, and print their targets'))
     .option('--set <name>', 'with mutants or bugs: first, second, third or fourth (default: all)')
     .option('--budget <duration>', 'with mutants or bugs: real time for each search (default: 60s)')

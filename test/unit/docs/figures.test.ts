@@ -27,17 +27,17 @@ describe('the figures of the manual', () => {
       search: { verdict },
     }));
     assert.equal(formatFinds(bugs, findings), '1 of 2');
-    assert.equal(formatFinds(bugs, findings.slice(0, 1)), 'not measured');
+    assert.throws(() => formatFinds(bugs, findings.slice(0, 1)), /some bugs have no result/);
     const repeated = findings.map((finding) => ({ ...finding, repeats: [{ verdict: 'found' }] }));
     assert.equal(formatFinds(bugs, repeated), '1.5 of 2 (the mean of 1, 2)');
     assert.equal(formatFinds(bugs, [repeated[0], findings[1]]), '1 of 2');
   });
 
-  it('should count a bug only if most searches found it', () => {
-    const searches = [[3], [3, null, 5], [3, null], [null, null, 5], []];
+  it('should count a bug only if most searches found it within their budget', () => {
+    const searches = [[3], [3, null, 5], [3, null], [null, null, 5], [], [10], [10.1], [3, 11, null]];
     assert.deepEqual(
-      searches.map((seconds) => isMostlyFound({ seconds })),
-      [true, true, false, false, false],
+      searches.map((seconds) => isMostlyFound({ seconds, budgetMs: 10_000 })),
+      [true, true, false, false, false, true, false, false],
     );
   });
 });

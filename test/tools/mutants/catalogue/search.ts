@@ -30,7 +30,7 @@ export interface Searching extends Omit<Measuring, 'say'> {
   readonly jobs: number;
   /** Applies the patch, with a temporary directory. Default: a hook patches the built-in target. */
   readonly prepare?: (directory: string) => Subject;
-  /** Tests replace the command, and so does the measurement of another checkout. */
+  /** Tests replace the command. */
   readonly command?: typeof splitbrain;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The bugs of the yardstick, and the servers with a bug in them. A patch goes into a copy of servers/, because a server
- * is not loaded by splitbrain's process in every runtime, and because any checkout can search such a copy.
+ * is not loaded by splitbrain's process in every runtime.
  */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

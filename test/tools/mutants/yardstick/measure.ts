@@ -1,13 +1,12 @@
 /** `npm run tool -- mutants --yardstick`: searches for the bugs, runs their witnesses, or tests the correct servers. */
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { EXIT, UsageError } from '../../../../harness/base/errors.ts';
+import { EXIT } from '../../../../harness/base/errors.ts';
 import { wholeNumber } from '../../../../harness/plan/values.ts';
 import { describeVersion } from '../../figures/result-file.ts';
 import { type Finding, findingWords, rates } from '../catalogue/findings.ts';
 import { chooseMistakes } from '../catalogue/sets.ts';
 import { countJobs, measureMistake } from '../catalogue/measure.ts';
-import { LAUNCHER, splitbrain } from '../command.ts';
+import { splitbrain } from '../command.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
 import { outcomeOfSearch } from '../outcome.ts';
@@ -35,13 +34,9 @@ async function searchForBugs(
   options: MutantsOptions,
   { out, signal, say }: Measuring,
 ): Promise<boolean> {
-  const { checkout } = options;
-  if (checkout !== undefined && !existsSync(join(checkout, LAUNCHER)))
-    throw new UsageError(`--checkout: ${checkout} has no ${LAUNCHER}; name a checkout of splitbrain`);
-  const kind = checkout === undefined ? 'search' : 'baseline';
-  const known = options.missing ? readYardstick(kind).map(({ name }) => name) : [];
+  const known = options.missing ? readYardstick('search').map(({ name }) => name) : [];
   const chosen = bugs.filter(({ name }) => !known.includes(name));
-  const version = describeVersion(checkout);
+  const version = describeVersion();
   const measured: Finding[] = [];
   for (const [index, bug] of chosen.entries()) {
     say(`[${index + 1} of ${chosen.length}] ${bug.name}`);
@@ -50,18 +45,18 @@ async function searchForBugs(
       signal,
       jobs: countJobs(options),
       prepare: (directory) => copyServers(bug, join(directory, 'servers')),
-      command: (args) => splitbrain(args, signal, [], checkout),
+      command: (args) => splitbrain(args, signal),
     });
     const finding = { name: bug.name, version, ...result };
     say(`  ${findingWords(finding)}`);
     measured.push(finding);
-    const first = options.repeat ? readYardstick(kind).find(({ name }) => name === bug.name) : undefined;
+    const first = options.repeat ? readYardstick('search').find(({ name }) => name === bug.name) : undefined;
     const row = first && { ...first, repeats: [...(first.repeats ?? []), finding.search] };
-    if (!options.quick) await keepRow(row ?? { kind, ...finding });
+    if (!options.quick) await keepRow(row ?? { kind: 'search', ...finding });
   }
   for (const line of rates(
     await readBugs(),
-    options.quick || options.repeat ? measured : readYardstick(kind),
+    options.quick || options.repeat ? measured : readYardstick('search'),
   ))
     say(line);
   const verdicts = measured.map(({ search }) => search.verdict);

@@ -7,9 +7,9 @@ import { readRows } from '../results.ts';
 const RESULTS = new URL('./results.json', import.meta.url);
 
 const rowShape = z.discriminatedUnion('kind', [
-  // The baseline is the search of another checkout. `repeats` are further searches with other seeds.
+  // `repeats` are further searches with other seeds.
   findingShape.extend({
-    kind: z.enum(['search', 'baseline']),
+    kind: z.literal('search'),
     repeats: z.array(findingShape.shape.search).optional(),
   }),
   z.strictObject({

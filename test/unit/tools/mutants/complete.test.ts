@@ -44,10 +44,9 @@ describe('test/tools/mutants/yardstick/results.json', () => {
       .map(({ name }) => name)
       .toSorted();
 
-  it('should have a search and a baseline for each bug', async () => {
+  it('should have a search for each bug', async () => {
     const bugs = (await readBugs()).map(({ name }) => name).toSorted();
     assert.deepEqual(listMeasured('search'), bugs, 'run "npm run tool -- mutants --yardstick --missing"');
-    assert.deepEqual(listMeasured('baseline'), bugs, 'run that command with --checkout');
   });
 
   it('should have the runs of each correct server', () => {

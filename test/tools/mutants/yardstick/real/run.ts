@@ -1,12 +1,10 @@
 /** `npm run tool -- real-search`: default searches of three minutes in containers. docs/mutants.md has the results. */
-import { globSync, mkdirSync, mkdtempSync } from 'node:fs';
+import { mkdirSync, mkdtempSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { EXIT, HarnessError, UsageError } from '../../../../../harness/base/errors.ts';
-import { NANOS_PER_SECOND } from '../../../../../harness/base/time.ts';
 import { wholeNumber } from '../../../../../harness/plan/values.ts';
 import { PROGRESS } from '../../../../../harness/history/progress.ts';
-import { loadRun } from '../../../../../harness/store/load.ts';
 import { readResults } from '../../../../../harness/store/shapes.ts';
 import { interruptibly } from '../../../../../harness/tasks/common/cluster-steps.ts';
 import { readRecording } from '../../../../support/vm.ts';
@@ -15,7 +13,6 @@ import { REAL_RESULTS, type Search, type Subject, listSubjects, nameRow, prepare
 
 interface Options {
   readonly searches: string;
-  readonly checkout?: string;
   readonly vm?: boolean;
   readonly shrink?: boolean;
   readonly witnesses?: boolean;
@@ -29,20 +26,6 @@ type Run = (...args: string[]) => ReturnType<typeof JSON.parse>;
 const REPLAYS = 5;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
-
-async function measureFaultSeconds(store: string): Promise<number> {
-  let totalNs = 0;
-  for (const file of globSync('*/[0-9]*/results.json', { cwd: store })) {
-    const { results, history } = await loadRun(join(store, dirname(file)));
-    let countedNs = 0;
-    for (const { start, end = start } of results.faults.filter(({ confirmed }) => confirmed)) {
-      const servedNs = history.find(({ type, time }) => type === 'ok' && time > end)?.time ?? end;
-      totalNs += Math.max(0, servedNs - Math.max(start, countedNs));
-      countedNs = Math.max(countedNs, servedNs);
-    }
-  }
-  return Math.round(totalNs / NANOS_PER_SECOND);
-}
 
 /** The number of replays that have failed with the same history and logs as the first. */
 async function countExactReplays(directory: string, store: string, run: Run): Promise<number> {
@@ -58,7 +41,7 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
   const out = resolve(options.out);
   mkdirSync(out, { recursive: true });
   const run: Run = async (...args) => {
-    const { stdout, tookMs } = await splitbrain([...args, '--json'], signal, [], options.checkout);
+    const { stdout, tookMs } = await splitbrain([...args, '--json'], signal);
     return { ...JSON.parse(stdout), seconds: Math.round(tookMs / 1000) };
   };
   const target = prepareTarget(subject.server, out);
@@ -87,8 +70,7 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
   } = await run('explore', ...common, '--budget', '3m', '--no-shrink');
   const { directory, summary, sentence, clientHint } = found.at(0) ?? {};
   if (clientHint !== undefined) throw new HarnessError(`a correct client was blamed: ${clientHint}`);
-  const faultSeconds = subject.isCorrect && !options.vm ? await measureFaultSeconds(store) : undefined;
-  const result = { valid, seconds, leaderChanges, faultSeconds, failure: sentence ?? summary };
+  const result = { valid, seconds, leaderChanges, failure: sentence ?? summary };
   if (!options.shrink || directory === undefined) return result;
   const faultsBefore = readResults(directory).faults.filter(({ family }) => family !== PROGRESS).length;
   const { faults, fails, seconds: shrinkSeconds } = await run('shrink', directory);
@@ -114,13 +96,13 @@ async function measure(names: readonly string[], options: Options, signal: Abort
   const count = wholeNumber('--searches', options.searches, 1);
   let isAsExpected = true;
   for (const subject of selectSubjects(names).filter(({ witness }) => !options.witnesses || witness)) {
-    const name = nameRow(subject, options.vm ? 'vm' : options.checkout ? 'baseline' : undefined);
+    const name = nameRow(subject, options.vm);
     const earlier = options.add ? REAL_RESULTS.read().find((row) => row.name === name) : undefined;
     const searches = [...(earlier?.searches ?? [])];
     for (let number = 1; number <= count; number++) {
       searches.push(await search(subject, options, signal));
       say(`${name}: ${JSON.stringify(searches.at(-1))}`);
-      if (options.record) await REAL_RESULTS.keep({ name, searches }, options.checkout);
+      if (options.record) await REAL_RESULTS.keep({ name, searches });
     }
     const right = searches.filter(({ valid }) => valid === (subject.isCorrect === true)).length;
     isAsExpected &&= subject.isCorrect ? right === searches.length : 2 * right > searches.length;
@@ -134,7 +116,6 @@ const command = new Command('npm run tool -- real-search')
   )
   .argument('[subjects...]', 'such as etcd-raft or hashicorp-raft/no-sync (default: all)')
   .option('--searches <number>', 'searches of each subject', '3')
-  .option('--checkout <directory>', 'measure the search of this checkout as the baseline')
   .option('--vm', 'search in a guest, and not in containers')
   .option('--shrink', 'shrink each failure, for five minutes at most')
   .option('--record', 'keep the results for the manual')

@@ -37,8 +37,6 @@ export interface Search {
   readonly seconds: number;
   /** In the runs that counted. */
   readonly leaderChanges: number;
-  /** The time from each confirmed fault to the first success after its end. Overlaps count once. */
-  readonly faultSeconds?: number;
   readonly failure?: string;
   readonly shrunk?: {
     readonly faultsBefore: number;
@@ -53,9 +51,8 @@ export const REAL_RESULTS = new ResultFile<{ name: string; searches: readonly Se
   new URL('./results.json', import.meta.url),
 );
 
-/** @param column without it, the row is that of today's search in containers */
-export function nameRow({ server, name }: Subject, column?: 'baseline' | 'vm'): string {
-  return `${column === undefined ? '' : `${column} `}${server}/${name}`;
+export function nameRow({ server, name }: Subject, isInGuest = false): string {
+  return `${isInGuest ? 'vm ' : ''}${server}/${name}`;
 }
 
 /** Only the servers in Go have witnesses, which `bugs.json` lists. */
