@@ -6,8 +6,9 @@ import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import type { Json } from '../base/json.ts';
 import type { Random } from '../base/random.ts';
+import { LIMITS } from '../base/limits.ts';
 
-const ms = z.number().min(0).max(3_600_000);
+const ms = z.number().min(0).max(LIMITS.simulatedDelay.most);
 const share = z.number().min(0).max(1);
 
 /** How a number of milliseconds is drawn. */

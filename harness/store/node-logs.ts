@@ -6,12 +6,13 @@ import { type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LogEntry } from '../history/checker.ts';
 import { isJsonObject } from '../base/json.ts';
-import { formatCount, listFew } from '../base/words.ts';
+import { listFew } from '../base/words.ts';
+import { LIMITS } from '../base/limits.ts';
 import { parseLine } from './shapes.ts';
 import { readFirstBytes } from '../history/formats/input.ts';
 
-/** For all nodes together. The entries must fit into the heap of the harness, and into that of the checkers. */
-const LOGS_MAX = { bytes: 500 * 2 ** 20, lines: 4_000_000 };
+/** For all nodes together. */
+const LOGS_MAX = { bytes: LIMITS.logBytes.most, lines: LIMITS.logLines.most };
 const OUTPUT_BYTES_MAX = 10_000;
 /** A line is binary if more than this share of it is unprintable. */
 const UNPRINTABLE_SHARE = 0.25;
@@ -47,7 +48,7 @@ export function readNodeLogs(
 export function describeUnreadLogs(logs: Readonly<Record<string, readonly LogEntry[]>>): string | undefined {
   const nodes = Object.keys(logs).filter((node) => logs[node].at(-1)?.event === UNREAD);
   if (nodes.length === 0) return undefined;
-  const limit = `${formatCount(LOGS_MAX.lines)} lines or ${LOGS_MAX.bytes / 2 ** 20} MiB`;
+  const limit = `${LIMITS.logLines.words} or ${LIMITS.logBytes.words}`;
   return (
     `the logs of all nodes exceed ${limit}, so only the beginning was read for ${listFew(nodes)}; ` +
     'lower the log level or --time-limit'

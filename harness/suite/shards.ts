@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
+import { LIMITS } from '../base/limits.ts';
 
 export interface Shard {
   /** Counted from 1. */
@@ -14,14 +15,12 @@ export interface Shard {
 
 export const WHOLE: Shard = { index: 1, count: 1 };
 
-const SHARDS_MAX = 10_000;
-
 export function parseShard(text: string | undefined): Shard {
   if (text === undefined) return WHOLE;
   const [index, count] = /^(\d+)\/(\d+)$/.exec(text)?.slice(1).map(Number) ?? [0, 0];
-  if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index, count };
+  if (index >= 1 && index <= count && count <= LIMITS.shards.most) return { index, count };
   throw new UsageError(
-    `--shard: expected <index>/<total>, such as 3/20 (a total of ${SHARDS_MAX} at most), got "${text}"`,
+    `--shard: expected <index>/<total>, such as 3/20 (a total of ${LIMITS.shards.most} at most), got "${text}"`,
   );
 }
 

@@ -1,6 +1,7 @@
 /** Checks the request for a job, and fills in the defaults. Every mistake is a refusal that names the field. */
 import { didYouMean } from '../../harness/base/errors.ts';
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
+import { LIMITS } from '../../harness/base/limits.ts';
 import { Refusal } from '../../harness/node/program.ts';
 import type { FileSystem } from '../dfs/file-system.ts';
 import { MIB, SCRATCH, type JobSpec } from './protocol.ts';
@@ -28,7 +29,7 @@ const FETCH_MS = { usual: 1500, most: 600_000 };
 const SPILL_BYTES = { usual: 12 * MIB, most: 256 * MIB };
 const GROUP_BYTES = { usual: 40 * MIB, most: 1024 * MIB };
 export const CACHE_BYTES = { usual: 32 * MIB, most: 1024 * MIB };
-const PARTITIONS_MAX = 10_000;
+const PARTITIONS_MAX = LIMITS.partitions.most;
 /** By default, a shuffle has a partition for this much of the input, and at least one for each worker. */
 const PARTITION_BYTES = 4 * MIB;
 

@@ -4,6 +4,7 @@
  */
 import { basename, dirname, join } from 'node:path';
 import { didYouMean } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isFile } from '../pods/copy.ts';
 import type { Compose } from '../system.ts';
@@ -53,8 +54,6 @@ const CONDITIONS = {
   service_healthy: 'healthy',
   service_completed_successfully: 'completed',
 } as const;
-
-const REPLICAS_MAX = 50;
 
 type Resource = 'volumes' | 'networks' | 'secrets' | 'configs';
 
@@ -242,8 +241,8 @@ function dependencyOf(layers: readonly Field[]): Section {
 
 function idsOf(name: string, replicas: Field | undefined): NodeId[] {
   const count = replicas?.integer() ?? 1;
-  if (count < 0 || count > REPLICAS_MAX)
-    replicas?.refuse(`expected 0 to ${REPLICAS_MAX} replicas, got ${count}`);
+  if (count < 0 || count > LIMITS.replicas.most)
+    replicas?.refuse(`expected 0 to ${LIMITS.replicas.words}, got ${count}`);
   return count === 1 ? [name] : Array.from({ length: count }, (_, index) => `${name}-${index + 1}`);
 }
 

@@ -9,6 +9,7 @@ import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { learnSecretFile, readTextFile } from '../../base/secrets/variables.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
 import { bytesOf } from './container.ts';
@@ -36,7 +37,6 @@ const CONTENT: Keys = {
   },
 };
 const MODE = /^(r[ow]|[zZ]|cached|delegated|consistent|r?(shared|slave|private))$/;
-const COPY_MIB_MAX = 1024;
 
 interface Storage extends Pick<ContainerSpec, 'files' | 'permissions'> {
   readonly mounts: readonly Mount[];
@@ -229,7 +229,7 @@ function requireCopyable(source: string, item: Field): void {
       if (stats.isFile()) accessSync(path, constants.R_OK);
       if (stats.isDirectory()) for (const name of readdirSync(path)) left.push(join(path, name));
       bytes += stats.size;
-      if (bytes > COPY_MIB_MAX * 2 ** 20) throw new Error(`it has more than ${COPY_MIB_MAX} MiB`);
+      if (bytes > LIMITS.mountCopy.most) throw new Error(`it has more than ${LIMITS.mountCopy.words}`);
     }
   } catch (error) {
     item.refuse(

@@ -2,8 +2,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { Utf8Converter, encodingFault } from '../../base/files/encoding.ts';
-
-const MIB_MAX = 1;
+import { LIMITS } from '../../base/limits.ts';
 
 /** Throws a UsageError that says where the problem is. */
 export type Refuse = (problem: string) => never;
@@ -30,7 +29,8 @@ function bytesOf(file: string, refuse: Refuse): Buffer {
     const stats = statSync(file, { throwIfNoEntry: false });
     if (stats?.isFile() !== true)
       throw new Error(stats === undefined ? 'there is no such file' : 'it is not a file');
-    if (stats.size > MIB_MAX * 2 ** 20) throw new Error(`it is larger than the limit of ${MIB_MAX} MiB`);
+    if (stats.size > LIMITS.composeFile.most)
+      throw new Error(`it is larger than the limit of ${LIMITS.composeFile.words}`);
     return readFileSync(file);
   } catch (error) {
     return refuse(`cannot read ${file}: ${messageOf(error)}`);

@@ -5,6 +5,7 @@
  */
 import { UsageError } from '../../base/errors.ts';
 import { encodingFault, Utf8Converter } from '../../base/files/encoding.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
 
 const NEWLINE = 0x0a;
@@ -18,8 +19,7 @@ const GOT_LENGTH_MAX = 60;
  * and smaller blocks cost more than they save.
  */
 const BLOCK_BYTES = 1 << 17;
-/** The longest line or entry. A read of a set of ten million numbers fits. Twice as much could overflow an array. */
-export const LENGTH_MAX = { bytes: 128 << 20, words: '128 MB' } as const;
+export const LENGTH_MAX = { bytes: LIMITS.historyEntry.most, words: LIMITS.historyEntry.words };
 export const LINE_TOO_LONG = `the line is longer than ${LENGTH_MAX.words}: write one operation per line`;
 /** The beginning of JSON or EDN, which may have a whole history on one line. */
 const BRACKETED = /^\s*(#[\w.]+\s*)?([[(]\s*(#[\w.]+\s*)?)?\{\s*[":]/;

@@ -14,6 +14,7 @@
 import { crc32 } from 'node:zlib';
 import { attempt } from '../../base/attempt.ts';
 import type { Json } from '../../base/json.ts';
+import { LIMITS } from '../../base/limits.ts';
 
 export const FRAME = {
   /** The first frame of a connection, `{ from, to }`: the sender, and the node that it wants to reach. */
@@ -33,11 +34,10 @@ export interface Frame {
   readonly bytes?: Uint8Array;
 }
 
-/** Maximum length of a frame, in bytes after the length field. The largest messages are Raft snapshots. */
-export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
+/** Maximum length of a frame, in bytes after the length field. */
+export const FRAME_BYTES_MAX = LIMITS.message.most;
 
-/** Maximum size of the body of a client's request. */
-export const REQUEST_BYTES_MAX = 8 * 1024 * 1024;
+export const REQUEST_BYTES_MAX = LIMITS.request.most;
 
 const NOTHING = Buffer.alloc(0);
 

@@ -7,13 +7,14 @@ import { randomInt } from 'node:crypto';
 import { BlockList } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { HarnessError, UsageError } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { tryListen } from '../../cluster/ports.ts';
 import { isRefusal, type DockerEngine } from './engine.ts';
 
 const ATTEMPTS = 40;
 /** The gateway is .1, and nodes begin at .11. */
 const FIRST_HOST = 11;
-const HOSTS_MAX = 240;
+const HOSTS_MAX = LIMITS.dockerNodes.most;
 
 export interface RunNetwork {
   readonly name: string;

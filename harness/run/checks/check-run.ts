@@ -20,6 +20,7 @@ import { sum } from '../../base/collections.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, releaseMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
+import { LIMITS } from '../../base/limits.ts';
 import type { CheckResult } from '../../store/results.ts';
 import { TIMED_OUT } from '../../history/time-up.ts';
 import type { CheckMessage, CheckRequest, CheckWork, PackedRequest } from './check-worker.ts';
@@ -43,7 +44,12 @@ const HANDOVER_MS_MAX = 30_000;
  * A checker that needs a larger heap kills the thread, and its verdict is `unknown`. A larger young generation trades
  * memory for fewer garbage collections.
  */
-const PROCESS_OPTIONS = { data: undefined, hasInput: true, heapMib: 4096, youngMib: 24 };
+const PROCESS_OPTIONS = {
+  data: undefined,
+  hasInput: true,
+  heapMib: LIMITS.checkerHeap.most / 2 ** 20,
+  youngMib: 24,
+};
 /**
  * A history beyond this size always gets a new process. Its check may need much memory, and a process learns only at
  * its start how much memory the harness has left.

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { Kubectl, NAMESPACE } from '../../platform/kubectl.ts';
 import { commitWords } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
@@ -40,8 +41,6 @@ export interface SubmitOptions extends SuiteOptions {
   readonly deadline?: string;
 }
 
-/** The number of shards is limited because each running pod needs a kubectl process on this machine. */
-const SHARDS_MAX = 500;
 /** Long enough for a cluster to add nodes. */
 const START_TIMEOUT = '5m';
 /** The job's deadline is several budgets, because pods are replaced or wait for each other, plus time for reports. */
@@ -118,8 +117,8 @@ function parseJobSettings(options: SubmitOptions) {
     options.shards ?? refuse('--kubernetes needs --shards: the number of pods'),
     1,
   );
-  if (shards > SHARDS_MAX)
-    refuse(`--shards: at most ${SHARDS_MAX}. Give each pod more cores with --pod-template`);
+  if (shards > LIMITS.pods.most)
+    refuse(`--shards: at most ${LIMITS.pods.most}. Give each pod more cores with --pod-template`);
   if (jobs !== undefined) wholeNumber('--jobs', jobs, 1);
   return {
     kubectl: createKubectl(kubernetes),

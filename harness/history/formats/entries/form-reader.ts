@@ -1,8 +1,8 @@
 /** What the complete readers of JSON and EDN share: their place in a text, their errors, and their limits. */
 import type { Json } from '../../../base/json.ts';
+import { LIMITS } from '../../../base/limits.ts';
 
-/** Real histories nest less than twenty deep. Checkers recurse into values, and survive this depth. */
-export const DEPTH_MAX = 500;
+export const DEPTH_MAX = LIMITS.nesting.most;
 export const TOO_DEEP = `collections are nested more than ${DEPTH_MAX} deep`;
 
 /** Makes the error for a line of the text, counted from 1. */

@@ -4,10 +4,9 @@
  * (in-tests/preload). The search later sends *copies* of the request to race it.
  */
 import type { HttpResponse } from '../../../cluster/access.ts';
+import { LIMITS } from '../../../base/limits.ts';
 
-/** Recorded bodies stay in memory, so their size is limited. A request with a larger body is served, but not raced. */
-export const BODY_MIB_MAX = 1;
-export const BODY_BYTES_MAX = BODY_MIB_MAX * 2 ** 20;
+export const BODY_BYTES_MAX = LIMITS.recordedBody.most;
 
 export interface SentRequest {
   readonly method: string;

@@ -8,10 +8,11 @@
  * log can move. A segment that is not raced before the next change of the schema is *lost*.
  */
 import { formatCount, plural } from '../../../base/words.ts';
+import { LIMITS } from '../../../base/limits.ts';
 import type { ChangeLog, Position } from '../../../external/change-log.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
-import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 import { type ReaderOptions, type RecordedRequest, RequestReader } from './requests.ts';
 import { type RecordedState, StatePicker } from './states.ts';
 
@@ -51,7 +52,7 @@ type LogResult =
 const NO_POSITION: Position = [];
 
 const UNFINISHED_REASON =
-  `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB. ` +
+  `it streamed, kept other requests waiting, or had a body above ${LIMITS.recordedBody.words}. ` +
   "To accept that, add the route to the target's ignore";
 
 export class Recorder {

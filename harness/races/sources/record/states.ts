@@ -13,6 +13,7 @@ import { type Pair, type StartingState, toRequestsKey } from '../../planning/sta
 import { toRaceRequest } from './copies.ts';
 import type { RecordedRequest } from './requests.ts';
 import { NeighbourScorer, WEAK_SCORE_MAX, scoreWithItself } from './scores.ts';
+import { LIMITS } from '../../../base/limits.ts';
 
 /** The number of neighbours on each side. It is generous, because the requests of parallel tests are mixed. */
 const NEIGHBOUR_DISTANCE_MAX = 12;
@@ -25,7 +26,7 @@ const STRONG_NEIGHBOURS_MAX = 3;
 const WEAK_NEIGHBOURS_MAX = 1;
 const OCCURRENCES_PER_PAIR_MAX = 2;
 /** The number of different pairs in one picker. */
-export const PAIRS_MAX = 1000;
+export const PAIRS_MAX = LIMITS.pairs.most;
 
 /** A place in the recording at which a pair can be raced. Tests may send the same pair in many places. */
 interface Occurrence {

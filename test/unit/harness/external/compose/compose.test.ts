@@ -437,7 +437,7 @@ services:
     );
     assert.equal(b.mounts[0].name, a.mounts[0].name);
     truncateSync(at('f'), 2 ** 30 + 1);
-    refused(() => serviceWith('volumes: [./f:/f]'), /more than 1024 MiB.*add :ro/);
+    refused(() => serviceWith('volumes: [./f:/f]'), /more than 1,024 MiB.*add :ro/);
   });
 
   it('should aim disk faults at a directory of data that the node has for itself', () => {

@@ -118,7 +118,7 @@ describe('limits of readers', () => {
     assert.deepEqual(parseHistory(text, 'h').history[1].value, value);
     const bytes = Buffer.alloc(LENGTH_MAX.bytes + (1 << 20), 'x');
     bytes.write('w(1,1,0,0)\n');
-    assert.throws(() => parseHistory(bytes, 'h'), /h:2: the line is longer than 128 MB/);
+    assert.throws(() => parseHistory(bytes, 'h'), /h:2: the line is longer than 128 MiB/);
   });
 
   it('should keep a number that overflows as text, since it would equal nil', () => {
