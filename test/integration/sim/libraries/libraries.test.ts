@@ -82,7 +82,7 @@ describe("the manual's table of libraries", () => {
     const { dependencies } = JSON.parse(read(LIBRARIES, 'package.json'));
     const tested = [...Object.values(TESTED).flat(), ...Object.keys(BORROWED)];
     const [table] = /^\| Kind \| Tested packages \|\n(?:\|.*\n)+/m.exec(
-      read(ROOT, 'docs/reference/simulated-applications.md'),
+      read(ROOT, 'docs/reference/simulator.md'),
     );
     assert.deepEqual(
       table.match(/[^\s|]+ \d[\d.]*/g).sort(),
