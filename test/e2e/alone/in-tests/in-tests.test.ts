@@ -78,7 +78,7 @@ describe('races inside tests', () => {
       });
 
     it("should find the handler's race with the helper from the manual @full", async () => {
-      const manual = readFileSync(join(ROOT, 'docs/reference/races-in-tests.md'), 'utf8');
+      const manual = readFileSync(join(ROOT, 'docs/reference/races.md'), 'utf8');
       writeFileSync(join(project.path, 'serve.mjs'), /\/\/ serve\.mjs[^]*?(?=```)/.exec(manual)[0]);
       const found = await search(['--', commands['node:test']], { SERVE: '1' });
       assert.deepEqual([found.code, found.doubts], [1, []], found.output);
