@@ -185,6 +185,6 @@ module.exports = {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
     doNotFollow: { path: 'node_modules' },
-    exclude: { path: '^(dist|store|test/libraries|test/tools/site/node_modules)/' },
+    exclude: { path: '^(dist|store|targets/examples|test/libraries|test/tools/site/node_modules)/' },
   },
 };

@@ -69,9 +69,9 @@ export default defineConfig({
   overrides: [
     { files: ['**/*.{js,cjs,mjs}'], rules: errors('no-redeclare no-undef') },
     {
-      // Tests run without a type check, and are linted without one.
+      // The compiler does not check these files (tsconfig.json), so they are linted without types.
       files: ['**/*.ts'],
-      excludeFiles: ['test/**'],
+      excludeFiles: ['test/**', 'targets/examples/testcontainers/**'],
       rules: {
         ...errors(NEEDING_TYPES, 'typescript/'),
         'no-unused-expressions': 'error',
@@ -120,6 +120,8 @@ export default defineConfig({
         ],
       },
     },
+    // The examples are ordinary programs, which log to the console.
+    { files: ['targets/examples/**'], rules: { 'no-console': 'off' } },
     // These programs are written as their libraries' READMEs show them.
     {
       files: ['test/tools/track-record/targets/*.ts', 'test/libraries/**'],
@@ -132,7 +134,7 @@ export default defineConfig({
     },
     {
       files: ['targets/**/*.ts'],
-      excludeFiles: ['targets/external/**', 'targets/*/command/**'],
+      excludeFiles: ['targets/{examples,external}/**', 'targets/*/command/**'],
       rules: {
         'no-restricted-globals': [
           'error',

@@ -243,13 +243,6 @@ describe('splitbrain init', () => {
       });
     }
 
-    it('should write the workflow that the task page shows, from its first line to its last', () => {
-      const top = repository();
-      init(top, 'github');
-      const block = `\`\`\`text\n${read(top, '.github/workflows/splitbrain.yml')}\`\`\``;
-      assert.ok(read(ROOT, 'docs/tasks/compose-on-github-actions.md').includes(block), block);
-    });
-
     it('should cancel only the runs of a pull request, and never skip the verdict', () => {
       const { concurrency, jobs } = workflows.generated();
       assert.deepEqual(concurrency, {

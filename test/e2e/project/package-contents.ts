@@ -42,7 +42,7 @@ export function describeContents(project: string, run): void {
 
     it('should have every module at its path, and the sources that the debugger shows', () => {
       const built = list('{harness,targets,checkers,nemesis,reports}/**/*.ts', ROOT)
-        .filter((file) => !/^targets\/external\/|node_modules|\.d\.ts$/.test(file))
+        .filter((file) => !/^targets\/(examples|external)\/|node_modules|\.d\.ts$/.test(file))
         .map((file) => `dist/${file.replace(/ts$/, 'js')}`);
       const wanted = [...built, ...list('targets/**/*.ts', ROOT), 'SECURITY.md'];
       assert.deepEqual(

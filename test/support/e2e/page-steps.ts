@@ -4,6 +4,8 @@
  *
  * - `ts`, `python`, `yaml` and other languages: a file to save. Its first line is a comment like `// shop.ts: …`. If
  *   the language has no comments, the file's name follows the language on the fence: `json history.jsonl`.
+ * - The same languages, with a first line like `// from shop.ts`: an excerpt, which that file must have. Its lines may
+ *   be indented differently, and a comment `// …` stands for lines that are left out.
  * - `diff`: an edit. Its first line is `--- <file>`.
  * - `sh`: commands. Each must exit with 0, unless it ends in `# exits with <code>`.
  * - `text`: consecutive lines that the command before it prints. `…` stands for a part of a line that varies.
@@ -15,6 +17,7 @@ import { type CliResult, ROOT } from './cli.ts';
 
 export type Step =
   | { readonly kind: 'file'; readonly name: string; readonly text: string }
+  | { readonly kind: 'excerpt'; readonly name: string; readonly text: string }
   | { readonly kind: 'edit'; readonly name: string; readonly before: string; readonly after: string }
   | { readonly kind: 'command'; readonly line: string; readonly code: number }
   | { readonly kind: 'output'; readonly text: string };
@@ -53,8 +56,11 @@ function stepsIn(language: string, text: string): Step[] {
         });
     case 'text':
       return [{ kind: 'output', text }];
-    default:
+    default: {
+      const excerpt = /^(?:\/\/|#|--) from (\S+)\n(.*)/s.exec(text);
+      if (excerpt !== null) return [{ kind: 'excerpt', name: excerpt[1], text: excerpt[2] }];
       return [{ kind: 'file', name: nameIn(text, /^(?:\/\/|#|--) (\S+):/), text }];
+    }
   }
 }
 
@@ -72,6 +78,9 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
     if (step.kind === 'file') {
       mkdirSync(dirname(join(folder, step.name)), { recursive: true });
       writeFileSync(join(folder, step.name), step.text);
+    } else if (step.kind === 'excerpt') {
+      const content = readFileSync(join(folder, step.name), 'utf8');
+      assert.ok(hasExcerpt(content, step.text), `${step.name} should have these lines:\n${step.text}`);
     } else if (step.kind === 'edit') {
       const parts = readFileSync(join(folder, step.name), 'utf8').split(step.before);
       assert.equal(parts.length, 2, `${step.name} should have these lines once:\n${step.before}`);
@@ -87,6 +96,12 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
       );
     }
   }
+}
+
+export function hasExcerpt(content: string, excerpt: string): boolean {
+  const unindent = (text: string): string => text.replaceAll(/^[ \t]+/gm, '');
+  const parts = unindent(excerpt).split(/^(?:\/\/|#|--) …\n/m);
+  return new RegExp(parts.map((part) => `^${RegExp.escape(part)}`).join('.*'), 'ms').test(unindent(content));
 }
 
 function toPattern(output: string): RegExp {

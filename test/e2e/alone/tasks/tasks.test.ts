@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { ensureUserImage } from '../../../../harness/external/pods/image.ts';
 import { findEngine } from '../../../../harness/platform/docker/engine.ts';
@@ -17,25 +17,15 @@ import { requirePrograms } from '../../../support/programs.ts';
 /** The programs that each page needs besides Node.js. */
 const NEEDS = {
   'typescript-server': ['docker'],
-
   'python-races': ['python3'],
-
   'go-server': ['go', 'docker'],
-
   'repeat-a-go-failure': ['go', 'qemu-system-x86_64'],
-
   'compose-on-github-actions': ['docker'],
-
   testcontainers: ['docker'],
-
   'own-checker': [],
-
   'fast-check': [],
-
   mocha: [],
-
   'read-a-cycle': [],
-
   'read-a-shrunk-failure': [],
 };
 
@@ -62,10 +52,9 @@ function runInShell(cwd, line, variables = {}) {
   });
 }
 
-async function succeed(cwd, line) {
-  const { code, stdout, stderr } = await runInShell(cwd, line);
-  assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
-  return stdout;
+async function pack(destination) {
+  const { code, stdout, stderr } = await runInShell(ROOT, `npm pack --pack-destination '${destination}'`);
+  assert.equal(code, 0, stdout + stderr);
 }
 
 /** The page's Compose file names images of a registry. Its variables let a local image stand in for them. */
@@ -82,10 +71,11 @@ describe('the task pages', () => {
 
   before(async () => {
     mkdirSync(installed);
-    if (process.env.SPLITBRAIN_ARCHIVE === undefined)
-      await succeed(ROOT, `npm pack --pack-destination '${scratch.path}'`);
-    const archive = process.env.SPLITBRAIN_ARCHIVE ?? `'${scratch.path}'/*.tgz`;
-    await succeed(installed, `npm init --yes && npm install --save-dev ${archive}`);
+    if (process.env.SPLITBRAIN_ARCHIVE === undefined) await pack(scratch.path);
+    const ARCHIVE = process.env.SPLITBRAIN_ARCHIVE ?? globSync(join(scratch.path, '*.tgz'))[0];
+    // Each page sends its reader to the first section of the tutorial.
+    const [, installing] = sectionsOf('docs/tutorial.md');
+    await follow(installing, installed, (line) => runInShell(installed, line, { ARCHIVE }));
   });
 
   it('should all be followed here', () => {

@@ -1,0 +1,3 @@
+# An image that has only the server.
+FROM scratch
+COPY counters /counters
