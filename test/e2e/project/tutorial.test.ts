@@ -54,7 +54,7 @@ describe('the manual', () => {
 
   it('should show a real failure in its worked example', async () => {
     const cwd = emptyFolder();
-    const steps = sectionsOf('docs/reading-a-report.md').flat();
+    const steps = sectionsOf('docs/guides/reports.md').flat();
     await follow(steps, cwd, (line) => splitbrain(argumentsOf(line), { cwd }));
   });
 });

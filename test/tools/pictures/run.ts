@@ -35,7 +35,7 @@ const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
   'README.md': [{ name: 'demo', from: '#verdict', to: '#cause' }],
   races: [{ name: 'race', from: '#finding-1', to: '#finding-1' }],
   'docs/tutorial.md': [{ name: 'likes', from: '#verdict', to: '.first-screen .actions' }],
-  'docs/reading-a-report.md': [
+  'docs/guides/reports.md': [
     { name: 'failure', from: '#verdict', to: '#cause' },
     {
       name: 'timeline',
