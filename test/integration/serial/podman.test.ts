@@ -87,7 +87,7 @@ describe('Podman', () => {
       }
 
       before(() =>
-        run(PROJECT + (canPause ? '' : `\n${readBlock('docs/reference/podman.md', 'storage.conf')}`)),
+        run(PROJECT + (canPause ? '' : `\n${readBlock('docs/reference/docker.md', 'storage.conf')}`)),
       );
 
       it('should name the command that starts the service, and then find its socket', async () => {

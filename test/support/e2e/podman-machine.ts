@@ -15,7 +15,7 @@ export const PROGRAMS = 'podman runc catatonit slirp4netns newuidmap mmdebstrap 
 type User = 'root' | 'tester';
 const UID = 47_000;
 
-/** The remedies of docs/reference/podman.md for hosts with low limits or hybrid cgroups. They harm no other host. */
+/** The remedies of docs/reference/docker.md for hosts with low limits or hybrid cgroups. They harm no other host. */
 const CONFIG = `
 [containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
