@@ -4,7 +4,7 @@
  *
  * - It begins with the name of one of the project's folders: `test/tools/`, `replicated-log/store.ts`.
  * - It lies in the installed package: `node_modules/splitbrain/targets/external/etcd.ts`.
- * - It is a source file or a folder, on a page for contributors: `journal.ts`, `replicated-log/`.
+ * - It is a source file or a folder, on a page for contributors or below targets/: `journal.ts`, `replicated-log/`.
  *
  * A page names a user's file as `./likes.ts`. After that, it can also write `likes.ts`.
  */
@@ -58,7 +58,8 @@ function isOurs(project: Project, page: string, word: string): boolean {
   if (INSTALLED.test(word) || word.startsWith('../')) return true;
   const [first, second, third] = word.split('/');
   if (first === '.') return third !== undefined && project.paths.has(second);
-  if (/^\w.*(?:\.ts|\/)$/.test(word) && !isForUsers(project, page)) return true;
+  const describesSources = page.startsWith('targets/') || !isForUsers(project, page);
+  if (/^\w.*(?:\.ts|\/)$/.test(word) && describesSources) return true;
   if (second === undefined) return false;
   if (project.paths.has(first)) return true;
   // Without an ending, `process/sim` may be no path at all.
