@@ -6,6 +6,8 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Credentials } from '../../databases/credentials.ts';
 import { PROTOCOLS, type Wire } from '../../databases/wire.ts';
+import type { Endpoint } from '../../platform/docker/address.ts';
+import { prepareTestcontainers } from '../../platform/docker/transport.ts';
 
 /**
  * A container of testcontainers that has not been started.
@@ -42,17 +44,21 @@ export interface Testcontainer extends TestcontainerOptions {
 
 type Started = Awaited<ReturnType<ContainerBuilder['start']>>;
 
-const RYUK_DISABLED = 'TESTCONTAINERS_RYUK_DISABLED';
-/** The starts that are under way, and for which `RYUK_DISABLED` has been set. */
-let startsWithoutRyuk = 0;
+let activeStarts = 0;
+/** The values that variables had before the active starts changed them. */
+const savedVariables = new Map<string, string | undefined>();
 
 /** Rejects with a UsageError that begins with `field`. */
 export async function startTestcontainer(
   { create }: Testcontainer,
+  endpoint: Endpoint,
   labels: Record<string, string>,
   field: string,
 ): Promise<Started> {
-  const started = await withoutRyuk(async () => {
+  // Ryuk, the reaper of testcontainers, needs a registry, and our labels do its job. The user may still ask for it.
+  const { TESTCONTAINERS_RYUK_DISABLED = 'true' } = process.env;
+  const variables = { ...(await prepareTestcontainers(endpoint)), TESTCONTAINERS_RYUK_DISABLED };
+  const started = await withVariables(variables, async () => {
     const made = Object(await create()) as Partial<ContainerBuilder & Started>;
     made.withLabels?.(labels);
     // A container that the function has started has no labels, so nothing else would remove it.
@@ -73,17 +79,26 @@ export async function startTestcontainer(
   );
 }
 
-/**
- * Ryuk, the reaper of testcontainers, needs a registry, and our labels do its job. The user may still ask for it. The
- * variable is removed afterwards, because the user's own tests would inherit it.
- */
-async function withoutRyuk<T>(work: () => Promise<T>): Promise<T> {
-  if (startsWithoutRyuk === 0 && RYUK_DISABLED in process.env) return work();
-  startsWithoutRyuk++;
-  process.env[RYUK_DISABLED] = 'true';
-  return work().finally(
-    () => --startsWithoutRyuk === 0 && Reflect.deleteProperty(process.env, RYUK_DISABLED),
-  );
+/** Restores the variables after the last start, because the user's own tests would inherit them. */
+async function withVariables<T>(variables: Record<string, string>, work: () => Promise<T>): Promise<T> {
+  activeStarts++;
+  for (const [name, value] of Object.entries(variables)) {
+    if (!savedVariables.has(name)) savedVariables.set(name, process.env[name]);
+    process.env[name] = value;
+  }
+  try {
+    return await work();
+  } finally {
+    if (--activeStarts === 0) restoreVariables();
+  }
+}
+
+function restoreVariables(): void {
+  for (const [name, value] of savedVariables) {
+    if (value === undefined) Reflect.deleteProperty(process.env, name);
+    else process.env[name] = value;
+  }
+  savedVariables.clear();
 }
 
 /** Uses the getters of the modules for databases. Throws a UsageError if the module has another `protocol`. */

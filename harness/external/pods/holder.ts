@@ -10,7 +10,7 @@ import { Container } from '../../platform/docker/container.ts';
 import type { Infrastructure } from '../../platform/engine-run.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
 import { AGENT_PATH, CAPABILITIES, DATA_DIRECTORY } from '../../platform/docker/layout.ts';
-import { isPortConflict, onFreePorts } from '../../platform/docker/reach.ts';
+import { findConflictingPort, onFreePorts } from '../../platform/docker/reach.ts';
 import { RESTORE } from '../../platform/docker/rules.ts';
 import { Shell } from '../../platform/docker/shell.ts';
 import { volumeMount } from '../../platform/docker/volumes.ts';
@@ -103,8 +103,8 @@ export class Holder {
         await container.start();
       } catch (error) {
         await container.remove();
-        const named = fixed.find(({ outer }) => new RegExp(`:${outer}\\b`).test(messageOf(error)));
-        if (named !== undefined && isPortConflict(error)) {
+        const named = fixed.find(({ outer }) => outer === findConflictingPort(error));
+        if (named !== undefined) {
           if (named.isNeeded) throw portIsTaken(named);
           // A test of the same file was quicker. The next attempt does without all that it may have taken.
           for (const port of fixed) if (!port.isNeeded) taken.add(port);

@@ -31,7 +31,7 @@ export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineO
     reap: async () => [...(await dockerRuntime.reap()), ...reapMarked()],
   };
   if (!hasClock) runtime = withoutAbilities(runtime, ['clock'], `clock faults need ${CLOCK_CONDITIONS}`);
-  const isLocal = (options.engine?.address ?? findAddress()).startsWith('unix:');
+  const isLocal = (options.engine?.address ?? findAddress())?.startsWith('unix:') ?? true;
   runtime = withoutAbilities(runtime, ['power'], isLocal ? loopDiskObstacle() : ENGINE_ELSEWHERE);
   if (!hasData)
     runtime = withoutAbilities(runtime, listAbilities('disk'), 'every node needs a volume for its data');

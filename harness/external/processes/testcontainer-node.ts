@@ -47,7 +47,7 @@ export class TestcontainerNode extends ContainerMember {
   async make(): Promise<void> {
     const { id, run, site } = this;
     const field = `uses.${id}`;
-    const started = await startTestcontainer(this.#spec, labelsFor(run.id, id), field);
+    const started = await startTestcontainer(this.#spec, run.engine.endpoint, labelsFor(run.id, id), field);
     const container = new Container(run.engine, started.getId(), `the container of ${id}`);
     const details = await container.ask('inspect', (made) => made.inspect()).catch(ifMissing);
     // In either case, the removal by label has missed the container, or would miss it.
@@ -56,7 +56,7 @@ export class TestcontainerNode extends ContainerMember {
     if (details === undefined)
       throw new UsageError(
         `${field}: testcontainers has used another engine than splitbrain, which uses ${run.engine.address}; ` +
-          'set DOCKER_HOST, and remove tc.host from ~/.testcontainers.properties',
+          'remove tc.host from ~/.testcontainers.properties, and set DOCKER_HOST if your own tests use testcontainers',
       );
     this.innerPort = choosePort(details, this.#spec.port, field);
     const [{ port }] = this.ports.values();

@@ -1,16 +1,13 @@
 /**
  * The Docker engine, with a deadline on every request. dockerode waits for ever for an engine that has stopped
- * answering; here each request ends in an answer or in a HarnessError that names the request.
- *
- * This is the only connection to the engine. testcontainers would look for an engine by rules of its own, wait without
- * a deadline and rename images, so it is given this one.
+ * responding. Here each request ends in a response, or in a HarnessError that names the request.
  */
-import { createRequire } from 'node:module';
 import type Docker from 'dockerode';
-import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import { ensureHome } from '../../base/home.ts';
+import { HarnessError, messageOf } from '../../base/errors.ts';
 import { startTimer } from '../../base/time.ts';
-import { findAddress, tlsFor } from './address.ts';
+import { type Endpoint, findEndpoint, parseSocketPath } from './address.ts';
+import { resolveSshHost } from './ssh.ts';
+import { createClient } from './transport.ts';
 
 const REQUEST_TIMEOUT_MS = 15_000;
 /** The version of the API that splitbrain is written for: that of Engine 20.10. */
@@ -67,29 +64,30 @@ export interface EngineVersion {
 
 /** The constructor does not connect. */
 export class DockerEngine {
-  /** `unix:///var/run/docker.sock`, for example. */
+  readonly endpoint: Endpoint;
   readonly address: string;
   readonly #docker: Docker;
   readonly #timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
   #answered = false;
 
-  constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS, signal?: AbortSignal) {
-    this.address = address;
+  constructor(endpoint: Endpoint | string, timeoutMs: number = REQUEST_TIMEOUT_MS, signal?: AbortSignal) {
+    this.endpoint = typeof endpoint === 'string' ? { address: endpoint } : endpoint;
+    this.address = this.endpoint.address;
     this.#timeoutMs = timeoutMs;
     this.#signal = signal;
-    this.#docker = connect(address, timeoutMs);
+    this.#docker = createClient(this.endpoint, timeoutMs);
   }
 
   /** The same engine with another deadline for each request. Requests also end when `signal` aborts. */
   within(timeoutMs: number, signal?: AbortSignal): DockerEngine {
-    return new DockerEngine(this.address, timeoutMs, signal);
+    return new DockerEngine(this.endpoint, timeoutMs, signal);
   }
 
   /** Name or address of the engine's machine; undefined for a local socket. */
   get host(): string | undefined {
-    const { host } = this.#docker.modem as { host?: string };
-    return host === '' ? undefined : host;
+    if (parseSocketPath(this.address) !== undefined) return undefined;
+    return this.address.startsWith('ssh:') ? resolveSshHost(this.address) : new URL(this.address).hostname;
   }
 
   /** Runs `request` under one deadline. `what` completes "Docker refused to …". Rejects with an EngineError. */
@@ -103,8 +101,7 @@ export class DockerEngine {
       this.#signal?.addEventListener('abort', stop, { signal: over.signal });
     });
     try {
-      const modem = this.#docker.modem as { version?: string };
-      modem.version ??= agreed.get(this.address) ?? (await Promise.race([this.#agree(), deadline]));
+      this.#useVersion(agreed.get(this.address) ?? (await Promise.race([this.#agree(), deadline])));
       const answer = await Promise.race([request(this.#docker), deadline]);
       this.#answered = true;
       return answer;
@@ -126,6 +123,7 @@ export class DockerEngine {
    * newest one, which lack fields that we read. Each engine refuses versions outside its range.
    */
   async #agree(): Promise<string> {
+    this.#useVersion('');
     const range: Partial<Docker.DockerVersion> = await this.#docker.version();
     const { MinAPIVersion: oldest = API_VERSION, ApiVersion: newest = API_VERSION } = range;
     const [, nearest] = [oldest, API_VERSION, newest].sort((a, b) =>
@@ -133,6 +131,12 @@ export class DockerEngine {
     );
     agreed.set(this.address, `v${nearest}`);
     return `v${nearest}`;
+  }
+
+  /** dockerode puts its version before every path, so the version also carries the path of `tcp://host:2375/path`. */
+  #useVersion(version: string): void {
+    const base = this.address.startsWith('tcp:') ? new URL(this.address).pathname : '';
+    Object.assign(this.#docker.modem, { version: [...base.split('/'), version].filter(Boolean).join('/') });
   }
 
   #explain(what: string, error: unknown): EngineError {
@@ -153,38 +157,7 @@ export class DockerEngine {
   }
 }
 
-/**
- * The engine that the environment names. `timeoutMs` limits each request. Throws a UsageError for an invalid address.
- */
+/** The engine that `docker` would use. `timeoutMs` limits each request. Throws as `findEndpoint` does. */
 export function findEngine(timeoutMs?: number): DockerEngine {
-  return new DockerEngine(findAddress(), timeoutMs);
-}
-
-function connect(address: string, timeoutMs: number): Docker {
-  // dockerode and testcontainers look for settings in the home directory, and throw for a user without one.
-  ensureHome();
-  // Loaded only here: the library has two hundred modules, and most commands never ask an engine.
-  const Client = createRequire(import.meta.url)('dockerode') as typeof Docker;
-  // The library's own timeouts are set as well, so that an abandoned request does not keep its socket open.
-  const bounds = { timeout: timeoutMs };
-  const socketPath = /^(?:unix|npipe):\/\/(.+)$/.exec(address)?.[1];
-  // The library takes missing options from DOCKER_HOST.
-  if (socketPath !== undefined) return new Client({ socketPath, host: '', ...bounds });
-  const tls = address.startsWith('ssh:') ? undefined : tlsFor(address);
-  const { Agent } = process.getBuiltinModule('node:https');
-  const secure = tls && ({ protocol: 'https', agent: new Agent(tls) } as const);
-  try {
-    if (address === process.env.DOCKER_HOST) return new Client({ ...secure, ...bounds });
-    const { hostname: host, port, username, protocol } = new URL(address);
-    if (protocol === 'ssh:')
-      return new Client({ protocol: 'ssh', host, port: port || 22, username, ...bounds });
-    return new Client({ protocol: 'http', host, port, ...secure, ...bounds });
-  } catch (error) {
-    // The library reads all three files in DOCKER_CERT_PATH.
-    if (error instanceof Error && 'path' in error) throw new UsageError(`DOCKER_CERT_PATH: ${error.message}`);
-    const source = address === process.env.DOCKER_HOST ? 'DOCKER_HOST' : 'the address in the Docker context';
-    throw new UsageError(
-      `${source} is "${address}"; expected something like unix:///var/run/docker.sock or tcp://127.0.0.1:2375.`,
-    );
-  }
+  return new DockerEngine(findEndpoint(), timeoutMs);
 }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tryReadFile } from '../../base/attempt.ts';
-import { findAddress } from './address.ts';
+import { findAddress, parseSocketPath } from './address.ts';
 
 export interface Machine {
   /** Only on Linux can a container load the packages that are installed here. */
@@ -17,20 +17,20 @@ export interface Machine {
   readonly isContainer: boolean;
   /** Whether Docker's bridge is a device of this machine. */
   readonly hasBridge: boolean;
-  /** Whether Docker's address is a local socket that accepts no connection. */
+  /** Whether Docker's address is invalid, or a local socket that accepts no connection. */
   readonly lacksDocker: boolean;
 }
 
 export async function inspectMachine(address = findAddress()): Promise<Machine> {
   const hostOverride = process.env.TESTCONTAINERS_HOST_OVERRIDE;
-  const socket = /^unix:\/\/(.+)$/.exec(address)?.[1];
+  const socket = parseSocketPath(address ?? '');
   return {
     platform: process.platform,
     hostOverride: hostOverride === '' ? undefined : hostOverride,
     gateway: readDefaultGateway(),
     isContainer: existsSync('/.dockerenv'),
     hasBridge: existsSync('/sys/class/net/docker0'),
-    lacksDocker: socket !== undefined && !(await acceptsConnection(socket)),
+    lacksDocker: address === undefined || (socket !== undefined && !(await acceptsConnection(socket))),
   };
 }
 

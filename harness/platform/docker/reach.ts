@@ -32,9 +32,20 @@ function portsAt(boundTo: string, reachedAt: string): PublishedPorts {
 }
 
 /** Whether the engine failed to publish a port because it is taken. The message differs by version and platform. */
-export function isPortConflict(error: unknown): boolean {
-  const words = /port is already allocated|address already in use|ports are not available/i;
+export function isPortConflict(error: unknown): error is EngineError {
+  const words =
+    /port is already allocated|address already in use|ports are not available|proxy already running/i;
   return error instanceof EngineError && words.test(error.message);
+}
+
+/**
+ * The port of the host that a conflict names. It comes first, also where Docker 28 adds the container's port:
+ * `0.0.0.0:20001:10.213.0.11:9092/tcp`.
+ */
+export function findConflictingPort(error: unknown): number | undefined {
+  if (!isPortConflict(error)) return undefined;
+  const port = /(?:[\d\] ]:|:::|bind port )(\d+)\b/.exec(error.reason)?.[1];
+  return port === undefined ? undefined : Number(port);
 }
 
 /** Time for a container to start listening on a busy machine. */

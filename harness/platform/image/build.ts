@@ -11,6 +11,7 @@ import type Docker from 'dockerode';
 import { HarnessError } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
 import { tarOf } from '../docker/archive.ts';
+import { readProxyArguments } from '../docker/config.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { withLock } from './lock.ts';
 import { openSession } from './session.ts';
@@ -89,10 +90,11 @@ export function buildImage(
     // the connection is to be closed anyway.
     Object.assign(docker.modem, { headers: { Connection: 'close' } });
     // dockerode would open a session of its own if the version were a string.
-    const own: object = { ...(session && { session: session.id, version: Number(BUILDKIT) }) };
-    const all = { ...options, ...own, forcerm: true, abortSignal: signal };
+    const sessionOptions: object = { ...(session && { session: session.id, version: Number(BUILDKIT) }) };
+    const buildargs = { ...readProxyArguments(engine.address), ...options.buildargs };
+    const request = { ...options, ...sessionOptions, buildargs, forcerm: true, abortSignal: signal };
     try {
-      await finish(docker, await docker.buildImage(context, all), isBuildKit);
+      await finish(docker, await docker.buildImage(context, request), isBuildKit);
     } finally {
       session?.close();
     }

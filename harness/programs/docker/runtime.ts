@@ -2,7 +2,7 @@
  * The docker runtime: nodes are containers, with real TCP, files and packet filters. It is the closest to production,
  * and it needs a Docker engine.
  */
-import { messageOf } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { getAbilities } from '../../cluster/abilities.ts';
 import type { Availability, Runtime } from '../../cluster/cluster.ts';
 import { remedyForNamed, remedyForPodman } from '../../platform/docker/address.ts';
@@ -27,10 +27,12 @@ export const dockerRuntime: Runtime = {
       return { available: true, detail: `Docker ${version} at ${engine.address}` };
     } catch (error) {
       const reason = error instanceof EngineError ? error.reason : messageOf(error);
+      const remedy = remedyFor(reason);
+      if (error instanceof UsageError) return { available: false, detail: reason, remedy };
       const state = reason.includes('connect ENOENT')
         ? 'Docker is missing or not running'
         : 'Docker does not respond';
-      return { available: false, detail: `${state} (${reason})`, remedy: remedyFor(reason) };
+      return { available: false, detail: `${state} (${reason})`, remedy };
     }
   },
   create: (plan) => new DockerCluster(plan),

@@ -1,6 +1,8 @@
 /** The images of outside systems: by name, from Debian's packages, and from a Dockerfile. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -11,8 +13,9 @@ import { imageName } from '../../../harness/platform/image/image.ts';
 import { labelsFor } from '../../../harness/platform/docker/labels.ts';
 import { ensureUserImage } from '../../../harness/external/pods/image.ts';
 import type { Image } from '../../../harness/external/system.ts';
+import { useDockerSettings } from '../../support/docker-settings.ts';
 import { skip } from '../../support/skip.ts';
-import { requireDocker } from './engine.ts';
+import { requireDocker, requireOwnEngine } from './engine.ts';
 import { ChangedEngine } from './other-engines.ts';
 
 const engine = findEngine();
@@ -134,6 +137,39 @@ describe('the image of an outside system', () => {
       write({ Dockerfile: `FROM ${base}\nCOPY a /a\n` });
       assert.equal(await useUp(await ensureUserImage(classic, { build }, watch()), 'cat /a'), 'plain');
     });
+
+  describe('behind a proxy', () => {
+    before(requireOwnEngine);
+    const settings = useDockerSettings();
+    let proxy, requested;
+    beforeEach(async () => {
+      const { IPAM } = await engine.ask('inspect', (docker) => docker.getNetwork('bridge').inspect());
+      // The bridge has the first address of its subnet. Older engines do not always report it as the gateway.
+      const host = IPAM.Config[0].Gateway ?? IPAM.Config[0].Subnet.replace(/0\/\d+$/, '1');
+      requested = [];
+      proxy = createServer(({ url }, response) => {
+        requested.push(url);
+        response.writeHead(url.includes('.invalid') ? 200 : 403).end('from the proxy');
+      });
+      await once(proxy.listen(0, host), 'listening');
+      const url = `http://${host}:${proxy.address().port}`;
+      proxy.on('connect', ({ url: target }, socket) => requested.push(target) && socket.destroy());
+      settings.writeConfig({ proxies: { default: { httpProxy: url, httpsProxy: url } } });
+    });
+    afterEach(() => proxy.close().closeAllConnections());
+
+    it("should be built through the proxy of Docker's config.json, which the image does not keep", async () => {
+      const download = `http.get('http://mirror.invalid/', (body) => body.pipe(fs.createWriteStream('/got')))`;
+      write({ Dockerfile: `FROM ${base}\nRUN echo ${build} && node --use-env-proxy -e "${download}"\n` });
+      assert.equal(await useUp(await ensure({ build }), 'cat /got; env | grep -i proxy'), 'from the proxy');
+      assert.deepEqual(requested, ['http://mirror.invalid/']);
+    });
+
+    it("should ask that proxy for Debian's packages", async () => {
+      await assert.rejects(ensure({ debian: ['hello', 'sl'] }), /Cannot build the image with hello sl/);
+      assert.notDeepEqual(requested, []);
+    });
+  });
 
   it('should say why a Dockerfile cannot be built', async () => {
     await refuses({ build }, /there is no file .*Dockerfile/);
