@@ -1,7 +1,8 @@
 /** `splitbrain faults`: shows which runtime can do which fault, and whether the fault is native or emulated. */
 import { Command } from 'commander';
 import { RUN_OPTIONS } from '../plan/options.ts';
-import { formatAllSystemsMarkdown, formatFaultsMarkdown, writeSection } from '../tasks/faults/markdown.ts';
+import { formatAllSystemsMarkdown } from '../tasks/faults/all-systems.ts';
+import { formatFaultsMarkdown, writeSection } from '../tasks/faults/markdown.ts';
 import { faultRows, formatFaultsText } from '../tasks/faults/table.ts';
 import { findChoices } from '../tasks/faults/choices.ts';
 import { print, printNote } from './common/print.ts';
@@ -19,7 +20,8 @@ The table marks each fault, for each runtime, with one of these words:
   emulated    splitbrain imitates the fault
   impossible  a test with this fault is rejected before anything starts
 
-Without a target, the table shows the faults of node programs. --markdown adds tables for servers and applications.`;
+Without a target, the table shows the faults of node programs, and --markdown lists the runtimes that support each
+fault, for node programs, servers and applications.`;
 
 interface FaultsOptions {
   readonly param?: string;

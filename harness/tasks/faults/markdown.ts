@@ -1,13 +1,10 @@
-/** The table of faults as Markdown, for one target or for the manual, and its place in a file. */
+/** The table of faults as Markdown, for one target, and its place in a file. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { capitalized, formatList } from '../../base/words.ts';
-import { type Ability, type Platform, getAbilities, listAbilities } from '../../cluster/abilities.ts';
-import type { FaultFamily } from '../../cluster/fault.ts';
 import {
   type FaultRow,
   type RuntimeAbilities,
-  faultRows,
   formatMeans,
   groupBy,
   joinKinds,
@@ -25,81 +22,22 @@ export function formatFaultsMarkdown(
   return [formatTable(rows, runtimes), ...listKinds(rows), ...listMechanisms(runtimes, rows)].join('\n\n');
 }
 
-/** The tables of the manual. Unlike those of a target, they do not depend on the machine. */
-export function formatAllSystemsMarkdown(families: readonly FaultFamily[]): string {
-  const createColumn = (
-    name: string,
-    platform: Platform,
-    excluded: readonly Ability[] = [],
-  ): RuntimeAbilities => ({
-    name,
-    abilities: new Map([...getAbilities(platform)].filter(([ability]) => !excluded.includes(ability))),
-  });
-  const programs = (['docker', 'process', 'sim'] as const).map((name) => createColumn(name, name));
-  const listExternal = (excluded: readonly Ability[]): RuntimeAbilities[] =>
-    Object.entries(EXTERNAL).map(([name, platform]) => createColumn(name, platform, excluded));
-  const applications = [
-    createColumn('docker', 'externalDocker'),
-    createColumn('process', 'externalProcess'),
-    // A simulated application's databases are real servers, whose files lie outside the simulated disk.
-    createColumn('sim', 'externalSim', listAbilities('disk')),
-  ];
-  const formatPossible = (runtimes: readonly RuntimeAbilities[]): string =>
-    formatTable(faultRows(families, runtimes).map(withoutForeignMembers), runtimes, ({ ways }) =>
-      Object.values(ways).some(Boolean),
-    );
-  const rows = faultRows(families, []);
-  return [
-    ['## Node programs', formatPossible(programs)],
-    ['## Servers', formatPossible(listExternal(listAbilities('application')))],
-    ['## Applications', formatPossible(applications)],
-    ['## Kinds', ...listKinds(rows)],
-    ['## Mechanisms for node programs', ...listMechanisms(programs, rows)],
-    ['## Mechanisms for servers and applications', ...listMechanisms(listExternal([]), rows)],
-  ]
-    .flat()
-    .join('\n\n');
-}
-
-/** The columns of external systems, by their headings. */
-const EXTERNAL: Readonly<Record<string, Platform>> = {
-  docker: 'externalDocker',
-  process: 'externalProcess',
-  sim: 'externalSim',
-  vm: 'vm',
-  Maelstrom: 'maelstrom',
-  Kubernetes: 'kubernetes',
-  running: 'running',
-};
-
-/** Only a system that splitbrain starts from a `service(…)` can say how its members change. */
-function withoutForeignMembers(row: FaultRow): FaultRow {
-  if (row.family !== 'membership') return row;
-  return { ...row, ways: { ...row.ways, Maelstrom: null, Kubernetes: null, running: null } };
-}
-
 const groupByNeeds = (rows: readonly FaultRow[]): FaultRow[][] =>
   groupBy(rows, ({ family, needs }) => [family, needs]);
 
 const isWholeFamily = (group: readonly FaultRow[], rows: readonly FaultRow[]): boolean =>
   rows.every((row) => row.family !== group[0].family || group.includes(row));
 
-function formatTable(
-  rows: readonly FaultRow[],
-  runtimes: readonly RuntimeAbilities[],
-  isShown: (row: FaultRow) => boolean = () => true,
-): string {
+function formatTable(rows: readonly FaultRow[], runtimes: readonly RuntimeAbilities[]): string {
   const formatLine = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-  const lines = groupByNeeds(rows)
-    .filter(([first]) => isShown(first))
-    .map((group) => {
-      const [{ family, needs, ways }] = group;
-      return formatLine([
-        isWholeFamily(group, rows) ? family : `${family}: ${joinKinds(group)}`,
-        needs.join(', ') || 'nothing',
-        ...runtimes.map(({ name }) => formatMeans(ways[name])),
-      ]);
-    });
+  const lines = groupByNeeds(rows).map((group) => {
+    const [{ family, needs, ways }] = group;
+    return formatLine([
+      isWholeFamily(group, rows) ? family : `${family}: ${joinKinds(group)}`,
+      needs.join(', ') || 'nothing',
+      ...runtimes.map(({ name }) => formatMeans(ways[name])),
+    ]);
+  });
   const head = formatLine(['fault', 'needs', ...runtimes.map(({ name }) => name)]);
   return [head, `|${'---|'.repeat(runtimes.length + 2)}`, ...lines].join('\n');
 }

@@ -3,6 +3,7 @@ import ts from 'typescript';
 import { type Export, listExports, loadValues } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
 import { listNamedTypes } from './named-types.ts';
+import { findWorkloadAnchor } from './workloads.ts';
 import { toSentences, wrap } from './wrap.ts';
 
 const GENERATED = '<!-- Written by "npm run tool -- reference" from the types. Do not edit. -->';
@@ -12,7 +13,7 @@ an exported type that uses it. For example, \`NodeContext['disk']\` is the type 
 
 /** What a reader needs to know before the list of an entry point's exports. */
 const INTRODUCTIONS: Readonly<Record<string, string | undefined>> = {
-  splitbrain: `Most of the functions create or combine [generators](../../guides/generators.md), which produce a
+  splitbrain: `Most of the functions create or combine [generators](../../guides/workloads.md#generators), which produce a
     workload's operations. A generator hands each operation to a *thread*, which is one client or the nemesis. A *client
     process* is the number under which the history records a client's operations. After an operation with an unknown
     outcome, the thread continues as a new process. *Final operations* run after all faults are healed. A field whose
@@ -23,7 +24,7 @@ const INTRODUCTIONS: Readonly<Record<string, string | undefined>> = {
   'splitbrain/checkers': `A description that begins with "Fails if" belongs to a checker, or to a function that creates
     a checker. Add the checker to the \`checkers\` of a workload or target. The functions whose names begin with
     \`check\` take a history directly, and return a detailed result.`,
-  'splitbrain/maelstrom': `These workloads test programs that speak [Maelstrom's protocol](../../guides/maelstrom.md).
+  'splitbrain/maelstrom': `These workloads test programs that speak [Maelstrom's protocol](../../guides/external-systems.md#maelstrom).
     List them in the \`workloads\` of a target whose \`system\` is \`maelstrom('./your-program')\`.`,
   'splitbrain/mocha': `Call \`verify\` in a test file, where you would call \`it\`. For example,
     \`verify('./likes.ts', { runtime: 'sim', nemesis: ['partition', 'kill'] })\` defines two tests of the target
@@ -86,8 +87,8 @@ interface SelfDescribing {
 function summarise(entry: string, value: SelfDescribing | undefined): string | undefined {
   if (value?.summary === undefined) return undefined;
   if (value.generator === undefined) return toSentences(value.summary);
-  const anchor = `${entry.endsWith('/maelstrom') ? 'maelstrom-' : ''}${value.name}`;
-  return `${toSentences(`clients ${value.summary}`)} See its [operations](../workloads.md#${anchor}).`;
+  const anchor = entry.endsWith('/maelstrom') ? 'maelstrom' : findWorkloadAnchor(value.name);
+  return `${toSentences(`clients ${value.summary}`)} See the [workloads](../workloads.md#${anchor}).`;
 }
 
 /** Signatures name a type as its source does, and the package may export it by another name. */

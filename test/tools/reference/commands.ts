@@ -1,93 +1,112 @@
 /**
- * Makes the page of commands from their `--help`. It asks the commands in this process, and at a fixed width, so the
- * page is cheap to make and the same on every machine.
+ * Makes the page of commands from their definitions. It asks the commands in this process, and at a fixed width, so
+ * the page is cheap to make and the same on every machine.
  */
-import type { Command, Option } from 'commander';
-import { COLUMNS, wrap } from './wrap.ts';
+import { type Command, Help, type Option } from 'commander';
+import { EXIT_MEANINGS, GENERAL_MEANINGS, listExitCodes } from '../../../harness/cli/common/exit-help.ts';
+import { formatTable } from './fields.ts';
+import { COLUMNS, toSentences, wrap } from './wrap.ts';
 
 const HEAD = `# Commands
 
-<!-- Written by "npm run tool -- reference" from the help of each command. Do not edit. -->
+<!-- Written by "npm run tool -- reference". Do not edit. -->
 
-\`splitbrain <command> --help\` shows the common options of a command, and \`--help-all\` prints the text of this page
-with examples. If several commands share an option, this page describes the option at the first of these commands. A
-command that lists no exit codes uses the [general exit codes](../guides/run-tests.md#exit-codes).`;
+\`splitbrain <command> --help\` shows a command's common options. \`--help-all\` shows all of them, with examples and
+notes.`;
 
-/** For each option that the page has described, by its flags and its text: the command that has the description. */
-type Described = Map<string, string>;
+const help = Object.assign(new Help(), { helpWidth: COLUMNS });
+
+/** Two options are the same if their flags and their descriptions are. */
+const identify = (option: Option): string => `${option.flags} ${help.optionDescription(option)}`;
+const listOptions = (command: Command): Option[] => command.options.filter(({ hidden }) => !hidden);
 
 export function commandsPage(root: Command): string {
-  const commands = commandsBelow(root);
-  const described: Described = new Map();
-  const contents = commands.filter(({ parent }) => parent === root).map((command) => link(nameOf(command)));
-  const sections = commands.map((command) => section(command, described));
-  return `${[HEAD, wrap(contents.join(', ')), ...sections].join('\n\n')}\n`;
+  const commands = listCommands(root);
+  const shared = findSharedOptions(commands);
+  const sections = commands.flatMap((command) => describeCommand(command, new Set(shared.map(identify))));
+  const sharedSection = [
+    '## Shared options',
+    'Each command below lists the shared options that it accepts.',
+    formatBlock(formatItems(shared.map(toItem))),
+  ];
+  return `${[HEAD, ...describeExitCodes(), ...sharedSection, ...sections].join('\n\n')}\n`;
 }
 
 /** All commands that the help shows, each before its subcommands. */
-function commandsBelow(parent: Command): Command[] {
-  const visible = parent.createHelp().visibleCommands(parent);
+function listCommands(parent: Command): Command[] {
+  const visible = help.visibleCommands(parent);
   const own = parent.commands.filter((command) => visible.includes(command));
-  return own.flatMap((command) => [command, ...commandsBelow(command)]);
+  return own.flatMap((command) => [command, ...listCommands(command)]);
+}
+
+/**
+ * For each flag, its most frequent meaning, if several commands have it. That meaning must cover a third of the flag's
+ * uses, because a reader would take the default of a rare meaning, such as one of `--runtime`, for the general one.
+ */
+function findSharedOptions(commands: readonly Command[]): Option[] {
+  const byFlag = Map.groupBy(commands.flatMap(listOptions), ({ long }) => long);
+  return [...byFlag.values()].flatMap((uses) => {
+    const [commonest] = [...Map.groupBy(uses, identify).values()].toSorted((a, b) => b.length - a.length);
+    return commonest.length > 1 && commonest.length >= uses.length / 3 ? commonest[0] : [];
+  });
+}
+
+function describeExitCodes(): string[] {
+  const general = listExitCodes(GENERAL_MEANINGS).map(({ code, meaning }) => [
+    String(code),
+    meaning.startsWith('splitbrain') ? `${meaning}.` : toSentences(meaning),
+  ]);
+  return [
+    '## Exit codes',
+    formatTable(['Code', 'Meaning'], general),
+    'The first three are the [verdicts](../guides/run-tests.md#verdicts). After Ctrl-C, the code is 2, unless a\n' +
+      'violation was found. Each command below lists the codes that have another meaning there.',
+  ];
+}
+
+function formatOwnExitCodes(name: string): string {
+  const general = new Set(Object.values(GENERAL_MEANINGS));
+  const own = listExitCodes(EXIT_MEANINGS.get(name) ?? {}).filter(({ meaning }) => !general.has(meaning));
+  return own.length === 0
+    ? ''
+    : `Exit codes: ${own.map(({ code, meaning }) => `${code} ${meaning}`).join('; ')}.`;
 }
 
 /** The name without that of the program: `job run`. */
-function nameOf(command: Command): string {
+function formatName(command: Command): string {
   const { parent } = command;
-  return parent?.parent ? `${nameOf(parent)} ${command.name()}` : command.name();
+  return parent?.parent ? `${formatName(parent)} ${command.name()}` : command.name();
 }
 
-const link = (name: string): string => `[${name}](#${name.replaceAll(' ', '-')})`;
-
-function section(command: Command, described: Described): string {
-  const name = nameOf(command);
-  const help = command.createHelp();
-  const own: Option[] = [];
-  const shared = new Map<string, string[]>();
-  for (const option of command.options.filter(({ hidden }) => !hidden)) {
-    const key = `${option.flags} ${help.optionDescription(option)}`;
-    const first = described.get(key);
-    if (first === undefined) own.push(option);
-    else shared.set(first, [...(shared.get(first) ?? []), `\`${option.long ?? option.flags}\``]);
-    described.set(key, first ?? name);
-  }
-  const text = [help.commandUsage(command), table(command, own), ...notesOf(command)].filter(Boolean);
-  const others = [...shared].map(([first, flags]) => `As in ${link(first)}: ${flags.join(', ')}.`);
+function describeCommand(command: Command, shared: ReadonlySet<string>): string[] {
+  const name = formatName(command);
+  const own = listOptions(command).filter((option) => !shared.has(identify(option)));
+  const sharedFlags = listOptions(command)
+    .filter((option) => !own.includes(option))
+    .map(({ long }) => `\`${long}\``);
+  const args = help
+    .visibleArguments(command)
+    .map((argument): Item => [help.argumentTerm(argument), help.argumentDescription(argument)]);
+  const usage = help.commandUsage(command).replace(' [options]', '');
+  const notes = [
+    sharedFlags.length === 0 ? '' : `Shared: ${sharedFlags.join(', ')}.`,
+    formatOwnExitCodes(name),
+  ];
   return [
     `${name.includes(' ') ? '###' : '##'} ${name}`,
     wrap(`${command.description().replace(/^./, (first) => first.toUpperCase())}.`),
-    `\`\`\`text\n${text.join('\n\n')}\n\`\`\``,
-    ...(others.length > 0 ? [wrap(others.join(' '))] : []),
-  ].join('\n\n');
+    formatBlock([usage, ...formatItems([...args, ...own.map(toItem)])]),
+    wrap(notes.join(' ')),
+  ].filter(Boolean);
 }
 
-/** The arguments and the given options, laid out as in the help. */
-function table(command: Command, options: readonly Option[]): string {
-  const help = Object.assign(command.createHelp(), { helpWidth: COLUMNS });
-  const width = help.padWidth(command, help);
-  const item = (term: string, text: string): string => help.formatItem(term, width, text, help);
-  const groups = help.groupItems([...options], [...options], (each) => each.helpGroupHeading ?? 'Options:');
-  return [
-    help
-      .visibleArguments(command)
-      .map((each) => item(help.argumentTerm(each), help.argumentDescription(each))),
-    ...[...groups].map(([heading, group]) => [
-      heading,
-      ...group.map((each) => item(help.optionTerm(each), help.optionDescription(each))),
-    ]),
-  ]
-    .map((lines) => lines.join('\n'))
-    .filter(Boolean)
-    .join('\n\n');
+type Item = readonly [term: string, description: string];
+
+const toItem = (option: Option): Item => [help.optionTerm(option), help.optionDescription(option)];
+
+function formatItems(items: readonly Item[]): string[] {
+  const width = Math.max(...items.map(([term]) => term.length));
+  return items.map(([term, description]) => help.formatItem(term, width, description, help));
 }
 
-/** The paragraphs that follow the options in the help, except the examples. */
-function notesOf(command: Command): string[] {
-  let printed = '';
-  command.configureOutput({ writeOut: (text) => void (printed += text), getOutHasColors: () => false });
-  command.outputHelp();
-  const paragraphs = printed.replace(command.helpInformation(), '').split(/\n{2,}/);
-  return paragraphs
-    .map((paragraph) => paragraph.replace(/^\n+|\n+$/g, ''))
-    .filter((paragraph) => !paragraph.startsWith('Examples:'));
-}
+const formatBlock = (lines: readonly string[]): string => ['```text', ...lines, '```'].join('\n');

@@ -1,12 +1,15 @@
 /** The generated pages of the manual. `run.ts` writes them, and a test compares them with the committed ones. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { LIMIT_GROUPS } from '../../../harness/base/limits.ts';
 import { program } from '../../../harness/cli/main.ts';
-import { makeApiOverview } from './api-overview.ts';
-import { makeApiPages } from './api.ts';
+import { formatCommonNames, formatEntryPoints, listExamples } from './api-overview.ts';
+import { makeApiPages, nameApiPage } from './api.ts';
 import { commandsPage } from './commands.ts';
 import { compile } from './exports.ts';
-import { workloadsPage } from './workloads.ts';
+import { formatTable } from './fields.ts';
+import { fillSections } from './sections.ts';
+import { describeWorkloads, listOptionTables } from './workloads.ts';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 
@@ -28,10 +31,35 @@ const commandLine = await program();
 export const compiled = compile([...entryPoints().values()]);
 const apiPages = makeApiPages(compiled, entryPoints());
 
+for (const [entry, path] of entryPoints()) {
+  const file = nameApiPage(entry);
+  const extras = [...listOptionTables(compiled, path), ...listExamples(compiled, entry, path)];
+  apiPages.set(file, apiPages.get(file) + extras.map((block) => `\n${block}\n`).join(''));
+}
+
+function formatLimits(): Record<string, string> {
+  const tables = Object.entries(LIMIT_GROUPS).map(([name, group]) => {
+    const rows = Object.values(group).map(({ words, scope }) => [words, `${scope}.`]);
+    return [name, formatTable(['At most', 'Applies to'], rows)] as const;
+  });
+  return Object.fromEntries(tables);
+}
+
+/** The pages that people write, with what makes their generated sections. */
+const SECTIONS: Readonly<Record<string, () => Record<string, string>>> = {
+  'docs/reference/api.md': () => ({ names: formatCommonNames(), entries: formatEntryPoints(entryPoints()) }),
+  'docs/reference/limits.md': formatLimits,
+  'docs/reference/workloads.md': () => describeWorkloads(compiled, entryPoints()),
+};
+
 /** What makes the text of each page, by its path. */
 export const PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/commands.md': () => commandsPage(commandLine),
-  'docs/reference/api.md': () => makeApiOverview(compiled, entryPoints()),
   ...Object.fromEntries([...apiPages].map(([file, text]) => [`docs/reference/api/${file}`, () => text])),
-  'docs/reference/workloads.md': () => workloadsPage(compiled, entryPoints()),
+  ...Object.fromEntries(
+    Object.entries(SECTIONS).map(([path, make]) => [
+      path,
+      () => fillSections(readFileSync(join(ROOT, path), 'utf8'), make()),
+    ]),
+  ),
 };

@@ -1,5 +1,6 @@
 /**
- * `npm run tool -- reference`: writes the pages in docs/reference/ again, after a change to a help text or an export.
+ * `npm run tool -- reference`: writes the pages in docs/reference/ again, after a change to a help text, a limit, a
+ * workload or an export.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

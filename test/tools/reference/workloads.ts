@@ -1,64 +1,97 @@
-/** Makes the page of workloads: operations from the exported values, and options from the types of their `with`. */
+/** Describes the workloads: their operations from the exported values, and their options from the types of `with`. */
 import type ts from 'typescript';
 import type { Workload } from '../../../harness/run/target/workload.ts';
 import { listExports, loadValues } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
 import { toSentences, wrap } from './wrap.ts';
 
-const HEAD = `# Workloads
+/** The workloads for which users write clients, by section of the page. The others only get a line. */
+const SECTIONS: Readonly<Record<string, readonly string[]>> = {
+  data: [
+    'read-write',
+    'register',
+    'append',
+    'counter',
+    'set',
+    'cached',
+    'list-append',
+    'rw-register',
+    'bank',
+  ],
+  idempotent: ['idempotent'],
+  stream: ['stream'],
+  queue: ['queue'],
+  applications: ['background-jobs', 'one-holder', 'convergence', 'pub-sub'],
+};
+const DESCRIBED = new Set(Object.values(SECTIONS).flat());
 
-<!-- Written by "npm run tool -- reference" from the workloads. Do not edit. -->
+export function findWorkloadAnchor(name = ''): string {
+  return DESCRIBED.has(name) ? name : 'workloads-of-the-primitives';
+}
 
-A workload defines the operations that clients send, and the checkers for their history. Your target's client must
-have a function for each operation. The column *argument* shows the fields that this function gets. The
-[API overview](api.md#choose-a-workload) has complete examples.
+interface ExportedWorkload {
+  readonly name: string;
+  readonly workload: Workload;
+  readonly options: string[][];
+}
 
-To set a workload's options, call its method \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.
+function listWorkloads(program: ts.Program, path: string): ExportedWorkload[] {
+  const values = loadValues<Workload>(path);
+  return listExports(program, path).flatMap(({ name, declaration }) => {
+    const workload = values[name];
+    if (workload?.operations === undefined) return [];
+    return { name, workload, options: listOptions(program.getTypeChecker(), declaration) };
+  });
+}
 
-Several workloads share these terms:
+/** The generated sections of the page of workloads. */
+export function describeWorkloads(
+  program: ts.Program,
+  entries: ReadonlyMap<string, string>,
+): Record<string, string> {
+  const general = listWorkloads(program, entries.get('splitbrain/workloads') ?? '');
+  const maelstrom = listWorkloads(program, entries.get('splitbrain/maelstrom') ?? '');
+  const sections = Object.entries(SECTIONS).map(([section, names]) => {
+    const described = names.flatMap((name) => general.filter(({ workload }) => workload.name === name));
+    return [section, described.flatMap(describeWorkload).join('\n\n')] as const;
+  });
+  const formatNames = (list: readonly ExportedWorkload[]): string =>
+    wrap(`${list.map(({ workload }) => `\`${workload.name}\``).join(', ')}.`);
+  return {
+    ...Object.fromEntries(sections),
+    primitives: formatNames(general.filter(({ workload }) => !DESCRIBED.has(workload.name))),
+    maelstrom: formatNames(maelstrom),
+  };
+}
 
-- A *device* is an instance of an application that keeps its own copy of the data, such as an app on a phone.
-- The *resource* is the data that a lock or a leader guards. An update adds its \`id\` to the resource's \`value\`.
-  \`base\` is the version that the update read, and \`version\` is the version that it wrote. \`effects\` lists all
-  updates that the resource has accepted.
-- The *final reads* run at the end of a run, after all faults are healed.`;
-
-/** The entry points with workloads, and the prefix that keeps their headings distinct. */
-const PREFIXES = new Map([
-  ['splitbrain/workloads', ''],
-  ['splitbrain/maelstrom', 'Maelstrom '],
-]);
-
-export function workloadsPage(program: ts.Program, entries: ReadonlyMap<string, string>): string {
-  const sections = [...entries]
-    .filter(([entry]) => PREFIXES.has(entry))
-    .flatMap(([entry, path]) => {
-      const values = loadValues<Workload>(path);
-      return listExports(program, path).flatMap(({ name, declaration }) => {
-        const workload = values[name];
-        if (workload?.operations === undefined) return [];
-        const options = listOptions(program.getTypeChecker(), declaration);
-        const checkers = workload.checkers.map((checker) => `\`${checker.name}\``).join(', ');
-        return [
-          `## ${PREFIXES.get(entry)}${workload.name}`,
-          wrap(toSentences(`clients ${workload.summary}`)),
-          wrap(`Import \`${name}\` from \`${entry}\`. Checkers: ${checkers || 'none'}.`),
-          formatTable(
-            ['operation', 'argument', 'description'],
-            Object.entries(workload.operations).map(formatOperation),
-          ),
-          ...(options.length === 0 ? [] : [formatTable(['option', 'type', 'description'], options)]),
-        ];
-      });
-    });
-  return `${[HEAD, ...sections].join('\n\n')}\n`;
+function describeWorkload({ name, workload, options }: ExportedWorkload): string[] {
+  const checkers = workload.checkers.map((checker) => `\`${checker.name}\``).join(', ');
+  const link = options.length === 0 ? '' : `[Options](api/workloads.md#${name.toLowerCase()}-options).`;
+  return [
+    `### ${workload.name}`,
+    wrap(`${toSentences(`clients ${workload.summary}`)} Checkers: ${checkers}.`),
+    Object.entries(workload.operations).map(formatOperation).join('\n'),
+    link,
+  ].filter(Boolean);
 }
 
 /** The description of an operation begins with its argument, if there is one: `{ key } returns the value`. */
-function formatOperation([f, does]: [string, string]): string[] {
+function formatOperation([f, does]: [string, string]): string {
   const marked = does.replaceAll(/\[?\{(?:[^{}]|\{[^{}]*\})*\}(?:, …\])?/g, '`$&`');
-  const [, argument = 'none', rest] = /^(?:(`\{[^`]*`) )?(.*)$/.exec(marked) ?? [];
-  return [`\`${f}\``, argument, toSentences(rest)];
+  const [, argument, rest] = /^(?:`(\{[^`]*)` )?(.*)$/.exec(marked) ?? [];
+  return wrap(`- \`${[f, argument].filter(Boolean).join(' ')}\`: ${toSentences(rest)}`, '  ');
+}
+
+/** The section of an entry point's page that has the options of its workloads. */
+export function listOptionTables(program: ts.Program, path: string): string[] {
+  const tables = listWorkloads(program, path).flatMap(({ name, options }) =>
+    options.length === 0
+      ? []
+      : [`### ${name} options`, formatTable(['option', 'type', 'description'], options)],
+  );
+  return tables.length === 0
+    ? []
+    : ['## Options of workloads', "Pass these to the workload's method `with`.", ...tables];
 }
 
 /** The options of all overloads of `with`. Each is optional, because the workload also works without `with`. */

@@ -25,11 +25,10 @@ function listDeclaredTypes(): Set<string> {
   return types.difference(parameters);
 }
 
-/** The code of the overview's examples, by their headings. */
+/** The code of the examples on the entry points' pages, by the name that each example shows. */
 function readExamples(): Map<string, string> {
-  const sections = read('docs/reference/api.md').matchAll(
-    /^### (\w+)\n(?:(?!^#)[^])*?^```ts\n([^]*?)^```$/gm,
-  );
+  const pages = [...entryPoints().keys()].map(readEntry).join('\n');
+  const sections = pages.matchAll(/^### (\w+) example\n\n```ts\n([^]*?)^```$/gm);
   return new Map([...sections].map(([, name, code]) => [name, code]));
 }
 
@@ -63,8 +62,9 @@ describe('the reference', () => {
     ['api/other-types', 'NodeDisk', /`sync` \|/],
     ['api/splitbrain', 'CheckContext', /`logs\??` \|/],
     ['api/suite', 'SuiteTest', /`timeLimit\?` \| `string.* \| How long/],
-    ['workloads', 'queue', /`dequeue` \|.*`redeliveryMs` \| `number`/s],
-    ['workloads', 'Maelstrom broadcast', /`topology` \| .*"grid"/],
+    ['workloads', 'queue', /`dequeue \{ key \}`.*api\/workloads\.md#queue-options/s],
+    ['api/workloads', 'queue options', /`redeliveryMs` \| `number`/],
+    ['api/maelstrom', 'broadcast options', /`topology` \| .*"grid"/],
   ] as const)
     it(`should list the fields of ${heading}`, () => {
       const sections = read(`docs/reference/${page}.md`).split(/^#+ /m);
@@ -97,8 +97,8 @@ describe('the reference', () => {
   it('should have an example that uses each main name', () => {
     const examples = readExamples();
     assert.deepEqual(
-      [...examples.keys()],
-      COMMON_NAMES.flatMap(({ names }) => names.map(([name]) => name)),
+      new Set(examples.keys()),
+      new Set(COMMON_NAMES.flatMap(({ names }) => names.map(([name]) => name))),
     );
     for (const [name, code] of examples) assert.match(code, new RegExp(`^(?!import).*\\b${name}\\b`, 'm'));
   });

@@ -17,7 +17,8 @@ describe('limits', () => {
 
   it('should all be in the manual', () => {
     const page = readFileSync(join(ROOT, 'docs/reference/limits.md'), 'utf8');
-    for (const { words } of Object.values(LIMITS)) assert.ok(page.includes(` ${words}`), words);
+    for (const { words, scope } of Object.values(LIMITS))
+      assert.ok(page.includes(`| ${words} | ${scope}. |`), `${words}: run "npm run tool -- reference"`);
   });
 
   it('should accept an option at its limit, and refuse it beyond', () => {

@@ -10,24 +10,26 @@ import { canonical } from '../../../../harness/base/json.ts';
 import { MS, perfect } from './helpers.ts';
 
 const SHOWN = 8;
-const text = readFileSync(new URL('../../../../docs/guides/generators.md', import.meta.url), 'utf8');
+const text = readFileSync(new URL('../../../../docs/guides/workloads.md', import.meta.url), 'utf8');
 
 interface Example {
   readonly code: string;
   readonly expected: string;
 }
 
-/** Blank lines separate the examples of a code block. */
+/** An example is followed by a comment with its invocations. Blank lines separate the examples of a code block. */
 function examples(): Example[] {
   const blocks = [...text.matchAll(/```ts\n([^]*?)```/g)].flatMap(([, block = '']) => block.split('\n\n'));
-  return blocks.map((block) => {
-    const lines = block.trim().split('\n');
-    const comments = lines.filter((line) => line.startsWith('//'));
-    return {
-      code: lines.filter((line) => !line.startsWith('//')).join('\n'),
-      expected: comments.map((line) => line.slice(2).trim()).join(' '),
-    };
-  });
+  return blocks
+    .filter((block) => /^\/\/ \d+ ms /m.test(block))
+    .map((block) => {
+      const lines = block.trim().split('\n');
+      const comments = lines.filter((line) => line.startsWith('//'));
+      return {
+        code: lines.filter((line) => !line.startsWith('//')).join('\n'),
+        expected: comments.map((line) => line.slice(2).trim()).join(' '),
+      };
+    });
 }
 
 /** Each invocation as `<ms> <process> <f> <value> on <key>`. */
@@ -48,7 +50,9 @@ describe('the guide to generators', () => {
     it(`should be right about ${code.replaceAll(/\s+/g, ' ')}`, () => assert.equal(expected, given(code)));
   }
 
+  it('should have examples', () => assert.ok(examples().length > 0));
+
   it('should show every combinator', () => {
-    for (const name of Object.keys(api)) assert.ok(text.includes(`\`${name}`), `${name} is not mentioned`);
+    for (const name of Object.keys(api)) assert.match(text, new RegExp(`\`${name}\`|\\b${name}\\(`), name);
   });
 });

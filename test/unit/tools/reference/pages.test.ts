@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { makeApiPages } from '../../../tools/reference/api.ts';
 import { commandsPage } from '../../../tools/reference/commands.ts';
+import { fillSections } from '../../../tools/reference/sections.ts';
 import { compile } from '../../../tools/reference/exports.ts';
 
 describe('the page of commands', () => {
@@ -21,17 +22,32 @@ describe('the page of commands', () => {
 
   it('should describe a shared option once, and one with another meaning again', () => {
     const page = pageAt(80);
-    assert.equal(page.match(/--out <directory> +a place .*\(default: "store"\)/g)?.length, 1);
-    assert.match(page, /### first inner\n.*--jobs +processes\n.*As in \[first\]\(#first\): `--out`\.\n$/s);
+    assert.equal(page.match(/--out <directory> +a place /g)?.length, 1);
+    assert.match(page, /## Shared options\n[^#]*--out <directory> +a place [^#]*\(default: "store"\)/);
+    assert.match(page, /## first\n[^#]*--jobs +threads\n[^#]*Shared: `--out`\.\n/);
+    assert.match(page, /### first inner\n[^#]*--jobs +processes\n[^#]*Shared: `--out`\.\n$/);
   });
 
-  it('should keep notes, and leave out examples and hidden commands', () => {
-    assert.match(pageAt(80), /^A note\.$/m);
-    assert.doesNotMatch(pageAt(80), /Examples:|secret/);
+  it('should leave out notes, examples and hidden commands', () => {
+    assert.match(pageAt(80), /^## first$/m);
+    assert.doesNotMatch(pageAt(80), /A note|Examples:|secret/);
   });
 
   it('should not depend on the width of the terminal', () => {
     assert.equal(pageAt(70), pageAt(200));
+  });
+});
+
+describe('a page with generated sections', () => {
+  const page = (body: string): string => `a\n<!-- generated:x -->${body}<!-- end -->\nb\n`;
+
+  it('should replace only the marked text', () => {
+    assert.equal(fillSections(page('old'), { x: '$& new' }), page('\n\n$& new\n\n'));
+  });
+
+  it('should refuse a section without a mark, and a mark without a section', () => {
+    assert.throws(() => fillSections(page(''), { x: '', y: '' }), /marks/);
+    assert.throws(() => fillSections(page(''), {}), /marks/);
   });
 });
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { emulated, native } from '../../../../../harness/cluster/abilities.ts';
+import { formatAllSystemsMarkdown } from '../../../../../harness/tasks/faults/all-systems.ts';
 import {
   SECTION_MARKS,
-  formatAllSystemsMarkdown,
   formatFaultsMarkdown,
   replaceSection,
 } from '../../../../../harness/tasks/faults/markdown.ts';
@@ -71,15 +71,18 @@ describe('table of faults', () => {
   });
 
   it('should show each kind of system only the faults that it can have', () => {
-    const [, programs, servers, applications] = formatAllSystemsMarkdown(faults).split(/^## /m);
-    assert.deepEqual(
-      [programs, servers, applications].map((table) =>
-        ['pause', 'terminate', 'statements'].filter((name) => table.includes(`| ${name} | ${name} |`)),
-      ),
-      [['pause'], ['pause', 'terminate'], ['pause', 'terminate', 'statements']],
-    );
-    assert.match(servers, /^\| disk: full \| disk-full \| native \| impossible \| native \|/m);
-    assert.match(applications, /^\| disk: full \| disk-full \| native \| impossible \| impossible \|$/m);
+    const lines = formatAllSystemsMarkdown(faults).split('\n');
+    assert.equal(lines[0], '| Fault | Node programs | Servers | Applications |');
+    for (const row of [
+      '| `partition` | all | all | all |',
+      '| `pause` | all | all but Kubernetes | all |',
+      '| `terminate` | none | docker, process, sim, vm | all |',
+      '| `statements` | none | none | all |',
+      '| `disk:full` | all | docker, sim | docker |',
+      '| `kill` | all | all | all |',
+      '| `kill:at-new-moment+catching-up` | all | sim, vm | none |',
+    ])
+      assert.ok(lines.includes(row), row);
   });
 
   it('should be put between two marks, and nowhere else', () => {
