@@ -13,18 +13,19 @@ an exported type that uses it. For example, \`NodeContext['disk']\` is the type 
 
 /** What a reader needs to know before the list of an entry point's exports. */
 const INTRODUCTIONS: Readonly<Record<string, string | undefined>> = {
-  splitbrain: `Most of the functions create or combine [generators](../../guides/workloads.md#generators), which produce a
-    workload's operations. A generator hands each operation to a *thread*, which is one client or the nemesis. A *client
-    process* is the number under which the history records a client's operations. After an operation with an unknown
-    outcome, the thread continues as a new process. *Final operations* run after all faults are healed. A field whose
-    name ends in \`Ms\` is in milliseconds.`,
+  splitbrain: `Most of the functions create or combine [generators](../../guides/workloads.md#generators), which produce
+    a workload's operations. A generator hands each operation to a *thread*, which is one client or the nemesis. A
+    *client process* is the number under which the history records a client's operations. After an operation with an
+    unknown outcome, the thread continues as a new process. *Final operations* run after all faults are healed. A field
+    whose name ends in \`Ms\` is in milliseconds.`,
   'splitbrain/suite': `Each item of a configuration's \`tests\` becomes one or more *entries*. If an option is a list,
     each of its values gets an entry. For example, \`{ target: './etcd.ts', nemesis: ['partition', 'kill'] }\` becomes
     two entries. Each entry has its own runs and its own verdict.`,
   'splitbrain/checkers': `A description that begins with "Fails if" belongs to a checker, or to a function that creates
     a checker. Add the checker to the \`checkers\` of a workload or target. The functions whose names begin with
     \`check\` take a history directly, and return a detailed result.`,
-  'splitbrain/maelstrom': `These workloads test programs that speak [Maelstrom's protocol](../../guides/external-systems.md#maelstrom).
+  'splitbrain/maelstrom': `These workloads test programs that speak
+    [Maelstrom's protocol](../../guides/external-systems.md#maelstrom).
     List them in the \`workloads\` of a target whose \`system\` is \`maelstrom('./your-program')\`.`,
   'splitbrain/mocha': `Call \`verify\` in a test file, where you would call \`it\`. For example,
     \`verify('./likes.ts', { runtime: 'sim', nemesis: ['partition', 'kill'] })\` defines two tests of the target
