@@ -3,7 +3,7 @@ import { EXIT } from '../../base/errors.ts';
 
 export type ExitMeanings = Readonly<Partial<Record<keyof typeof EXIT, string>>>;
 
-export const GENERAL_MEANINGS: ExitMeanings = {
+export const GENERAL_MEANINGS: Required<ExitMeanings> = {
   valid: 'pass',
   invalid: 'fail',
   unknown: 'unknown',
@@ -15,7 +15,7 @@ const MOST_RUNS = 'splitbrain itself failed in most runs';
 
 /** The commands whose help lists exit codes, by their names without `splitbrain`. The empty name is the program. */
 export const EXIT_MEANINGS: ReadonlyMap<string, ExitMeanings> = new Map(
-  Object.entries({
+  Object.entries<ExitMeanings>({
     '': GENERAL_MEANINGS,
     races: GENERAL_MEANINGS,
     test: GENERAL_MEANINGS,
@@ -52,6 +52,7 @@ export const EXIT_MEANINGS: ReadonlyMap<string, ExitMeanings> = new Map(
       valid: 'the run does not fail, so there is nothing to shrink',
       invalid: 'the run fails',
     },
+    keep: { valid: 'done', unknown: '--renew was interrupted, or could not renew a file' },
     'job run': {
       valid: 'the job succeeded',
       invalid: 'it failed',
