@@ -1,6 +1,4 @@
-/**
- * The public interface of `splitbrain/checkers`, one line for each checker.
- */
+/** The public interface of `splitbrain/checkers`. */
 export { atomicCommitment } from './commit/atomic-commitment.ts';
 export { batchResult } from './computation/batch-result.ts';
 export { boundedStaleness } from './replication/bounded-staleness.ts';

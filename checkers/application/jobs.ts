@@ -1,7 +1,7 @@
 /**
- * Background jobs: every job whose `enqueue` succeeded runs, and no other does. The harness waits for a queue as long
- * as it advances, so a job that is still missing then is either *lost* or *stuck*. It is lost if the queue has gone on
- * to run jobs that were enqueued after it, and after all faults. Otherwise the queue is stuck, and may still have it.
+ * Background jobs: every job whose `enqueue` succeeded runs, and no other does. The harness waits while the queue
+ * advances. A job that is still missing then is *lost* if the queue ran a job that was enqueued after it and after all
+ * faults. Otherwise it is *stuck*: the queue may still have it.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { formatDuration } from '../../harness/base/time.ts';
@@ -13,7 +13,7 @@ import { type Call, type History, type Operation, pairCalls } from '../../harnes
 import { faultSpans } from '../../harness/history/faults.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { show } from '../../harness/history/words.ts';
-import { finding, undecided, verdictOn } from '../common/findings.ts';
+import { finding, undecided, verdictOn, type Finding } from '../common/findings.ts';
 
 const RUNS_SHOWN = 4;
 
@@ -30,16 +30,14 @@ function listJobs(history: History): Job[] {
     .filter(({ invoke }) => invoke.f === 'enqueue')
     .map((call) => ({ value: call.invoke.value, call, runs: runs.get(canonical(call.invoke.value)) ?? [] }));
   for (const { value } of enqueued) runs.delete(canonical(value));
-  return [
-    ...enqueued,
-    ...[...runs.values()].map((own) => ({ value: own[0].value, call: undefined, runs: own })),
-  ];
+  const unknown = [...runs.values()].map((same) => ({ value: same[0].value, call: undefined, runs: same }));
+  return [...enqueued, ...unknown];
 }
 
 const isAccepted = ({ call }: Job): boolean => call?.completion?.type === 'ok';
 const isMissing = (job: Job): boolean => isAccepted(job) && job.runs.length === 0;
 
-/** Whether `ran` has only ever got something else than a job's number. That is a slip in the target. */
+/** Whether no value that the target passed to `ran()` is an enqueued job. Then the target has a bug, not the queue. */
 function isMisreported(jobs: readonly Job[]): boolean {
   const reported = jobs.filter(({ runs }) => runs.length > 0);
   return reported.length > 0 && reported.every(({ call }) => call === undefined);
@@ -57,10 +55,10 @@ export function hasRepeatedJob(history: History): boolean {
 
 function explain({ value, call, runs }: Job, kind: string, sentence: string, explanation: string): Problem {
   const shown = runs.slice(0, RUNS_SHOWN);
-  const workers = [...Map.groupBy(shown, ({ node = 'a worker' }) => node)].map(([node, own]): Lane => ({
+  const workers = [...Map.groupBy(shown, ({ node = 'a worker' }) => node)].map(([node, nodeRuns]): Lane => ({
     name: node,
     node,
-    marks: own.map(({ time }) => ({ from: time, label: `ran ${show(value)}`, look: 'wrong' })),
+    marks: nodeRuns.map(({ time }) => ({ from: time, label: `ran ${show(value)}`, look: 'wrong' })),
   }));
   const client = call && {
     name: nameProcessLane(call.invoke.process),
@@ -77,16 +75,12 @@ function explain({ value, call, runs }: Job, kind: string, sentence: string, exp
   };
 }
 
-function judgeMissing(
-  jobs: readonly Job[],
-  history: History,
-  { idleMs }: Drained,
-): ReturnType<typeof finding>[] {
+function judgeMissing(jobs: readonly Job[], history: History, { idleMs }: Drained): Finding[] {
   const healedNs = faultSpans(history).reduce((latest, { end }) => Math.max(latest, end), 0);
-  const newestNs = jobs.reduce(
-    (latest, { call, runs }) => Math.max(latest, runs.length > 0 ? (call?.invoke.time ?? -1) : -1),
-    -1,
-  );
+  /** When the newest job that ran was enqueued. -1 if no enqueued job ran. */
+  const newestNs = jobs
+    .filter(({ runs }) => runs.length > 0)
+    .reduce((latest, { call }) => Math.max(latest, call?.invoke.time ?? -1), -1);
   const isOvertaken = ({ call }: Job): boolean => newestNs > Math.max(healedNs, call?.completion?.time ?? 0);
   const missing = jobs.filter(isMissing);
   const stuck = missing.filter((job) => !isOvertaken(job));
@@ -123,13 +117,13 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
     );
   }
   const drained = backgroundEntries<Drained>(history, DRAINED).at(-1)?.value;
-  const unasked = jobs.filter(
+  const unaccepted = jobs.filter(
     ({ call, runs }) => runs.length > 0 && (call === undefined || call.completion?.type === 'fail'),
   );
   const repeated = jobs.filter(({ runs }) => runs.length > 1);
   const findings = [
     ...(drained === undefined ? [] : judgeMissing(jobs, history, drained)),
-    finding('unexpected', unasked, (job) =>
+    finding('unexpected', unaccepted, (job) =>
       explain(
         job,
         'unexpected',
@@ -153,6 +147,7 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
     what: 'accepted jobs',
   });
   const waiting = jobs.filter(isMissing).length;
+  // To rule out a second run, the harness must have watched the drained queue for a while.
   const isUnwatched = isExactlyOnce && accepted > 0 && drained?.watchedMs === undefined;
   if (verdict.valid === false || (waiting === 0 && !isUnwatched)) return verdict;
   return undecided(

@@ -1,10 +1,10 @@
 /**
- * A lock that is lost although no fault has occurred: it had expired when it was granted, or was renewed too late. Two
- * holders never show that, because the library tells the first. But the work under the lock does not get done.
+ * Finds locks that were lost before any fault, because they had expired when they were granted, or were renewed too
+ * late. The library tells its holder about such a loss, so it never shows as two holders.
  *
- * A busy machine causes such losses too, and no library can prevent them. So a loss does not count if its instance or
- * the harness, which carries the statements, has stalled around that time. A stall of the database cannot be seen. So
- * one loss proves nothing: it must happen again to a lock that was granted well after it.
+ * An overloaded machine causes such losses too. So a loss does not count if the instance or the harness stalled shortly
+ * before it. A stall of the database is invisible, so a lock that was granted well after the first loss must be lost
+ * as well.
  */
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { spanWords } from '../../harness/base/words.ts';
@@ -18,8 +18,8 @@ import { type Finding, finding } from '../common/findings.ts';
 const LOOK_BACK_MS = 3000;
 /** Holders report every 100 ms. A report that is made or recorded this much too late shows a stall. */
 const STALL_MS = 250;
-/** The grants that have waited in one stall arrive within this time. */
-const APART_MS = 1000;
+/** Grants that waited for the same stall of the database arrive within this time of each other. */
+const SAME_STALL_MS = 1000;
 
 type Report = ReturnType<typeof backgroundEntries<Holding>>[number];
 
@@ -30,21 +30,22 @@ interface Loss {
 }
 
 function listLosses(reports: readonly Report[]): Loss[] {
-  // The history's clock and that of the instances differ by a constant, and by the way of each report.
+  // A report's offset is the constant difference between two clocks, plus its delay. The least offset is the baseline.
   const offsetMs = ({ time, value }: Report): number => time / NANOS_PER_MS - value.atMs;
-  const promptMs = reports.reduce((least, report) => Math.min(least, offsetMs(report)), Infinity);
+  const baselineMs = reports.reduce((least, report) => Math.min(least, offsetMs(report)), Infinity);
   const holds = new Map<string, { readonly grantedMs: number; readonly lastMs: number }>();
   const losses: Loss[] = [];
-  let stalledMs = -Infinity;
+  let lastStallMs = -Infinity;
   for (const report of reports) {
     const { key, hold, atMs, resumedMs, isLost } = report.value;
     const id = `${report.node} ${hold}`;
     const { grantedMs = atMs, lastMs = atMs } = holds.get(id) ?? {};
     holds.set(id, { grantedMs, lastMs: atMs });
-    const lateMs = offsetMs(report) - promptMs;
-    if (Math.max(lateMs, atMs - lastMs) > STALL_MS) stalledMs = Math.max(stalledMs, atMs + lateMs);
-    if (resumedMs > 0) stalledMs = Math.max(stalledMs, resumedMs);
-    if (isLost === true && atMs - stalledMs > LOOK_BACK_MS) losses.push({ value: key, report, grantedMs });
+    const delayMs = offsetMs(report) - baselineMs;
+    const hasStalled = delayMs > STALL_MS || atMs - lastMs > STALL_MS;
+    if (hasStalled) lastStallMs = Math.max(lastStallMs, atMs + delayMs);
+    if (resumedMs > 0) lastStallMs = Math.max(lastStallMs, resumedMs);
+    if (isLost === true && atMs - lastStallMs > LOOK_BACK_MS) losses.push({ value: key, report, grantedMs });
   }
   return losses;
 }
@@ -70,8 +71,8 @@ function explain({ value: key, report: { node = '', time, value }, grantedMs }: 
 
 /** Empty unless locks were lost before the first fault. */
 export function findLostLocks(history: History): Finding[] {
-  const calmNs = faultSpans(history).at(0)?.start ?? Infinity;
-  const losses = listLosses(backgroundEntries<Holding>(history, HOLDING).filter(({ time }) => time < calmNs));
-  const isRepeated = losses.some(({ grantedMs }) => grantedMs > losses[0].report.value.atMs + APART_MS);
+  const firstFaultNs = faultSpans(history).at(0)?.start ?? Infinity;
+  const losses = listLosses(backgroundEntries<Holding>(history, HOLDING).filter(({ time }) => time < firstFaultNs));
+  const isRepeated = losses.some(({ grantedMs }) => grantedMs > losses[0].report.value.atMs + SAME_STALL_MS);
   return isRepeated ? [finding('lost', losses, explain)] : [];
 }

@@ -1,21 +1,16 @@
 /**
- * One holder at a time, for locks and elections that renew themselves. Such a lock has no lease that its holder knows.
- * So a holder reports again and again that it still holds the lock, and it certainly did between two reports. A holder
- * that dies just stops reporting.
+ * Checks that a self-renewing lock or election has one holder at a time. Such a holder does not know its lease. So it
+ * reports regularly that it still holds the lock, and certainly held it between two reports. Two times are excluded:
  *
- * No lock can keep a paused holder from losing its lease. So a pause does not count as holding, and neither does the
- * time that the library needs afterwards to notice the loss.
+ * - A pause, and `noticeMs` after it. No lock can keep a paused holder from losing its lease.
+ * - Unless the check is strict, the time in which a holder may be cut off from its database. Most libraries wait for
+ *   the database to tell them of the loss. That time ends when the instance gets any lock again, because a driver may
+ *   take longer than the fault to reconnect.
  *
- * A holder that is cut off from its database loses its lease too. It could give up in time by its own clock, but most
- * libraries wait until the database tells them. So unless the check is strict, being cut off is like a pause. It ends
- * when the instance gets any lock again, because a driver may stay away for longer than the fault.
- *
- * An excused holder must learn of its loss also if the lock is free again by then. A library that takes it back
- * silently lets two instances work in one critical section, one around the other.
- *
- * A lock must also last: lost-locks.ts finds those that were lost without a fault.
+ * After such a time, the holder must learn of its loss even if the lock is free again. Otherwise another instance has
+ * worked in the middle of its critical section.
  */
-import { addTo, getOrInsert } from '../../harness/base/collections.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { HOLDING, type Holding, backgroundEntries } from '../../harness/history/external/background.ts';
@@ -54,21 +49,24 @@ interface Hold {
 function groupReports(history: History, { noticeMs, strict }: HolderRules): Report[][] {
   const groups = new Map<string, Report[]>();
   const holds = new Map<string, { readonly first: Holding; gaps: number }>();
-  /** By instance and fault: when it first got a lock after that fault. */
-  const backMs = new Map<string, number>();
+  /** By instance and fault: when the instance first got a lock after that fault, which shows that it reconnected. */
+  const reconnectedMs = new Map<string, number>();
   for (const report of backgroundEntries<Holding>(history, HOLDING)) {
     const { node, value } = report;
+    // `cutOff` is 'active' while a fault may cut the instance off, and otherwise identifies the last such fault.
     const { hold, atMs, resumedMs, cutOff, isLost } = value;
     if (isLost === true) continue;
-    const own = getOrInsert(holds, `${node} ${hold}`, () => ({ first: value, gaps: 0 }));
+    const state = holds.getOrInsertComputed(`${node} ${hold}`, () => ({ first: value, gaps: 0 }));
     const fault = `${node} ${cutOff}`;
-    if (own.first === value && !backMs.has(fault)) backMs.set(fault, atMs);
-    const isBack =
-      cutOff !== 'active' &&
-      (own.first.cutOff === cutOff || atMs >= (backMs.get(fault) ?? Infinity) + noticeMs);
-    if (strict || isBack || atMs - own.first.atMs <= FRESH_MS)
-      addTo(groups, `${node} ${hold} ${resumedMs} ${own.gaps}`, report);
-    else own.gaps++;
+    const isNewGrant = state.first === value;
+    if (isNewGrant) reconnectedMs.getOrInsert(fault, atMs);
+    const wasGrantedAfterFault = state.first.cutOff === cutOff;
+    const hadTimeToNotice = atMs >= (reconnectedMs.get(fault) ?? Infinity) + noticeMs;
+    const isConnected = cutOff !== 'active' && (wasGrantedAfterFault || hadTimeToNotice);
+    const isFresh = atMs - state.first.atMs <= FRESH_MS;
+    // A pause changes `resumedMs`, and an excluded report changes `gaps`. Either one starts a new run.
+    if (strict || isConnected || isFresh) addTo(groups, `${node} ${hold} ${resumedMs} ${state.gaps}`, report);
+    else state.gaps++;
   }
   return [...groups.values()];
 }
@@ -76,12 +74,12 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
 function listHolds(history: History, rules: HolderRules): Hold[] {
   const grants = new Map<string, number>();
   return groupReports(history, rules)
-    .map((own): Hold => {
-      const [{ node = '', value }] = own;
+    .map((reports): Hold => {
+      const [{ node = '', value }] = reports;
       const { key, hold, atMs, resumedMs } = value;
-      const grantedMs = getOrInsert(grants, `${node} ${hold}`, () => atMs);
+      const grantedMs = grants.getOrInsert(`${node} ${hold}`, atMs);
       const from = Math.max(atMs, resumedMs + rules.noticeMs);
-      return { key, node, grantedMs, from, to: own[own.length - 1].value.atMs, isResumed: from > atMs };
+      return { key, node, grantedMs, from, to: reports[reports.length - 1].value.atMs, isResumed: from > atMs };
     })
     .filter(({ from, to }) => from <= to)
     .sort((a, b) => a.from - b.from);
@@ -157,8 +155,10 @@ function check(history: History, rules: HolderRules): Verdict {
     if (before !== undefined && before.node !== hold.node) {
       handovers++;
       const conflict = { value: hold.key, first: before, second: hold };
+      // `hold` continues an older grant, and the whole of `before` lies in its interruption.
+      const enclosesBefore = hold.grantedMs < before.grantedMs && before.to < hold.from;
       if (Math.min(before.to, hold.to) > hold.from) overlaps.push(conflict);
-      else if (hold.grantedMs < before.grantedMs && before.to < hold.from) overtaken.push(conflict);
+      else if (enclosesBefore) overtaken.push(conflict);
     }
     if (before === undefined || hold.to > before.to) latest.set(hold.key, hold);
   }
@@ -168,16 +168,12 @@ function check(history: History, rules: HolderRules): Verdict {
     remedy:
       'A lock must pass from one instance to another: use two instances or more, and await work() while holding it.',
   };
-  return verdictOn(
-    plural(handovers, 'handover'),
-    [
-      finding('overlapping', overlaps, explain),
-      finding('overtaken', overtaken, explainOvertaking),
-      ...findLostLocks(history),
-    ],
-    { holds: holds.length },
-    examined,
-  );
+  const findings = [
+    finding('overlapping', overlaps, explain),
+    finding('overtaken', overtaken, explainOvertaking),
+    ...findLostLocks(history),
+  ];
+  return verdictOn(plural(handovers, 'handover'), findings, { holds: holds.length }, examined);
 }
 
 /** Fails if two instances held a lock at once, or if locks were lost without a fault. */

@@ -1,6 +1,6 @@
 /**
- * What the checkers of a cache know about it. They judge by what clients saw, and believe nothing that a cache server
- * says about itself: the node of a completed read is the store if the client had to go there, and else a cache server.
+ * The description of a cache that its checkers share. They judge only by what clients saw: the `node` of a completed
+ * read is the store if the client had to go there, and otherwise a cache server.
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { CheckContext } from '../../harness/history/checker.ts';
@@ -11,9 +11,9 @@ export interface Cache {
   readonly store: string;
   /** The time to live of a key's cached values, in milliseconds. Undefined if it outlasts the run. */
   readonly ttlOf: (key: Json) => number | undefined;
-  /** How long a client that was sent to the store is the only one for its key. */
+  /** How long a client that missed holds the key's lease: the sole right to fetch the value and to cache it. */
   readonly leaseMs: number;
-  /** How long a value may be served without a word from the store. */
+  /** How long a cache server may serve a value without hearing from the store. */
   readonly maxStalenessMs: number;
   /** Whether the run's limits let the cache keep all values. If not, any miss can be right. Default: they do. */
   readonly hasRoom?: (logs: CheckContext['logs']) => boolean;

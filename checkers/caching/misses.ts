@@ -1,13 +1,12 @@
 /**
- * A cache must spare its store. A `get` that reached the store is a miss, and two promises follow from one:
+ * Checks that a cache keeps load off its store. A *miss* is a `get` that the store served. For a time after a miss, the
+ * cache must keep other gets of that key away from the store. These gets are *covered* by the miss:
  *
- * - `herd`: while its client fetches the value, no other client is sent to the store,
- * - `caching`: once its client has filled in the value, no other client is sent there for some time.
+ * - `herd`: those that begin while the client of the miss is still fetching the value,
+ * - `caching`: those that begin after that client has cached the value.
  *
- * A fault can empty a cache server, so a get is compared with a miss only if no fault was active from one to the
- * other. Slow messages accuse no correct cache: both gets must lie within the time that the cache promises without a
- * word from the store. A delayed invalidation or list of members can still cause a miss at any time. So each key is
- * allowed a few, and a key counts as judged only if it could have had more.
+ * A covered get that misses too is *needless*. Even a correct cache has a few, because an invalidation or a change of
+ * members can arrive late. So each key has an allowance, and a checker fails only if a key exceeds it.
  */
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -19,69 +18,84 @@ import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { byKey, entriesOf } from '../common/calls.ts';
+import { callsOf } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { DRIFT, endOf, isChange, type Cache } from './cache.ts';
 
-/**
- * The needless misses that a key is allowed. After a fault, its old and its new server may each cause one. A change
- * voids a token when it passes the cache server, and again when its invalidation arrives.
- */
-const ALLOWED = { always: 2, perChange: 2 };
+/** After a fault, a key's old and its new cache server may each cause one needless miss. */
+const ALLOWED_PER_KEY = 2;
+/** A write or delete revokes a lease when it passes the cache server, and again when its invalidation arrives. */
+const ALLOWED_PER_CHANGE = 2;
 
 interface Rule {
   readonly name: string;
   /** Completes "… reached the store". */
   readonly when: string;
-  /** For how long after the start of the miss the cache promises to spare the store this get. */
-  readonly sparedMs: (get: Call, miss: Call) => number;
+  /** Whether the rule is about this get, given the latest miss. */
+  readonly appliesTo: (get: Call, miss: Call) => boolean;
+  /** For how long after the start of a miss the cache must keep such gets away from the store. */
+  readonly windowMs: number;
 }
 
-/** The gets of one key that should not have reached the store. */
-interface Spared {
-  /** The key. */
-  readonly value: Json;
+type CoveredGet = readonly [miss: Call, get: Call];
+
+interface KeyMisses {
+  readonly key: Json;
   readonly allowed: number;
-  readonly gets: number;
-  /** The gets that did reach it, each after the miss before it. */
-  readonly needless: readonly (readonly [miss: Call, get: Call])[];
+  readonly covered: readonly CoveredGet[];
+  readonly needless: readonly CoveredGet[];
 }
 
+/** Whether less than `ms` passed from the start of `first` to the end of `last`, even by a fast clock. */
 const isWithin = (ms: number, first: Call, last: Call): boolean =>
   DRIFT * (endOf(last) - first.invoke.time) < ms * NANOS_PER_MS;
 
-function sparedGets(history: History, cache: Cache, { sparedMs }: Rule): Spared[] {
-  const faults = faultSpans(history);
-  const isCalm = (miss: Call, get: Call): boolean =>
-    faults.every(({ start, end }) => end < miss.invoke.time || start > Math.max(endOf(miss), endOf(get)));
-  const isMiss = ({ completion }: Call): boolean =>
-    completion?.type === 'ok' && completion.node === cache.store;
-  const keys = byKey(pairCalls(history)).map((calls): Spared => {
-    const { key = null } = calls[0].invoke;
-    const ttlMs = cache.ttlOf(key) ?? Infinity;
-    const pairs: (readonly [miss: Call, get: Call])[] = [];
-    const isPromised = (miss: Call, get: Call): boolean =>
-      // A client that was slow may have lost its token to another one.
-      isWithin(Math.min(cache.leaseMs, ttlMs), miss, miss) &&
-      isWithin(Math.min(sparedMs(get, miss), ttlMs), miss, get) &&
-      isCalm(miss, get);
-    let miss: Call | undefined;
-    /** Refused gets since the last miss. One that began first may still have lost the token to the next miss. */
-    const refused: Call[] = [];
-    for (const get of calls.filter(({ invoke }) => invoke.f === 'get')) {
-      if (miss !== undefined && isPromised(miss, get)) pairs.push([miss, get]);
-      else if (get.completion?.type === 'fail') refused.push(get);
-      if (!isMiss(get)) continue;
-      miss = get;
-      for (const loser of refused.splice(0))
-        if (endOf(loser) > get.invoke.time && isPromised(get, loser)) pairs.push([get, loser]);
-    }
-    const allowed = ALLOWED.always + ALLOWED.perChange * calls.filter(isChange).length;
-    return { value: key, allowed, gets: pairs.length, needless: pairs.filter(([, get]) => isMiss(get)) };
-  });
-  return keys.filter(({ gets, allowed }) => gets > allowed);
+const isMiss = ({ completion }: Call, { store }: Cache): boolean =>
+  completion?.type === 'ok' && completion.node === store;
+
+/** Pairs each get of one key with the latest miss, if that miss covers it. */
+function listCoveredGets(
+  gets: readonly Call[],
+  cache: Cache,
+  covers: (miss: Call, get: Call) => boolean,
+): CoveredGet[] {
+  const covered: CoveredGet[] = [];
+  let miss: Call | undefined;
+  let refusedSinceMiss: Call[] = [];
+  for (const get of gets) {
+    if (miss !== undefined && covers(miss, get)) covered.push([miss, get]);
+    else if (get.completion?.type === 'fail') refusedSinceMiss.push(get);
+    if (!isMiss(get, cache)) continue;
+    miss = get;
+    // A get that began before this miss may have reached the server after it, and been refused because of its lease.
+    for (const refused of refusedSinceMiss)
+      if (endOf(refused) > miss.invoke.time && covers(miss, refused)) covered.push([miss, refused]);
+    refusedSinceMiss = [];
+  }
+  return covered;
 }
 
-function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Problem {
+/** The keys that can be judged: those with more covered gets than their allowance. */
+function listJudgedKeys(history: History, cache: Cache, rule: Rule): KeyMisses[] {
+  const faults = faultSpans(history);
+  const keys = byKey(pairCalls(history)).map((calls): KeyMisses => {
+    const { key = null } = calls[0].invoke;
+    const ttlMs = cache.ttlOf(key) ?? Infinity;
+    const covers = (miss: Call, get: Call): boolean =>
+      rule.appliesTo(get, miss) &&
+      // A slow client may have lost its lease before it could cache the value.
+      isWithin(Math.min(cache.leaseMs, ttlMs), miss, miss) &&
+      isWithin(Math.min(rule.windowMs, ttlMs), miss, get) &&
+      // A fault may have emptied the cache server.
+      faults.every(({ start, end }) => end < miss.invoke.time || start > Math.max(endOf(miss), endOf(get)));
+    const covered = listCoveredGets(callsOf(calls, 'get'), cache, covers);
+    const allowed = ALLOWED_PER_KEY + ALLOWED_PER_CHANGE * calls.filter(isChange).length;
+    return { key, allowed, covered, needless: covered.filter(([, get]) => isMiss(get, cache)) };
+  });
+  return keys.filter(({ covered, allowed }) => covered.length > allowed);
+}
+
+function explain({ key, allowed, needless }: KeyMisses, { when }: Rule): Problem {
   const [miss, get] = needless[allowed];
   const often = `${plural(needless.length, 'time')}, and the limit is ${allowed}`;
   return {
@@ -101,17 +115,19 @@ function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Pro
   };
 }
 
-function checkerOf(cache: Cache, rule: Rule): Checker {
+function makeChecker(cache: Cache, rule: Rule): Checker {
   return {
     name: rule.name,
     needsNoFinal: true,
     applies: (history, logs = {}) =>
-      (cache.hasRoom?.(logs) ?? true) && sparedGets(history, cache, rule).length > 0,
+      (cache.hasRoom?.(logs) ?? true) && listJudgedKeys(history, cache, rule).length > 0,
     check(history) {
-      const keys = sparedGets(history, cache, rule);
-      const judged = keys.reduce((sum, { gets }) => sum + gets, 0);
-      const bad = keys.filter(({ needless, allowed }) => needless.length > allowed);
-      const found = finding('not spared', bad, (key) => explain(key, rule));
+      const keys = listJudgedKeys(history, cache, rule);
+      const judged = keys.reduce((sum, { covered }) => sum + covered.length, 0);
+      const overLimit = keys
+        .filter(({ needless, allowed }) => needless.length > allowed)
+        .map((misses) => ({ value: misses.key, misses }));
+      const found = finding('not spared', overLimit, ({ misses }) => explain(misses, rule));
       const checked = `${plural(keys.length, 'key')} with ${plural(judged, 'get')} ${rule.when}`;
       return requireEvidence(verdictOn(checked, [found], {}, { judged, what: 'cache lookups' }));
     },
@@ -120,19 +136,20 @@ function checkerOf(cache: Cache, rule: Rule): Checker {
 
 /** Fails if gets of a key keep reaching the store after its value was filled in. */
 export function caching(cache: Cache): Checker {
-  return checkerOf(cache, {
+  return makeChecker(cache, {
     name: 'caching',
     when: 'after the value was cached',
-    sparedMs: (get, miss) =>
-      get.invoke.time >= endOf(miss) && get.completion?.type === 'ok' ? cache.maxStalenessMs : 0,
+    appliesTo: (get, miss) => get.invoke.time >= endOf(miss) && get.completion?.type === 'ok',
+    windowMs: cache.maxStalenessMs,
   });
 }
 
 /** Fails if many gets of a key reach the store together. */
 export function herd(cache: Cache): Checker {
-  return checkerOf(cache, {
+  return makeChecker(cache, {
     name: 'herd',
     when: 'while another client fetched the value',
-    sparedMs: (get, miss) => (get.invoke.time < endOf(miss) ? cache.leaseMs : 0),
+    appliesTo: (get, miss) => get.invoke.time < endOf(miss),
+    windowMs: cache.leaseMs,
   });
 }

@@ -17,34 +17,37 @@ import { DRIFT, endOf, isChange, type Cache } from './cache.ts';
 const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === 'get';
 
 /** A read that began when the last value that entered the cache had expired. */
-interface Late {
+interface LateRead {
+  /** The time to live in milliseconds. */
   readonly value: number;
   readonly read: Call;
   readonly filled: Call;
 }
 
-function lateReads(history: History, { store, ttlOf }: Cache): Late[] {
+/** Whether the call may have put a value into the cache: a read that may have missed, or a write through the cache. */
+function mayFillCache(call: Call, store: string): boolean {
+  const { type = 'info', node } = call.completion ?? {};
+  if (!isRead(call)) return isChange(call) && node !== store;
+  return type === 'info' || (type === 'ok' && node === store);
+}
+
+function lateReads(history: History, { store, ttlOf }: Cache): LateRead[] {
   return byKey(pairCalls(history)).flatMap((calls) => {
     const ttlMs = ttlOf(calls[0].invoke.key ?? null);
     if (ttlMs === undefined) return [];
-    const fills = calls.filter((call) => {
-      const { type = 'info', node } = call.completion ?? {};
-      if (!isRead(call)) return isChange(call) && node !== store;
-      return type === 'info' || (type === 'ok' && node === store);
-    });
+    const fills = calls.filter((call) => mayFillCache(call, store));
     return calls.flatMap((read) => {
       if (!isRead(read) || read.completion?.type !== 'ok') return [];
       const before = fills.filter((fill) => fill !== read && fill.invoke.time <= endOf(read));
       if (before.length === 0) return [];
       const filled = before.reduce((latest, fill) => (endOf(fill) > endOf(latest) ? fill : latest));
-      return read.invoke.time > endOf(filled) + DRIFT * ttlMs * NANOS_PER_MS
-        ? { value: ttlMs, read, filled }
-        : [];
+      const expiry = endOf(filled) + DRIFT * ttlMs * NANOS_PER_MS;
+      return read.invoke.time > expiry ? { value: ttlMs, read, filled } : [];
     });
   });
 }
 
-function expired({ value: ttlMs, read, filled }: Late): Problem {
+function expired({ value: ttlMs, read, filled }: LateRead): Problem {
   const did = `got a value that had been cached ${earlierWords(filled, read)}; its time to live is ${ttlMs} ms`;
   return {
     title: `Expired value of key ${show(read.invoke.key ?? null)}`,
@@ -54,7 +57,7 @@ function expired({ value: ttlMs, read, filled }: Late): Problem {
   };
 }
 
-/** Fails if a cache server answered a read after the value's time. It needs a read after that time. */
+/** Fails if a cache server served a value after its time to live. It applies only if some read came that late. */
 export function timeToLive(cache: Cache): Checker {
   return {
     name: 'time-to-live',

@@ -13,13 +13,12 @@
  * faults, the operation `in-doubt` names participants that know no decision. A blocked transaction is no violation
  * while a fault lasts.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Checker, LogEntry, Problem, Verdict } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
-import { firstProblems, undecided as noVerdict } from '../common/findings.ts';
+import { firstProblems, undecided } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
 import { lastTimeOf } from '../common/sketch.ts';
 
@@ -53,11 +52,11 @@ class Transaction {
 
   decide(node: string, decision: Decision, when: Pick<Transition, 'time' | 'isRecovered'>): void {
     this.transitions.push({ node, state: DECIDED[decision], ...when });
-    getOrInsert(this.decisions, node, () => new Set()).add(decision);
+    this.decisions.getOrInsertComputed(node, () => new Set()).add(decision);
   }
 
   nodesWith(decision: Decision): string[] {
-    return [...this.decisions].filter(([, own]) => own.has(decision)).map(([node]) => node);
+    return [...this.decisions].filter(([, decided]) => decided.has(decision)).map(([node]) => node);
   }
 
   get isCommitted(): boolean {
@@ -69,7 +68,7 @@ class Transactions {
   readonly #all = new Map<number, Transaction>();
 
   constructor(logs: Readonly<Record<string, readonly LogEntry[]>>) {
-    for (const [node, log] of Object.entries(logs)) this.#read(node, log);
+    for (const [node, log] of Object.entries(logs)) this.#readLog(node, log);
   }
 
   get all(): readonly Transaction[] {
@@ -77,15 +76,15 @@ class Transactions {
   }
 
   #at(id: number): Transaction {
-    return getOrInsert(this.#all, id, () => new Transaction(id));
+    return this.#all.getOrInsertComputed(id, () => new Transaction(id));
   }
 
-  #read(node: string, log: readonly LogEntry[]): void {
-    /** The transactions that this node has promised to commit, and not yet decided. */
+  #readLog(node: string, log: readonly LogEntry[]): void {
+    /** The transactions on which this node has voted yes, and that it has not yet decided. */
     const open = new Set<number>();
     for (const entry of log) {
       const { event, time, ['transaction']: id } = entry;
-      if (event === 'recovered') this.#recovered(node, entry, open);
+      if (event === 'recovered') this.#readRecovery(node, entry, open);
       if (typeof id !== 'number' || event === 'began') continue;
       const transaction = this.#at(id);
       if (event === 'voted') {
@@ -105,7 +104,7 @@ class Transactions {
     }
   }
 
-  #recovered(node: string, entry: LogEntry, open: Set<number>): void {
+  #readRecovery(node: string, entry: LogEntry, open: Set<number>): void {
     const { time } = entry;
     const when = { time, isRecovered: true };
     const inDoubt = new Set(numbersIn(entry['inDoubt']));
@@ -116,6 +115,7 @@ class Transactions {
     }
     for (const id of numbersIn(entry['committed'])) this.#at(id).decide(node, 'commit', when);
     for (const id of numbersIn(entry['aborted'])) this.#at(id).decide(node, 'abort', when);
+    // A restarted node must know each transaction on which it voted yes, either as in doubt or as decided.
     for (const id of open) {
       const transaction = this.#at(id);
       transaction.events.push({ node, time, what: 'restarted' });
@@ -145,23 +145,23 @@ interface Violation extends Pick<Problem, 'title' | 'kind' | 'sentence' | 'opera
 
 type Found = Violation & Pick<Problem, 'window'> & { readonly transaction: Transaction };
 
-function problemOf({ rule, blamed, transaction, ...words }: Found, grids: CommitmentGrids): Problem {
-  const story = transaction.events
+function explain({ rule, blamed, transaction, ...words }: Found, grids: CommitmentGrids): Problem {
+  const timeline = transaction.events
     .toSorted((a, b) => a.time - b.time)
     .map(({ node, what }) => `${node} ${what}`);
   return {
     ...grids.draw(transaction.id, transaction.transitions, blamed),
     ...words,
-    explanation: `${rule} In the nodes' logs, in the order of their clocks: ${story.join('; ')}.`,
+    explanation: `${rule} In the nodes' logs, in the order of their clocks: ${timeline.join('; ')}.`,
   };
 }
 
 const and = (names: readonly string[]): string => names.join(' and ');
 
-function reversal({ id, decisions }: Transaction): Violation | undefined {
-  const turned = [...decisions].find(([, own]) => own.size > 1);
-  if (turned === undefined) return undefined;
-  const [node, [first, second]] = turned;
+function findReversal({ id, decisions }: Transaction): Violation | undefined {
+  const reversed = [...decisions].find(([, decided]) => decided.size > 1);
+  if (reversed === undefined) return undefined;
+  const [node, [first, second]] = reversed;
   return {
     title: `AC2: ${node} reversed its decision on transaction ${id}`,
     rule: 'A node must never change its decision to commit or abort.',
@@ -174,9 +174,10 @@ function reversal({ id, decisions }: Transaction): Violation | undefined {
   };
 }
 
-function disagreement(transaction: Transaction): Violation | undefined {
+function findDisagreement(transaction: Transaction): Violation | undefined {
   const { id } = transaction;
-  const [committed, aborted] = [transaction.nodesWith('commit'), transaction.nodesWith('abort')];
+  const committed = transaction.nodesWith('commit');
+  const aborted = transaction.nodesWith('abort');
   if (committed.length === 0 || aborted.length === 0) return undefined;
   return {
     title: `AC1: ${and(committed)} committed transaction ${id}, and ${and(aborted)} aborted it`,
@@ -190,7 +191,7 @@ function disagreement(transaction: Transaction): Violation | undefined {
   };
 }
 
-function forcedCommit(transaction: Transaction): Violation | undefined {
+function findCommitWithoutVotes(transaction: Transaction): Violation | undefined {
   const { id, votes, counted, isCommitted } = transaction;
   const participants = new Set([...Object.keys(counted?.votes ?? {}), ...votes.keys()]);
   const unwilling = [...participants].filter((node) => votes.get(node) !== 'yes');
@@ -208,7 +209,7 @@ function forcedCommit(transaction: Transaction): Violation | undefined {
   };
 }
 
-function needlessAbort({ id, counted }: Transaction): Violation | undefined {
+function findNeedlessAbort({ id, counted }: Transaction): Violation | undefined {
   if (counted?.decision !== 'abort' || Object.values(counted.votes).some((vote) => vote !== 'yes'))
     return undefined;
   return {
@@ -220,10 +221,11 @@ function needlessAbort({ id, counted }: Transaction): Violation | undefined {
   };
 }
 
-function forgottenVote(transaction: Transaction): Violation | undefined {
+function findForgottenVote(transaction: Transaction): Violation | undefined {
   const { id, forgotten, isCommitted } = transaction;
   if (!isCommitted || forgotten.size === 0) return undefined;
-  const [[node], [committer]] = [forgotten, transaction.nodesWith('commit')];
+  const [node] = forgotten;
+  const [committer] = transaction.nodesWith('commit');
   return {
     title: `AC5: ${and([...forgotten])} forgot its vote on transaction ${id}, which was committed`,
     rule: 'A participant that voted yes must be able to commit, even after a crash.',
@@ -237,31 +239,32 @@ function forgottenVote(transaction: Transaction): Violation | undefined {
 }
 
 /** The first condition that the transaction violates. Further violations usually follow from it. */
-function violationOf(transaction: Transaction): Found | undefined {
-  for (const find of [reversal, disagreement, forcedCommit, needlessAbort, forgottenVote]) {
-    const breach = find(transaction);
-    if (breach !== undefined) return { ...breach, transaction };
+function findViolation(transaction: Transaction): Found | undefined {
+  for (const find of [findReversal, findDisagreement, findCommitWithoutVotes, findNeedlessAbort, findForgottenVote]) {
+    const violation = find(transaction);
+    if (violation !== undefined) return { ...violation, transaction };
   }
   return undefined;
 }
 
 /** Participants that still had no decision when clients last asked, long after all faults were healed. */
-function undecided(history: History, transactions: readonly Transaction[]): Found[] {
+function findStillInDoubt(history: History, transactions: readonly Transaction[]): Found[] {
   const answers = pairCalls(history).filter(({ invoke }) => invoke.f === 'in-doubt');
   // A successful `in-doubt` means that every transaction was decided. Clients then went on with new transactions.
   if (answers.some(({ completion }) => completion?.type === 'ok')) return [];
   const last = answers.findLast(({ completion }) => completion?.type === 'fail');
-  const found = last?.completion?.error ?? null;
+  // A failed `in-doubt` has an error that maps each node to its undecided transactions, or to null if it is down.
+  const byNode = last?.completion?.error ?? null;
   // A node that is down may be the only one that knows the decision.
-  if (last === undefined || !isJsonObject(found) || Object.values(found).includes(null)) return [];
-  return Object.entries(found).flatMap(([node, ids]) =>
+  if (last === undefined || !isJsonObject(byNode) || Object.values(byNode).includes(null)) return [];
+  return Object.entries(byNode).flatMap(([node, ids]) =>
     numbersIn(ids).map((id): Found => ({
       title: `AC5: ${node} does not know the outcome of transaction ${id}`,
       rule: 'All faults were healed, and all nodes were running.',
       kind: 'transaction stays in doubt',
       sentence: `${node} still did not know the outcome of transaction ${id} when all faults were healed.`,
       blamed: [[node, 'prepared']],
-      transaction: transactions.find((one) => one.id === id) ?? new Transaction(id),
+      transaction: transactions.find((transaction) => transaction.id === id) ?? new Transaction(id),
       operations: [last.invoke.index],
       window: [last.invoke.time, lastTimeOf(last)],
     })),
@@ -272,8 +275,8 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   const { all } = new Transactions(logs);
   const transactions = all.filter(({ decisions }) => decisions.size > 0);
   const problems = [
-    ...transactions.map(violationOf).filter((found) => found !== undefined),
-    ...undecided(history, all),
+    ...transactions.map(findViolation).filter((found) => found !== undefined),
+    ...findStillInDoubt(history, all),
   ];
   const committed = transactions.filter(({ isCommitted }) => isCommitted).length;
   const counts = `${plural(committed, 'transaction')} committed, ${transactions.length - committed} aborted`;
@@ -283,7 +286,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   if (problems.length === 0 && questions.length > 0 && questions.every(({ type }) => type !== 'ok')) {
     const why =
       'A node that may know a decision did not respond to the "in-doubt" query after the faults. See its log.';
-    return noVerdict(`AC5 could not be judged (${counts})`, why);
+    return undecided(`AC5 could not be judged (${counts})`, why);
   }
   return requireEvidence({
     valid: problems.length === 0,
@@ -292,7 +295,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
         ? `${counts}: all processes agree.`
         : `${problems[0].title}${others} (${counts}).`,
     problems: firstProblems(problems).map((found) =>
-      problemOf(found, (grids ??= new CommitmentGrids(history, logs))),
+      explain(found, (grids ??= new CommitmentGrids(history, logs))),
     ),
     examined: {
       judged: transactions.length,

@@ -26,11 +26,11 @@ export interface Transition {
 /** One side of a contradiction. `no vote` means that the participant logged no vote. */
 export type Blamed = readonly [node: string, state: State | 'no vote'];
 
-const TOLD = { ok: 'succeeded', fail: 'failed', info: 'unanswered', invoke: 'unanswered' } as const;
+const OUTCOME_WORDS = { ok: 'succeeded', fail: 'failed', info: 'unanswered', invoke: 'unanswered' } as const;
 
 /** Each state lasts until the next one. A state that is logged again, after a restart or a resend, is left out. */
-function barsOf(own: readonly Transition[], wrong: readonly Blamed[1][]): Mark[] {
-  const changes = own.filter(({ state }, at) => at === 0 || state !== own[at - 1].state);
+function drawStates(transitions: readonly Transition[], wrong: readonly Blamed[1][]): Mark[] {
+  const changes = transitions.filter(({ state }, at) => at === 0 || state !== transitions[at - 1].state);
   return changes.map(({ time, state, isRecovered }, at) => {
     const next = changes.at(at + 1);
     return {
@@ -45,14 +45,14 @@ function barsOf(own: readonly Transition[], wrong: readonly Blamed[1][]): Mark[]
 
 function clientLane(call: Call): Lane {
   const { process, f } = call.invoke;
-  const label = `${f} ${TOLD[call.completion?.type ?? 'info']}`;
+  const label = `${f} ${OUTCOME_WORDS[call.completion?.type ?? 'info']}`;
   return { name: nameProcessLane(process), marks: [{ ...callMark(call), label }] };
 }
 
 export class CommitmentGrids {
   readonly #beginnings = new Map<Json, Transition & { readonly steps: Json }>();
   /** The nodes that ever counted votes. If there is only one, it is the coordinator wherever `began` is missing. */
-  readonly #counters = new Set<string>();
+  readonly #voteCounters = new Set<string>();
   readonly #callsByValue: ReadonlyMap<string, readonly Call[]>;
 
   constructor(history: History, logs: CheckContext['logs']) {
@@ -60,7 +60,7 @@ export class CommitmentGrids {
     for (const [node, log] of Object.entries(logs)) {
       for (const { event, time, transaction, steps = null, votes } of log) {
         if (event === 'began') this.#beginnings.set(transaction, { node, time, state: 'began', steps });
-        if (event === 'decided' && isJsonObject(votes)) this.#counters.add(node);
+        if (event === 'decided' && isJsonObject(votes)) this.#voteCounters.add(node);
       }
     }
   }
@@ -72,21 +72,21 @@ export class CommitmentGrids {
     blamed: readonly Blamed[],
   ): Pick<Problem, 'nodes' | 'figures' | 'operations'> {
     const began = this.#beginnings.get(id);
-    const usual = this.#counters.size === 1 ? [...this.#counters] : [];
-    const coordinators = began === undefined ? usual : [began.node];
+    const soleVoteCounter = this.#voteCounters.size === 1 ? [...this.#voteCounters] : [];
+    const coordinators = began === undefined ? soleVoteCounter : [began.node];
     const byNode = Map.groupBy(began === undefined ? logged : [began, ...logged], ({ node }) => node);
     const nodes = [...new Set([...blamed.map(([node]) => node), ...coordinators])];
     const commit = logged.find(({ state }) => state === 'committed');
     const lanes = [...new Set([...coordinators, ...byNode.keys(), ...nodes])].map((node): Lane => {
       const wrong = blamed.filter(([other]) => other === node).map(([, state]) => state);
-      const marks = barsOf(byNode.get(node) ?? [], wrong);
+      const marks = drawStates(byNode.get(node) ?? [], wrong);
       if (wrong.includes('no vote') && commit !== undefined)
         marks.push({ from: { logged: commit.time }, label: 'no vote', look: 'wrong' });
       return { name: coordinators.includes(node) ? `${node}, coordinator` : node, node, marks };
     });
-    // A participant that stays prepared is wrong only at the end.
+    // The violation is complete when the last blamed state is entered. Staying prepared is wrong only at the very end.
     const timeOf = ([node, state]: Blamed): number => {
-      const entered = state === 'no vote' ? commit : byNode.get(node)?.find((one) => one.state === state);
+      const entered = state === 'no vote' ? commit : byNode.get(node)?.find((step) => step.state === state);
       return entered === undefined || state === 'prepared' ? Infinity : entered.time;
     };
     const calls = this.#onlyCallWith(began?.steps);

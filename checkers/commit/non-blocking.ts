@@ -13,7 +13,6 @@
  * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. It adds `why`
  * if it made the decision itself. A participant that never decides is left to the checker `atomic-commitment`.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
@@ -35,7 +34,7 @@ interface Transaction {
   yesVotes: number;
   readonly doubts: Doubt[];
   /** Whether a participant in doubt made the decision itself. Wall clocks may be too wrong to show that. */
-  isLed?: true;
+  wasDecidedByParticipant?: true;
   /** When the coordinator came back, if it died before it had decided. */
   orphanedUntil?: number;
 }
@@ -56,7 +55,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         running.clear();
       }
       if (typeof id !== 'number') continue;
-      const transaction = getOrInsert(all, id, () => ({ id, participants: 0, yesVotes: 0, doubts: [] }));
+      const transaction = all.getOrInsertComputed(id, () => ({ id, participants: 0, yesVotes: 0, doubts: [] }));
       if (event === 'began') running.add(transaction);
       if (event === 'decided') running.delete(transaction);
       if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {
@@ -72,22 +71,23 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
 }
 
 /** The first participant that took too long. Later ones usually waited for the same reason. */
-function blockIn({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[] {
+function findBlocked({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[] {
+  // A participant that voted yes and logged no time in doubt has crashed.
   const crashed = Math.max(0, yesVotes - doubts.length);
   return doubts
     .toSorted((a, b) => a.ms - b.ms)
-    .map((doubt, sooner) => ({ ...doubt, value: id, limitMs: roundMs * (1 + crashed + sooner) }))
+    .map((doubt, decidedSooner) => ({ ...doubt, value: id, limitMs: roundMs * (1 + crashed + decidedSooner) }))
     .filter(({ ms, limitMs }) => ms > limitMs)
     .slice(0, 1);
 }
 
 /** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
-function wasDecidedAlone({ participants, yesVotes, doubts, isLed, orphanedUntil }: Transaction): boolean {
+function wasDecidedAlone({ participants, yesVotes, doubts, wasDecidedByParticipant, orphanedUntil }: Transaction): boolean {
   const isOrphan = orphanedUntil !== undefined && yesVotes === participants;
-  return isOrphan && isLed === true && doubts.every(({ until }) => until < orphanedUntil);
+  return isOrphan && wasDecidedByParticipant === true && doubts.every(({ until }) => until < orphanedUntil);
 }
 
-function figureOf(transaction: number, node: string, wrong: Mark): Figure {
+function drawMark(transaction: number, node: string, wrong: Mark): Figure {
   const lanes = [{ name: node, node, marks: [{ ...wrong, look: 'wrong' } as const] }];
   return { shape: 'lanes', title: `Transaction ${transaction} at ${node}`, lanes };
 }
@@ -95,11 +95,7 @@ function figureOf(transaction: number, node: string, wrong: Mark): Figure {
 function explain({ node, ms, until, value, limitMs }: Block): Problem {
   const limit = formatDuration(limitMs);
   const waited = overWords(formatDuration(ms), limit);
-  const bar = {
-    from: { logged: until - ms },
-    to: { logged: until },
-    label: 'in doubt',
-  };
+  const bar = { from: { logged: until - ms }, to: { logged: until }, label: 'in doubt' };
   return {
     title: `${node} was blocked on transaction ${value}`,
     kind: 'participant blocked',
@@ -109,7 +105,7 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
       `Participants that stay up must decide within ${limit}, with or without their coordinator.`,
     mismatch: { expected: `a decision within ${limit}`, got: `a decision after ${waited}` },
     nodes: [node],
-    figures: [figureOf(value, node, bar)],
+    figures: [drawMark(value, node, bar)],
   };
 }
 
@@ -128,7 +124,7 @@ function uncertainCommits(logs: CheckContext['logs']): Finding {
       explanation: `If the other nodes had crashed, ${node} would have had to block or to abort.`,
       nodes: [node],
       figures: [
-        figureOf(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),
+        drawMark(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),
       ],
     };
   });
@@ -147,19 +143,12 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
       const all = transactionsIn(logs);
       const judged = all.reduce((sum, { doubts }) => sum + doubts.length, 0);
       const decidedAlone = all.filter(wasDecidedAlone).length;
-      const blocks = all.flatMap((transaction) => blockIn(transaction, roundMs(transaction.participants)));
-      return requireEvidence(
-        verdictOn(
-          `${plural(judged, 'yes vote')}, ${plural(decidedAlone, 'transaction')} decided without the coordinator`,
-          [finding('blocked', blocks, explain), uncertainCommits(logs)],
-          { decidedAlone },
-          {
-            judged,
-            what: 'votes to commit',
-            remedy: 'Participants must log "decided" with "inDoubtMs". If they do, run longer.',
-          },
-        ),
-      );
+      const blocks = all.flatMap((transaction) => findBlocked(transaction, roundMs(transaction.participants)));
+      const alone = `${plural(decidedAlone, 'transaction')} decided without the coordinator`;
+      const findings = [finding('blocked', blocks, explain), uncertainCommits(logs)];
+      const remedy = 'Participants must log "decided" with "inDoubtMs". If they do, run longer.';
+      const examined = { judged, what: 'votes to commit', remedy };
+      return requireEvidence(verdictOn(`${plural(judged, 'yes vote')}, ${alone}`, findings, { decidedAlone }, examined));
     },
   };
 }

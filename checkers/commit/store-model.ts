@@ -8,11 +8,11 @@ import { defineModel } from '../models/model.ts';
 
 type Steps = readonly (readonly [f: 'r' | 'w' | 'append' | 'delete', key: Json, value: Json])[];
 
-/** Whether the answer has the steps of the request, in their order. Only the values of reads may differ. */
-function repeats(steps: Steps, answer: Json): boolean {
-  if (!Array.isArray(answer) || answer.length !== steps.length) return false;
+/** Whether the response has the steps of the request, in their order. Only the values of reads may differ. */
+function echoesSteps(steps: Steps, response: Json): boolean {
+  if (!Array.isArray(response) || response.length !== steps.length) return false;
   return steps.every(([f, key, value], at) => {
-    const given = (answer as readonly Json[])[at];
+    const given = (response as readonly Json[])[at];
     return Array.isArray(given) && equal(given, [f, key, f === 'r' ? (given as readonly Json[])[2] : value]);
   });
 }
@@ -23,7 +23,7 @@ export const transactionalStore = defineModel<JsonObject>({
   operations: { txn: 'takes steps with r, w, append and delete, and returns them with the values read' },
   init: () => ({}),
   step(before, { argument, result }) {
-    if (result !== undefined && !repeats(argument as unknown as Steps, result)) return undefined;
+    if (result !== undefined && !echoesSteps(argument as unknown as Steps, result)) return undefined;
     const values = { ...before };
     for (const [f, key, value] of (result ?? argument) as unknown as Steps) {
       const name = canonical(key);

@@ -23,17 +23,14 @@ interface Account {
 
 function explain({ value: name, balance, least, most }: Account, read: Call): Problem {
   const expected = least === most ? `${least}` : `${least} to ${most}`;
+  const did = `found ${balance} in account ${name}, but the transfers leave ${expected}`;
   return {
     title: `The transfers do not explain the balance of account ${name}`,
     explanation:
       `The committed transfers, and those with an unknown outcome, leave ${expected} in account ${name}. ` +
       'So a committed transfer was lost or repeated, or an aborted one took effect.',
     operations: entriesOf([read]),
-    ...blame(
-      'unexplained balance',
-      read,
-      `found ${balance} in account ${name}, but the transfers leave ${expected}`,
-    ),
+    ...blame('unexplained balance', read, did),
     mismatch: { expected, got: `${balance}` },
   };
 }
@@ -56,19 +53,14 @@ function judge(calls: readonly Call[], opening: number): Verdict {
     if (isCertain) judged++;
     const { from, to, amount } = invoke.value as JsonObject;
     for (const account of accounts) {
-      const change = Number(amount) * (Number(account.value === to) - Number(account.value === from));
+      const change = (account.value === to ? Number(amount) : 0) - (account.value === from ? Number(amount) : 0);
       if (isCertain || change < 0) account.least += change;
       if (isCertain || change > 0) account.most += change;
     }
   }
   const wrong = accounts.filter(({ balance, least, most }) => !(least <= balance && balance <= most));
   const unexplained = finding('unexplained', wrong, (account) => explain(account, read));
-  return verdictOn(
-    `The balances after ${plural(judged, 'committed transfer')}`,
-    [unexplained],
-    {},
-    { judged, what },
-  );
+  return verdictOn(`The balances after ${plural(judged, 'committed transfer')}`, [unexplained], {}, { judged, what });
 }
 
 /** Whether a read succeeded that began after a transfer had committed. */

@@ -1,7 +1,4 @@
-/**
- * The headline and figure of a problem in which one call gave a wrong answer. Most workload checkers report problems of
- * this sort, so they share their wording here.
- */
+/** Builds the headline and the figure of a problem in which one call returned a wrong result. */
 import { assert } from './assert.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
@@ -21,7 +18,7 @@ export function earlierWords({ invoke, completion = invoke }: Call, later: Call)
   return nanos > later.invoke.index - completion.index ? `${spanWords(nanos)} earlier` : 'earlier';
 }
 
-/** A span that exceeds a limit, both in words. Shrinking leaves spans that round to the limit itself. */
+/** Words for a duration that exceeds a limit. After rounding, both may read the same, as in "5 s" and "5 s". */
 export function overWords(span: string, limit: string): string {
   return span === limit ? `just over ${limit}` : span;
 }
@@ -39,7 +36,6 @@ export function labelledCalls(title: string, ...calls: (readonly [Call, label: s
   return { shape: 'lanes', title, lanes };
 }
 
-/** The call to which this history index belongs. */
 export function callAt(index: number, history: History): Call {
   const call = callsAt([index], history).at(0);
   assert(call !== undefined, 'the evidence must refer only to operations in the history');

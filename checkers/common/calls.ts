@@ -1,4 +1,3 @@
-/** Helpers for the calls of a history. */
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { LeftOut, Verdict } from '../../harness/history/checker.ts';
@@ -27,6 +26,11 @@ export function pairAllCalls(history: History): Call[] {
     isOpen[entry.process] = entry.type === 'invoke';
   }
   return pairCalls(history);
+}
+
+/** Whether the call may or may not have taken effect: it ended as `info`, or never ended. */
+export function hasUnknownOutcome({ completion }: Call): boolean {
+  return (completion?.type ?? 'info') === 'info';
 }
 
 /** The result of a successful call if it is an object, otherwise an empty object. */
@@ -61,10 +65,10 @@ export function entriesOf(calls: readonly Call[]): number[] {
 
 /** Counts the calls that a checker did not judge, by function. A failed call had no effect, so it never matters. */
 export function leftOutOf(calls: readonly Call[], matters: (call: Call) => boolean): LeftOut[] {
-  return [...Map.groupBy(calls, ({ invoke }) => invoke.f)].map(([f, own]) => ({
+  return [...Map.groupBy(calls, ({ invoke }) => invoke.f)].map(([f, group]) => ({
     f,
-    count: own.length,
-    matters: own.some((call) => call.completion?.type !== 'fail' && matters(call)),
+    count: group.length,
+    matters: group.some((call) => call.completion?.type !== 'fail' && matters(call)),
   }));
 }
 

@@ -12,7 +12,7 @@ export interface Constraint<Reason> {
 export interface CycleOptions<Reason> {
   /** Whether constraints with this reason may be part of the cycle. Default: all may. */
   readonly counts?: (reason: Reason) => boolean;
-  /** Whether constraints with this reason add nothing to the length of a cycle. Default: none do. */
+  /** Whether constraints with this reason are obvious, and add nothing to a cycle's length. Default: none are. */
   readonly free?: (reason: Reason) => boolean;
 }
 
@@ -20,7 +20,7 @@ const NONE = -1;
 /** How many nodes of the first cycle are tried as the start of a shorter cycle. */
 const CYCLES_COMPARED = 32;
 
-/** A directed graph. Nodes are numbered from 0. */
+/** Nodes are numbered from 0. */
 export class ConstraintGraph<Reason> {
   /** For each node, the constraints in which it comes first. */
   readonly #outgoing: Constraint<Reason>[][];
@@ -43,27 +43,24 @@ export class ConstraintGraph<Reason> {
 
   /** A topological order of the nodes. It leaves out nodes on cycles, and nodes that a cycle leads to. */
   order(counts: (reason: Reason) => boolean = () => true): readonly number[] {
-    const awaited = new Int32Array(this.#outgoing.length);
+    const inDegree = new Int32Array(this.#outgoing.length);
     for (const constraints of this.#outgoing) {
       for (const { after, reason } of constraints) {
-        if (counts(reason)) awaited[after]++;
+        if (counts(reason)) inDegree[after]++;
       }
     }
     const order: number[] = [];
-    for (const [node, count] of awaited.entries()) if (count === 0) order.push(node);
+    for (const [node, count] of inDegree.entries()) if (count === 0) order.push(node);
     for (const node of order) {
       for (const { after, reason } of this.outgoing(node)) {
         if (!counts(reason)) continue;
-        if (--awaited[after] === 0) order.push(after);
+        if (--inDegree[after] === 0) order.push(after);
       }
     }
     return order;
   }
 
-  /**
-   * A short cycle of the constraints that `counts` accepts. Undefined if there is none. `free` marks constraints that
-   * are obvious to a reader. These do not add to the length of a cycle.
-   */
+  /** A short cycle, though not always the shortest. Undefined if there is none. */
   cycle({ counts = () => true, free = () => false }: CycleOptions<Reason> = {}):
     | readonly Constraint<Reason>[]
     | undefined {
@@ -71,13 +68,13 @@ export class ConstraintGraph<Reason> {
     if (order.length === this.#outgoing.length) return undefined;
     const placed = new Uint8Array(this.#outgoing.length);
     for (const node of order) placed[node] = 1;
-    const within = ({ after, reason }: Constraint<Reason>): boolean => placed[after] === 0 && counts(reason);
+    const isUsable = ({ after, reason }: Constraint<Reason>): boolean => placed[after] === 0 && counts(reason);
     const lengthOf = (cycle: readonly Constraint<Reason>[]): number =>
       cycle.filter(({ reason }) => !free(reason)).length;
-    let shortest = this.#shortestCycle(this.#onCycle(placed, within), within, free);
+    let shortest = this.#shortestCycle(this.#findNodeOnCycle(placed, isUsable), isUsable, free);
     const starts = shortest.filter(({ reason }) => !free(reason)).slice(0, CYCLES_COMPARED);
     for (const { before } of starts) {
-      const other = this.#shortestCycle(before, within, free);
+      const other = this.#shortestCycle(before, isUsable, free);
       if (lengthOf(other) < lengthOf(shortest)) shortest = other;
     }
     return shortest;
@@ -87,11 +84,11 @@ export class ConstraintGraph<Reason> {
    * A node on a cycle. Every node that was not placed has a predecessor that was not placed either, so going back
    * leads into a cycle.
    */
-  #onCycle(placed: Uint8Array, within: (constraint: Constraint<Reason>) => boolean): number {
+  #findNodeOnCycle(placed: Uint8Array, isUsable: (constraint: Constraint<Reason>) => boolean): number {
     const before = new Int32Array(placed.length).fill(NONE);
     for (const [node, constraints] of this.#outgoing.entries()) {
       if (placed[node] === 1) continue;
-      for (const constraint of constraints) if (within(constraint)) before[constraint.after] = node;
+      for (const constraint of constraints) if (isUsable(constraint)) before[constraint.after] = node;
     }
     const seen = new Uint8Array(placed.length);
     let node = placed.indexOf(0);
@@ -105,20 +102,23 @@ export class ConstraintGraph<Reason> {
   /** The shortest cycle through a node, by breadth-first search. */
   #shortestCycle(
     start: number,
-    within: (constraint: Constraint<Reason>) => boolean,
+    isUsable: (constraint: Constraint<Reason>) => boolean,
     free: (reason: Reason) => boolean,
   ): readonly Constraint<Reason>[] {
     const reachedBy = new Map<number, Constraint<Reason>>();
-    let level = this.outgoing(start).filter(within);
+    let level = this.outgoing(start).filter(isUsable);
     while (level.length > 0) {
       const next: Constraint<Reason>[] = [];
       for (const constraint of level) {
         const { after } = constraint;
         if (reachedBy.has(after)) continue;
         reachedBy.set(after, constraint);
-        if (after === start) return wayBack(start, reachedBy);
+        if (after === start) return traceCycle(start, reachedBy);
         for (const further of this.outgoing(after)) {
-          if (within(further)) (free(further.reason) ? level : next).push(further);
+          if (!isUsable(further)) continue;
+          // A free constraint adds no length, so it joins the level that this loop is visiting.
+          if (free(further.reason)) level.push(further);
+          else next.push(further);
         }
       }
       level = next;
@@ -127,7 +127,7 @@ export class ConstraintGraph<Reason> {
   }
 }
 
-function wayBack<Reason>(
+function traceCycle<Reason>(
   start: number,
   reachedBy: ReadonlyMap<number, Constraint<Reason>>,
 ): readonly Constraint<Reason>[] {

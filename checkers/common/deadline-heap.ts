@@ -28,7 +28,6 @@ export class DeadlineHeap {
     this.#items[place] = operation;
   }
 
-  /** Removes the first operation and returns it; undefined if the heap is empty. */
   pop(): number | undefined {
     if (this.#size === 0) return undefined;
     const first = this.#items[0];

@@ -1,7 +1,6 @@
 /**
- * Elements that clients put into an object: additions to a set, messages in a queue, writes. An element can only appear
- * in the object if a client had begun to put it there, and if that attempt did not fail. Jepsen's checkers also accept
- * elements whose attempt failed, though the system had promised that it has no effect.
+ * Tracks the elements that clients put into an object. An element may appear only if an attempt to add it had begun
+ * and did not fail. Jepsen's checkers are weaker: they also accept an element whose attempt failed.
  */
 import { assert } from './assert.ts';
 import { UsageError } from '../../harness/base/errors.ts';
@@ -47,10 +46,7 @@ export class Element {
     return false;
   }
 
-  /**
-   * Why the element cannot have been in the object before this entry of the history. Undefined if it may have been
-   * there.
-   */
+  /** Why the element cannot have been in the object before this history index. Undefined if it may have been. */
   whyAbsent(before: number): string | undefined {
     if (this.begun !== undefined && this.begun.invoke.index < before) return undefined;
     const { failed } = this;
@@ -75,7 +71,7 @@ export function unexpected(noun: string, element: Element, words: string = show(
     ...blame(`unexpected ${noun.toLowerCase()}`, call, `returned ${words}, but ${reason}`),
     title: `${noun} ${show(value)} was unexpected`,
     explanation: `The ${call.invoke.f} at operation ${call.invoke.index} returned the value, but ${why}.`,
-    operations: entriesOf([attempt, call].filter((one) => one !== undefined)),
+    operations: entriesOf([attempt, call].filter((evidence) => evidence !== undefined)),
     ...(!equal(call.completion.value, value) && { labels: labelRead(call, `has ${words}`) }),
   };
 }
@@ -117,24 +113,20 @@ export function callsOf(calls: readonly Call[], f: string): readonly Call[] {
   return calls.filter(({ invoke }) => invoke.f === f);
 }
 
-/** A call that succeeded with a result. */
 export type Answered = Call & { readonly completion: Operation };
 
 export function hasAnswer(call: Call): call is Answered {
   return call.completion?.type === 'ok' && call.completion.value !== null;
 }
 
-/** Whether the call succeeded with nil. */
 export function isBlank({ completion }: Call): boolean {
   return completion?.type === 'ok' && completion.value === null;
 }
 
-/** The calls of this function that succeeded with a result. */
 export function answered(calls: readonly Call[], f: string): readonly Answered[] {
   return callsOf(calls, f).filter(hasAnswer);
 }
 
-/** The `examined` field of a checker that judged this many reads. */
 export function readsExamined(judged: number): Examined {
   const remedy =
     'Only reads that succeed with a result can be checked. End the test with a read after all faults are healed.';

@@ -22,7 +22,8 @@ export function showAround(value: Json, place: number): string {
 
 /** The value around its first difference from another value. */
 export function showDifference(value: Json, other: Json): string {
-  const [sequence, otherSequence] = [toSequence(value), toSequence(other)];
+  const sequence = toSequence(value);
+  const otherSequence = toSequence(other);
   const shared = Math.min(sequence.length, otherSequence.length);
   let place = 0;
   while (place < shared && equal(sequence[place], otherSequence[place])) place++;
@@ -78,10 +79,12 @@ function showRanges(value: Json, ranges: readonly Range[]): string {
   if (isShort(value)) return show(value);
   const sequence = toSequence(value);
   const isText = typeof sequence === 'string';
+  const enclose = (pieces: readonly string[]): string => {
+    if (isText) return `"${pieces.join('')}"`;
+    return isJsonObject(value) ? `#{${pieces.join(', ')}}` : `[${pieces.join(', ')}]`;
+  };
   for (let neighbours = NEIGHBOURS[isText ? 'characters' : 'items']; ; neighbours--) {
-    const pieces = listPieces(sequence, widen(ranges, neighbours));
-    const items = pieces.join(isText ? '' : ', ');
-    const excerpt = isText ? `"${items}"` : isJsonObject(value) ? `#{${items}}` : `[${items}]`;
+    const excerpt = enclose(listPieces(sequence, widen(ranges, neighbours)));
     if (excerpt.length <= WIDTH || neighbours === 0) return excerpt;
   }
 }

@@ -3,7 +3,7 @@
  * counted, and only the first of each kind are explained.
  */
 import { formatCount } from '../../harness/base/words.ts';
-import type { Examined, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Examined, Problem, Validity, Verdict } from '../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { countProblems, problemKind, type Titled } from '../../harness/history/problem-kind.ts';
 
@@ -22,7 +22,7 @@ export interface Finding {
   readonly values: readonly Json[];
 }
 
-/** Explains the first violations, which are all of one kind. The first problem has the number of the others. */
+/** Explains the first of these violations of one kind. The first problem's `unlisted` counts the rest. */
 export function explainFirst<Item>(
   items: readonly Item[],
   explain: (item: Item) => Problem,
@@ -33,21 +33,20 @@ export function explainFirst<Item>(
 }
 
 /**
- * The first problems of a list, and the first of every further kind, so that a frequent kind hides no other. The first
- * of each kind has the number of those that are cut off.
+ * The first `most` problems, plus one problem each of up to `most` further kinds, so that a frequent kind hides no
+ * other. The first problem of each kind counts the omitted ones in `unlisted`.
  */
 export function firstProblems<Found extends Titled>(all: readonly Found[], most = EXPLAINED_MAX): Found[] {
   const listed = all.slice(0, most);
   const kinds = new Set(listed.map(problemKind));
-  const rest = Map.groupBy(all.slice(most), problemKind);
-  for (const [kind, alike] of rest) {
-    if (!kinds.has(kind) && listed.length < 2 * most) listed.push(...alike.splice(0, 1));
-    if (alike.length === 0) rest.delete(kind);
+  const omittedByKind = Map.groupBy(all.slice(most), problemKind);
+  for (const [kind, omitted] of omittedByKind) {
+    if (!kinds.has(kind) && listed.length < 2 * most) listed.push(...omitted.splice(0, 1));
   }
   return listed.map((problem) => {
-    const equal = rest.get(problemKind(problem));
-    rest.delete(problemKind(problem));
-    return equal === undefined ? problem : { ...problem, unlisted: countProblems([problem, ...equal]) - 1 };
+    const omitted = omittedByKind.get(problemKind(problem)) ?? [];
+    omittedByKind.delete(problemKind(problem));
+    return omitted.length === 0 ? problem : { ...problem, unlisted: countProblems([problem, ...omitted]) - 1 };
   });
 }
 
@@ -100,6 +99,12 @@ export function verdictOn(
 /** Turns a kind such as `out of order` into a field name such as `outOfOrder`. */
 function fieldFor(kind: string): string {
   return kind.replaceAll(/ (\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** False if there are violations. Otherwise any problem is a reason for `unknown`. */
+export function toValidity(violations: readonly Problem[], problems: readonly Problem[]): Validity {
+  if (violations.length > 0) return false;
+  return problems.length > 0 ? 'unknown' : true;
 }
 
 /** The verdict `unknown`, for a history with too little evidence. */

@@ -25,14 +25,11 @@ export interface Rules extends Pick<Checker, 'name' | 'prefixClosed'> {
   readonly functions?: readonly string[];
   /** Functions that the checker leaves out, and that do not change the object. */
   readonly harmless?: readonly string[];
-  /**
-   * Judges the calls of known functions, which come in order of invocation. It fills in `examined`. It does not call
-   * `weighed`, which makes a verdict with too little evidence `unknown`: the caller does that.
-   */
+  /** Judges the calls of known functions, in order of invocation. It sets `examined`; the caller enforces it. */
   readonly judge: (calls: readonly Call[], context: CheckContext) => Verdict;
 }
 
-/** Makes a checker from these rules. Its `check` calls `weighed` itself, because users also call `check` directly. */
+/** Its `check` calls `requireEvidence` itself, because users also call `check` directly, outside a run. */
 export function workloadChecker(rules: Rules): WorkloadChecker {
   const { functions, harmless = [], judge, ...rest } = rules;
   const isKnown = (f: string): boolean => !harmless.includes(f) && (functions?.includes(f) ?? true);
@@ -46,23 +43,20 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
       );
       const leftOut = leftOutOf(others, ({ invoke }) => !harmless.includes(invoke.f));
       const judged = others.length === 0 ? history : history.filter(({ f }) => isKnown(f));
-      return requireEvidence(
-        without(compareResponses(judge(known, context), judged), leftOut, functions ?? []),
-      );
+      const verdict = compareResponses(judge(known, context), judged);
+      return requireEvidence(withLeftOut(verdict, leftOut, functions ?? []));
     },
   };
 }
 
-/** Adds the functions that were left out to the verdict's `examined`. */
-function without(verdict: Verdict, leftOut: readonly LeftOut[], known: readonly string[]): Verdict {
-  const { examined } = verdict;
-  if (examined === undefined || leftOut.length === 0) return verdict;
-  const all = { ...examined, leftOut: [...leftOut, ...(examined.leftOut ?? [])] };
+function withLeftOut(verdict: Verdict, leftOut: readonly LeftOut[], known: readonly string[]): Verdict {
+  if (verdict.examined === undefined || leftOut.length === 0) return verdict;
+  const examined = { ...verdict.examined, leftOut: [...leftOut, ...(verdict.examined.leftOut ?? [])] };
   const f = leftOut.find(({ matters }) => matters)?.f;
-  if (f === undefined) return { ...verdict, examined: all };
+  if (f === undefined) return { ...verdict, examined };
   const remedy =
     `This checker supports ${formatList(known)}. If ${f} is one of these, rename it (--rename ${f}=<name> in ` +
     `splitbrain check). If it changes nothing, skip it with --ignore ${f}, or with .ignoring('${f}') on the checker.`;
-  // The verdict may be `unknown` only because operations were left out. Reset it, so that `weighed` names that reason.
-  return { ...verdict, valid: verdict.valid !== false, examined: { ...all, remedy } };
+  // `requireEvidence` turns this pass into `unknown`, and names the left-out function as the reason.
+  return { ...verdict, valid: verdict.valid !== false, examined: { ...examined, remedy } };
 }

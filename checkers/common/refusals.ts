@@ -8,15 +8,15 @@
 import { isUpdate } from '../../harness/history/formats/fields/vocabulary.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 
-const TAKING: ReadonlySet<string> = new Set(['dequeue', 'pop', 'poll', 'drain', 'generate']);
+const TAKING_FUNCTIONS: ReadonlySet<string> = new Set(['dequeue', 'pop', 'poll', 'drain', 'generate']);
 
-/** Follows a history entry by entry. */
+/** Turns refusals into failures, entry by entry. */
 export class Refusals {
   /** The processes whose latest argument is false. */
   readonly #sendingFalse = new Set<Operation['process']>();
+  /** Whether any client has sent false so far. From then on, a container may hold it as an element. */
   #mayHoldFalse = false;
 
-  /** Returns the entry, or a failure in its place. */
   mark(entry: Operation): Operation {
     const { process, type, f, value } = entry;
     // A program that formats all results as text writes "false".
@@ -29,13 +29,14 @@ export class Refusals {
     }
     if (!isFalse || type !== 'ok') return entry;
     if (f === 'cas') return { ...entry, value: false };
-    const changes = isUpdate(f) || f === 'txn';
-    const isRefused = changes ? !this.#sendingFalse.has(process) : TAKING.has(f) && !this.#mayHoldFalse;
+    const isChange = isUpdate(f) || f === 'txn';
+    const isRefusedChange = isChange && !this.#sendingFalse.has(process);
+    const isRefusedTake = !isChange && TAKING_FUNCTIONS.has(f) && !this.#mayHoldFalse;
+    const isRefused = isRefusedChange || isRefusedTake;
     return isRefused ? { ...entry, type: 'fail' } : entry;
   }
 }
 
-/** The history, with a failure in place of each refusal. */
 export function markRefusals(history: History): History {
   const refusals = new Refusals();
   return history.map((entry) => refusals.mark(entry));

@@ -2,8 +2,8 @@
  * Compares each successful response with its request. Checkers take a transaction's steps from the response, and a
  * write's key and value from the request. So neither would notice that the system did something else than it was asked.
  *
- * Other steps or another key are a violation. Another value may be a result, such as a revision or the new sum, and
- * only the function's other responses can tell. If most repeat their requests, one that does not makes a pass unknown.
+ * A response with other steps or another key is a violation. Another value may be a legitimate result, such as a
+ * revision. So it makes a pass unknown only if most responses to that function echo their requests.
  */
 import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
@@ -14,7 +14,7 @@ type Step = readonly Json[];
 
 const READING_STEPS = new Set<Json>(['r', 'read', 'rp', 'poll']);
 const STEPS = new Set<Json>([...READING_STEPS, 'w', 'write', 'append', 'insert', 'delete', 'send']);
-/** Functions whose response no stock checker reads, unless it is true or false. */
+/** Functions whose response no built-in checker reads, unless it is true or false. */
 const UPDATES = [
   'write',
   'put',
@@ -30,7 +30,7 @@ const UPDATES = [
   'decrement',
 ];
 const SUMMING = ['add', 'increment', 'decrement'];
-/** Responses that only say "done". Go fills unused fields with the first two. */
+/** Responses that only say "done". Programs in Go fill unused fields with 0 or ''. */
 const ACKNOWLEDGEMENTS: readonly Json[] = [0, '', 'ok', 'OK'];
 /** Fewer responses may equal their requests by chance, as the first sum of a counter does. */
 const REPEATS_MIN = 10;
@@ -45,6 +45,7 @@ function matchesStep(asked: Step, got: Json | undefined): boolean {
   if (asked.length > 1 && asked[1] !== null && !equal(asked[1], got[1])) return false;
   // A client may compute a value from what the transaction read, and so leave it open in the request.
   if ((asked[2] ?? null) === null || equal(asked[2], got[2]) || READING_STEPS.has(asked[0])) return true;
+  // A send of Kafka returns `[offset, message]` in place of its message.
   return asked[0] === 'send' && isList(got[2]) && equal(asked[2], got[2][1]);
 }
 
@@ -85,19 +86,28 @@ function explain(request: Operation, response: Operation, how: string, remedy = 
   };
 }
 
-/** How many responses to one function repeat their requests, and how many have another value of the same shape. */
+/** The responses to one function. */
 interface Tally {
+  /** How many equal their requests. */
   repeats: number;
+  /** How many have another value of the same shape. */
   changes: number;
-  first?: Problem;
-  /** The first response, and whether any other differs from it. */
-  response?: Json;
+  firstChange?: Problem;
+  firstResponse?: Json;
+  /** Whether any response differs from the first. */
   varies?: boolean;
+}
+
+/** The request as a response would echo it. Undefined if it has neither a value nor a key to compare. */
+function toComparable(request: Operation): Operation | undefined {
+  if (request.value !== null) return request;
+  if (request.f === 'increment' || request.f === 'decrement') return { ...request, value: 1 };
+  return request.key === undefined ? undefined : request;
 }
 
 /** Follows a history batch by batch. */
 export class ResponseCheck {
-  /** The latest request of each process, unless it has neither a value nor a key to compare. */
+  /** The latest comparable request of each process. */
   readonly #requests: (Operation | undefined)[] = [];
   readonly #tallies = new Map<string, Tally>(UPDATES.map((f) => [f, { repeats: 0, changes: 0 }]));
   #violation: Problem | undefined;
@@ -106,13 +116,9 @@ export class ResponseCheck {
     const requests = this.#requests;
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at];
-      const { type, process, f, value, key } = entry;
+      const { type, process } = entry;
       if (typeof process !== 'number') continue;
-      if (type === 'invoke') {
-        const isByOne = value === null && (f === 'increment' || f === 'decrement');
-        const isBare = value === null && key === undefined;
-        requests[process] = isByOne ? { ...entry, value: 1 } : isBare ? undefined : entry;
-      }
+      if (type === 'invoke') requests[process] = toComparable(entry);
       const request = type === 'ok' ? requests[process] : undefined;
       if (request !== undefined) this.#compare(request, entry);
     }
@@ -123,12 +129,13 @@ export class ResponseCheck {
     if (how !== undefined) this.#violation ??= explain(request, response, how);
     const tally = request.value === null ? undefined : this.#tallies.get(request.f);
     if (tally === undefined) return;
-    tally.varies ||= !equal((tally.response ??= response.value), response.value);
+    tally.firstResponse ??= response.value;
+    tally.varies ||= !equal(tally.firstResponse, response.value);
     if (equal(request.value, response.value)) tally.repeats++;
     else if (hasSameShape(request.value, response.value) && !ACKNOWLEDGEMENTS.includes(response.value)) {
       if (isList(request.value) && request.value.every(isStep)) return;
       tally.changes++;
-      tally.first ??= explain(
+      tally.firstChange ??= explain(
         request,
         response,
         `has the value ${show(response.value)}, but the request has ${show(request.value)}`,
@@ -142,10 +149,10 @@ export class ResponseCheck {
    * Responses that are all the same, such as a count of 1 row, only say "done".
    */
   findResults(): { readonly f: string; readonly example: string } | undefined {
-    for (const [f, { first, varies, changes, repeats }] of this.#tallies) {
-      // Equal sums are what a counter returns that loses additions.
+    for (const [f, { firstChange, varies, changes, repeats }] of this.#tallies) {
+      // A counter that loses its additions also returns the same sum each time, so sums never count as constant.
       const isConstant = varies !== true && changes + repeats > 1 && !SUMMING.includes(f);
-      if (first !== undefined && !isConstant) return { f, example: first.sentence ?? '' };
+      if (firstChange !== undefined && !isConstant) return { f, example: firstChange.sentence ?? '' };
     }
     return undefined;
   }
@@ -155,14 +162,15 @@ export class ResponseCheck {
     return this.#violation;
   }
 
-  /** Why the history cannot pass. `shouldRepeat` can excuse a function whose responses look like repetitions. */
+  /** Why the history cannot pass. `shouldRepeat` says whether a function's echoes are more than a coincidence. */
   findObjection(
     shouldRepeat: (f: string, repeats: number) => boolean,
   ): { readonly valid: false | 'unknown'; readonly problem: Problem } | undefined {
     if (this.#violation !== undefined) return { valid: false, problem: this.#violation };
-    for (const [f, { repeats, changes, first }] of this.#tallies) {
-      if (first !== undefined && changes <= Math.max(1, repeats) && shouldRepeat(f, repeats))
-        return { valid: 'unknown', problem: first };
+    for (const [f, { repeats, changes, firstChange }] of this.#tallies) {
+      const mostlyRepeats = changes <= Math.max(1, repeats);
+      if (firstChange !== undefined && mostlyRepeats && shouldRepeat(f, repeats))
+        return { valid: 'unknown', problem: firstChange };
     }
     return undefined;
   }
@@ -186,7 +194,7 @@ export function compareResponses(verdict: Verdict, history: History): Verdict {
   if (verdict.valid === false) return verdict;
   const check = new ResponseCheck();
   check.add(history);
-  // A search makes thousands of short runs, so it would meet every coincidence.
+  // A search makes thousands of short runs, and in some of them a few results equal their requests by chance.
   const objection = check.findObjection(
     (f, repeats) => repeats >= REPEATS_MIN && !mayBeRevisions(history, f),
   );

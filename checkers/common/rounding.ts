@@ -9,9 +9,10 @@ import { show } from '../../harness/history/words.ts';
 
 /** The largest difference that is put down to rounding. */
 export const ROUNDING_MAX = 1e-6;
-const NOISY = /^-?(?=[\d.]{14})\d+\.\d{9}/;
+/** At least 9 decimals and 13 digits in all, as in 0.30000000000000004. */
+const LONG_FRACTION = /^-?(?=[\d.]{14})\d+\.\d{9}/;
 
-/** A value that arithmetic does not take, for an error. One that looks like a number gets the reason. */
+/** Shows a value that is not a valid number. If it is a number with too many digits, says so. */
 export function showNonNumber(value: Json): string {
   const isTooLong = typeof value === 'string' && /^-?(?:\d*\.)?\d{1001}|^-?[\d.]+e-?\d{4,}$/.test(value);
   return isTooLong ? `${show(value)}, which has more than 1,000 digits` : show(value);
@@ -19,7 +20,8 @@ export function showNonNumber(value: Json): string {
 
 /** Whether the value has the long tail of digits that floating point leaves. */
 export function looksRounded(value: unknown): value is number {
-  return typeof value === 'number' && Math.round(value * 1e6) / 1e6 !== value && NOISY.test(String(value));
+  if (typeof value !== 'number') return false;
+  return Math.round(value * 1e6) / 1e6 !== value && LONG_FRACTION.test(String(value));
 }
 
 /** Throws a UsageError if a read misses the exact sum, but only as floating point would. `place` begins the message. */

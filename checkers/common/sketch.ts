@@ -12,7 +12,6 @@ export interface Sketch extends Problem {
   readonly draw: () => Figure;
 }
 
-/** The first problems, with their figures. */
 export function reported(sketches: readonly Sketch[]): Problem[] {
   return firstProblems(sketches).map(({ draw, ...problem }) => ({ ...problem, figures: [draw()] }));
 }
@@ -45,8 +44,8 @@ export function sketchCalls(
 }
 
 /**
- * The figure up to a time in the logs, and then the whole figure if it has more. Reports take the end of the first
- * figure for the moment of the violation, and blame no fault that began later.
+ * The figure cut off at a log time, followed by the whole figure if that shows more. Reports take the end of the first
+ * figure as the moment of the violation, so that they blame no fault that began later.
  */
 export function figuresUntil(logged: number, whole: LanesFigure): LanesFigure[] {
   const isLater = (moment: Mark['to']): boolean => typeof moment === 'object' && moment.logged > logged;
@@ -61,7 +60,6 @@ export function figuresUntil(logged: number, whole: LanesFigure): LanesFigure[] 
   return [{ ...whole, title: `${whole.title}, up to the violation`, lanes }, whole];
 }
 
-/** The time of the call's completion, or of its invocation if it has none. */
 export function lastTimeOf({ invoke, completion }: Call): number {
   return (completion ?? invoke).time;
 }

@@ -2,8 +2,8 @@
  * Explains a wrong read of a counter so that a reader can add it up. The sum starts at an earlier read or at the
  * initial value. Every addition that can count since then is in the figure, by itself or in a total.
  *
- * A history cannot tell which addition counted twice. But requests are sent again when their answer is late, so the
- * likely ones were slow or got no answer, and ran after the last right read.
+ * A history cannot tell which addition counted twice. But clients resend a request whose response is late, so the
+ * likely ones were slow or got no response, and ran after the last correct read.
  */
 import { compare, isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
@@ -34,7 +34,9 @@ export function asAddition({ invoke, completion }: Call): Addition {
 export interface Tally {
   readonly read: Answered;
   readonly start: Answered | Decimal;
+  /** Additions that lie wholly between `start` and `read`. */
   readonly certain: readonly Addition[];
+  /** Additions that overlap one of the two, or have an unknown outcome. */
   readonly possible: readonly Addition[];
   readonly failed: readonly Addition[];
   readonly least: Decimal;
@@ -45,7 +47,7 @@ const totalOf = (adds: readonly Addition[]): Decimal =>
   adds.reduce<Decimal>((sum, { amount }) => plus(sum, amount), 0);
 const valueOf = (read: Answered | Decimal): Decimal =>
   typeof read === 'object' ? asDecimal(read.completion.value) : read;
-const lengthOf = (call: Call): number => lastTimeOf(call) - call.invoke.time;
+const durationOf = (call: Call): number => lastTimeOf(call) - call.invoke.time;
 
 /** The least and the most that some of these additions add. */
 const rangeOf = (adds: readonly Addition[]): Decimal[] =>
@@ -56,15 +58,16 @@ const mayAdd = (adds: readonly Addition[]): string => `may have added ${rangeOf(
 
 /** @param start a read that ended before `read` began, or the initial value */
 export function tallyOf(read: Answered, start: Answered | Decimal, adds: readonly Addition[]): Tally {
-  const [from, settled] = isDecimal(start) ? [-1, -1] : [start.invoke.index, returnOf(start)];
-  const open = adds.filter((add) => returnOf(add) > from && add.invoke.index < returnOf(read));
+  const startInvoked = isDecimal(start) ? -1 : start.invoke.index;
+  const startReturned = isDecimal(start) ? -1 : returnOf(start);
+  const relevant = adds.filter((add) => returnOf(add) > startInvoked && add.invoke.index < returnOf(read));
   const {
     certain = [],
     possible = [],
     failed = [],
-  } = Object.groupBy(open, (add) => {
+  } = Object.groupBy(relevant, (add) => {
     if (add.completion?.type === 'fail') return 'failed';
-    return add.invoke.index > settled && returnOf(add) < read.invoke.index ? 'certain' : 'possible';
+    return add.invoke.index > startReturned && returnOf(add) < read.invoke.index ? 'certain' : 'possible';
   });
   const sum = plus(valueOf(start), totalOf(certain));
   const [least, most] = rangeOf(possible).map((change) => plus(sum, change));
@@ -78,28 +81,29 @@ export function brokenBound({ read, least, most }: Tally): string | undefined {
 }
 
 /** The additions that best explain a sum that is too high, the likeliest first. */
-function suspectsOf({ certain, possible, failed }: Tally, lastRight: Answered | undefined): Addition[] {
-  const lengths = new Float64Array(certain.map(lengthOf)).sort();
-  const slow = SLOW_FACTOR * (lengths.at((lengths.length - 1) >> 1) ?? 0);
+function findSuspects({ certain, possible, failed }: Tally, lastRight: Answered | undefined): Addition[] {
+  const durations = new Float64Array(certain.map(durationOf)).sort();
+  const medianNs = durations.at((durations.length - 1) >> 1) ?? 0;
   const isRecent = (add: Addition): boolean =>
     (add.completion?.index ?? Infinity) > (lastRight?.invoke.index ?? -1);
-  const isTroubled = (add: Addition): boolean => returnOf(add) === Infinity || lengthOf(add) > slow;
-  const [sent, refused] = [[...certain, ...possible], failed].map((adds) =>
-    adds
-      .filter((add) => compare(add.amount, 0) > 0 && (isRecent(add) || isTroubled(add)))
-      .sort((a, b) => lengthOf(b) - lengthOf(a)),
-  );
-  const [recent, troubled] = [sent.filter(isRecent), sent.filter(isTroubled)];
-  const likely = troubled.filter(isRecent);
-  const others = new Set([...refused.filter(isRecent).slice(0, 1), ...troubled.slice(0, 1), ...recent]);
-  return (likely.length > 0 ? likely : [...others]).slice(0, NAMED_MAX);
+  const mayBeResent = (add: Addition): boolean =>
+    returnOf(add) === Infinity || durationOf(add) > SLOW_FACTOR * medianNs;
+  const slowestFirst = (adds: readonly Addition[]): Addition[] =>
+    adds.filter(({ amount }) => compare(amount, 0) > 0).sort((a, b) => durationOf(b) - durationOf(a));
+  const sent = slowestFirst([...certain, ...possible]);
+  const resent = sent.filter(mayBeResent);
+  if (resent.some(isRecent)) return resent.filter(isRecent).slice(0, NAMED_MAX);
+  // No addition is both recent and slow. Name one that failed, one that was slow, and then the recent ones.
+  const recentFailures = slowestFirst(failed).filter(isRecent);
+  const suspects = new Set([...recentFailures.slice(0, 1), ...resent.slice(0, 1), ...sent.filter(isRecent)]);
+  return [...suspects].slice(0, NAMED_MAX);
 }
 
 function suspectWords(add: Addition): string {
   const { invoke, completion } = add;
-  const how = completion?.type === 'fail' ? 'failed, so it must have no effect' : 'got no response';
-  const course = completion?.type === 'ok' ? `took ${spanWords(lengthOf(add))}` : how;
-  return `${operationWords(invoke.f, invoke.value, null)} at operation ${invoke.index} (${course})`;
+  const unsuccessful = completion?.type === 'fail' ? 'failed, so it must have no effect' : 'got no response';
+  const outcome = completion?.type === 'ok' ? `took ${spanWords(durationOf(add))}` : unsuccessful;
+  return `${operationWords(invoke.f, invoke.value, null)} at operation ${invoke.index} (${outcome})`;
 }
 
 /** One bar for the certain additions that are not drawn, and one for the possible ones. */
@@ -124,13 +128,13 @@ export function explainSum(
   lastRight?: Answered,
 ): Pick<Problem, 'explanation' | 'operations' | 'figures'> {
   const { read, start, certain, possible, most } = tally;
-  const suspects = compare(valueOf(read), most) > 0 ? suspectsOf(tally, lastRight) : [];
+  const suspects = compare(valueOf(read), most) > 0 ? findSuspects(tally, lastRight) : [];
   const named = suspects.length > 0 ? suspects : certain.slice(-NAMED_MAX);
   const calls = [...(isDecimal(start) ? [] : [start]), ...named, read];
   const lanes = processLanes(calls, (call) => {
-    const doubt = call.completion?.type === 'fail' ? ' (counted?)' : ' (counted twice?)';
+    const question = call.completion?.type === 'fail' ? ' (counted?)' : ' (counted twice?)';
     const mark = callMark(call, call === read);
-    return suspects.some((add) => add === call) ? { ...mark, label: mark.label + doubt } : mark;
+    return suspects.some((add) => add === call) ? { ...mark, label: mark.label + question } : mark;
   });
   const origin = isDecimal(start)
     ? `The counter began at ${start}`

@@ -1,6 +1,6 @@
 /**
- * Lets several methods work on one question in turns, because it is not known which of them will be quick. Their time
- * slices grow, and do not depend on the time limit. With shares of the limit, a longer one would delay the result.
+ * Runs several methods on one question in turns, because it is not known which of them will be quick. The time slices
+ * grow, and do not depend on the time limit: if they were shares of it, a longer limit would delay an easy result.
  */
 
 /** Works until `remainingMs` returns 0 or less. Returns false if it wants another turn. */
@@ -21,7 +21,6 @@ export function limitTo(ms: number, remainingMs: () => number): () => number {
 export class Turns {
   readonly #queue: { readonly method: Method; readonly sliceMs: number; readonly growth: number }[] = [];
 
-  /** Whether no method wants another turn. */
   get areOver(): boolean {
     return this.#queue.length === 0;
   }
@@ -36,8 +35,9 @@ export class Turns {
       const turn = this.#queue.shift();
       if (turn === undefined) return;
       const { method, sliceMs, growth } = turn;
-      if (!method(this.areOver ? remainingMs : limitTo(sliceMs, remainingMs)))
-        this.add(growth * sliceMs, method, growth);
+      const isOnlyMethod = this.areOver;
+      const isDone = method(isOnlyMethod ? remainingMs : limitTo(sliceMs, remainingMs));
+      if (!isDone) this.add(growth * sliceMs, method, growth);
     }
   }
 }

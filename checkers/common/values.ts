@@ -28,7 +28,6 @@ export class Values {
   readonly #primitives = new Map<Json, number>();
   /** The ids of lists and objects, by their canonical text. */
   readonly #composites = new Map<string, number>();
-
   get size(): number {
     return this.#values.length;
   }
@@ -46,7 +45,6 @@ export class Values {
     );
   }
 
-  /** The value's id. A new value gets a new id. */
   idOf(value: Json): number {
     if (value === null) return NIL;
     if (typeof value === 'number' && value >= 0 && Number.isInteger(value)) {

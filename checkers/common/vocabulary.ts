@@ -1,8 +1,7 @@
 /**
- * Fills in `examined` for checkers that recognise operations by name. A user's workload may have operations of its own,
- * and these usually do no harm. But if the history lacks a function that the checker needs, an unknown function may be
- * that one under another name. Then it could change the verdict. So could a response whose shape the
- * checker cannot read.
+ * Fills in `examined` for checkers that recognise operations by name. Operations that the checker does not know are
+ * usually harmless. But if the history lacks a function that the checker needs, one of them may be that function under
+ * another name, so the verdict is `unknown`. The same holds if the checker cannot read a response.
  */
 import type { Verdict } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
@@ -26,20 +25,22 @@ export interface Vocabulary {
 }
 
 /** Adds `examined` to the verdict, and makes the verdict `unknown` if that evidence is too weak. */
-export function examinedBy(words: Vocabulary, history: History, judged: number, verdict: Verdict): Verdict {
-  const { what, needed, excusing = [], others = [] } = words;
+export function examinedBy(vocabulary: Vocabulary, history: History, judged: number, verdict: Verdict): Verdict {
+  const { what, needed, excusing = [], others = [] } = vocabulary;
   const known = new Set([...needed.flat(), ...excusing, ...others]);
   const used = Map.groupBy(
     history.filter((entry) => entry.type === 'invoke' && isClient(entry)),
     ({ f }) => f,
   );
-  const deciding = verdict.valid === false ? [excusing].filter(({ length }) => length > 0) : needed;
-  const matters = deciding.some((names) => !names.some((f) => used.has(f)));
+  // A missing function could hide a violation from a pass, or could have excused the violation of a failure.
+  const excusingFunctions = excusing.length > 0 ? [excusing] : [];
+  const decisive = verdict.valid === false ? excusingFunctions : needed;
+  const matters = decisive.some((synonyms) => !synonyms.some((f) => used.has(f)));
   const leftOut = [...used].flatMap(([f, { length }]) => (known.has(f) ? [] : { f, count: length, matters }));
-  const names = formatList(deciding.map((same) => same.map((f) => `"${f}"`).join(' or ')));
+  const names = formatList(decisive.map((synonyms) => synonyms.map((f) => `"${f}"`).join(' or ')));
   const remedy = `The checker needs ${names} to succeed: use these names, run longer, or inject fewer faults.`;
-  const examined = { judged, what, leftOut, ...(deciding.length > 0 && { remedy }) };
-  return requireEvidence(withUnreadable({ ...verdict, examined }, history, words.results));
+  const examined = { judged, what, leftOut, ...(decisive.length > 0 && { remedy }) };
+  return requireEvidence(withUnreadable({ ...verdict, examined }, history, vocabulary.results));
 }
 
 /** Whether a result is an object with a number in each of these fields. */
@@ -61,12 +62,6 @@ export function withUnreadable(
   const remedy =
     `The checker cannot read ${show(value)}, the result of the ${f} at operation ${index}. ` +
     'Make the client return the result that the checker describes, or report the operation as failed.';
-  return withUnusable(
-    verdict,
-    callsAt(
-      entries.map((entry) => entry.index),
-      history,
-    ),
-    remedy,
-  );
+  const indices = entries.map((entry) => entry.index);
+  return withUnusable(verdict, callsAt(indices, history), remedy);
 }

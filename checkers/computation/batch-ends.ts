@@ -1,6 +1,6 @@
 /**
- * Checks that all answers agree on how a batch job ended, and that a cancelled or failed job has no output. The key of
- * an operation names the job, and batch-result.ts describes `submit` and `result`.
+ * Checks that all responses agree on how a batch job ended, and that a cancelled or failed job has no output. The key
+ * of an operation names the job, and batch-result.ts describes `submit` and `result`.
  *
  * - `cancel` returns `{ state }`: how the job has ended, `running` if that is not decided yet, or `unknown`.
  * - `events` returns the states that the system has announced for the job, in order. The first ones may be missing.
@@ -29,42 +29,36 @@ interface Found {
   readonly calls: readonly Call[];
 }
 
-/** Fails if answers disagree about the end of a job, or if a cancelled or failed job has output. */
+/** Fails if responses disagree about the end of a job, or if a cancelled or failed job has output. */
 export const batchEnds: Checker = {
   name: 'batch-ends',
   check(history) {
-    const all = callsByJob(history);
-    const found = all.flatMap((calls) => judge(calls) ?? []);
-    const compared = all.filter(
-      (calls) => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size > 1,
-    ).length;
-    const findings = findingsByKind(Object.keys(TITLES), found, problemOf);
-    return requireEvidence(
-      verdictOn(
-        `${compared} ${compared === 1 ? 'job' : 'jobs'}`,
-        findings,
-        { compared },
-        {
-          judged: compared,
-          what: 'jobs whose outcome was reported twice',
-          remedy: 'Read the "result" of a job after its "cancel" or its "events".',
-        },
-      ),
-    );
+    const jobs = callsByJob(history);
+    const found = jobs.flatMap((calls) => judge(calls) ?? []);
+    const countSources = (calls: readonly Call[]): number => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size;
+    const compared = jobs.filter((calls) => countSources(calls) > 1).length;
+    const findings = findingsByKind(Object.keys(TITLES), found, explain);
+    const examined = {
+      judged: compared,
+      what: 'jobs whose outcome was reported twice',
+      remedy: 'Read the "result" of a job after its "cancel" or its "events".',
+    };
+    const checked = `${compared} ${compared === 1 ? 'job' : 'jobs'}`;
+    return requireEvidence(verdictOn(checked, findings, { compared }, examined));
   },
 };
 
-/** The final states that answers name. Anything that is no known state counts as one, and so agrees with no other. */
+function statesIn(response: Json): readonly Json[] {
+  if (isJsonObject(response)) return [response.state];
+  return Array.isArray(response) ? (response as readonly Json[]) : [response];
+}
+
+/** The final states that responses name. A malformed state counts as final, and so disagrees with any other. */
 function endsIn(calls: readonly Call[]): { readonly call: Answered; readonly state: Json }[] {
   return ['cancel', 'events', 'result']
     .flatMap((f) => answered(calls, f))
-    .flatMap((call) => {
-      const { value } = call.completion;
-      const states = isJsonObject(value) ? [value.state] : Array.isArray(value) ? (value as Json[]) : [value];
-      return states
-        .filter((state) => state !== 'running' && state !== 'unknown')
-        .map((state) => ({ call, state }));
-    });
+    .flatMap((call) => statesIn(call.completion.value).map((state) => ({ call, state })))
+    .filter(({ state }) => state !== 'running' && state !== 'unknown');
 }
 
 function judge(calls: readonly Call[]): Found | undefined {
@@ -87,16 +81,16 @@ function judge(calls: readonly Call[]): Found | undefined {
   }
   const other = ends.find(({ state }) => state !== ends[0].state);
   if (other === undefined) return undefined;
-  const [one, two] = [ends[0], other].map(({ call, state }) => `"${call.invoke.f}" says ${canonical(state)}`);
+  const [firstClaim, otherClaim] = [ends[0], other].map(({ call, state }) => `"${call.invoke.f}" says ${canonical(state)}`);
   return {
     kind: 'ended twice',
     value,
-    explanation: `${one}, but ${two}.`,
+    explanation: `${firstClaim}, but ${otherClaim}.`,
     calls: [...new Set([ends[0].call, other.call])],
   };
 }
 
-function problemOf({ kind, value, explanation, calls }: Found): Problem {
+function explain({ kind, value, explanation, calls }: Found): Problem {
   const name = `Job ${canonical(value)}`;
   return {
     title: `${name} ${TITLES[kind]}`,

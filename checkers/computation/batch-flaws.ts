@@ -58,22 +58,19 @@ export function flawOf(result: Result, submission: Submission, job: SequentialJo
       explanation: `A sequential run of ${name} succeeds, but the job failed: ${result.error}.`,
     };
   const { parts = [], counters = {} } = result;
-  for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
-    if (own.length === 1) continue;
-    const files = own.map(({ file }) => file).join(' and ');
+  for (const [partition, sameParts] of Map.groupBy(parts, (part) => part.partition)) {
+    if (sameParts.length === 1) continue;
+    const files = sameParts.map(({ file }) => file).join(' and ');
     const explanation = `Partition ${partition} of the output has the files ${files}.`;
     return {
       kind: 'committed twice',
       explanation,
       partition,
-      mismatch: { expected: `1 file for partition ${partition}`, got: String(own.length) },
+      mismatch: { expected: `1 file for partition ${partition}`, got: String(sameParts.length) },
     };
   }
-  const difference = differenceOf(
-    expected.lines,
-    parts.flatMap((part) => part.lines),
-    job.ordered,
-  );
+  const output = parts.flatMap((part) => part.lines);
+  const difference = describeDifference(expected.lines, output, job.ordered);
   if (difference !== undefined)
     return {
       kind: 'wrong',
@@ -81,17 +78,19 @@ export function flawOf(result: Result, submission: Submission, job: SequentialJo
       mismatch: { expected: `the output of a sequential run of ${name}`, got: `output that ${difference}` },
     };
   if (result.state === 'unknown' || equal(counters, expected.counters)) return undefined;
-  const [right, wrong] = [expected.counters, counters].map(canonical);
+  const right = canonical(expected.counters);
+  const wrong = canonical(counters);
   const explanation = `A sequential run of ${name} counts ${right}, but the job counted ${wrong}.`;
   return { kind: 'miscounted', explanation, mismatch: { expected: right, got: wrong } };
 }
 
 /** How the output differs from the reference, in words that complete "The output …". */
-function differenceOf(
+function describeDifference(
   expected: readonly string[],
   got: readonly string[],
   ordered: boolean,
 ): string | undefined {
+  /** For each line, how much more often the output has it than the reference. */
   const surplus = new Map<string, number>();
   for (const line of got) surplus.set(line, (surplus.get(line) ?? 0) + 1);
   for (const line of expected) surplus.set(line, (surplus.get(line) ?? 0) - 1);

@@ -1,7 +1,7 @@
 /**
- * Draws a batch job that went wrong, from the master's log: the attempts that matter on their workers, and which
- * workers committed each stage. Only a second commit is drawn as wrong. For other flaws the log names no culprit, so
- * the figure shows the tasks that did not go as planned.
+ * Draws a flawed batch job from the master's log: the attempts on their workers, and which workers committed each
+ * stage. Only a second commit is drawn as wrong. For other flaws the log names no culprit, so the figure shows the
+ * tasks that failed or were retried.
  */
 import type { Problem } from '../../harness/history/checker.ts';
 import type { LanesFigure, Mark, TableFigure } from '../../harness/history/figure.ts';
@@ -26,33 +26,32 @@ const STAGES_SHOWN = 10;
 /** Draws a job. `partition` is the part of the output that has several files, if that is the flaw. */
 export function pictureOf(job: Job, partition: number | undefined): Partial<Problem> {
   const stages = [...job.stages.values()];
-  const doubled = (stage: Stage): Task[] =>
-    [...stage.tasks.values()].filter(({ number, committedTwice }) => committedTwice && number === partition);
-  const stage = stages.findLast((each) => doubled(each).length > 0);
-  if (stage !== undefined) {
-    const [task] = doubled(stage);
-    const workers = commitsOf(task).map(({ worker }) => worker);
-    const subject = capitalized(taskName(task));
-    const nodes = [...new Set(workers)];
-    const by = `${workers.length === 2 ? 'twice' : `${workers.length} times`}, by ${formatList(nodes)}`;
-    return {
-      sentence: `${subject} of job ${show(job.id)} was committed ${by}. Only one attempt may commit.`,
-      nodes,
-      figures: [attemptLanes(`${subject} in ${stageName(stage)}`, [task]), stageTable(stages)],
-    };
+  for (const stage of stages.toReversed()) {
+    const task = partition === undefined ? undefined : stage.tasks.get(partition);
+    if (task?.committedTwice === true) return drawSecondCommit(job, stage, task);
   }
-  const all = tasksOf(job);
-  if (all.length === 0) return {};
+  const tasks = tasksOf(job);
+  if (tasks.length === 0) return {};
   // Discarded backup attempts are routine, so they do not count as runs of a task.
   const runsOf = ({ attempts }: Task): number => attempts.filter(({ state }) => state !== 'discarded').length;
-  const disturbed = all
+  const disturbed = tasks
     .filter(isDisturbed)
     .sort((a, b) => commitsOf(b).length - commitsOf(a).length || runsOf(b) - runsOf(a));
   const lanes =
-    disturbed.length > 0
-      ? attemptLanes('Tasks that did not go as planned', disturbed)
-      : attemptLanes('Tasks', all);
+    disturbed.length > 0 ? attemptLanes('Tasks that did not go as planned', disturbed) : attemptLanes('Tasks', tasks);
   return { figures: [lanes, stageTable(stages)] };
+}
+
+function drawSecondCommit(job: Job, stage: Stage, task: Task): Partial<Problem> {
+  const workers = commitsOf(task).map(({ worker }) => worker);
+  const subject = capitalized(taskName(task));
+  const nodes = [...new Set(workers)];
+  const by = `${workers.length === 2 ? 'twice' : `${workers.length} times`}, by ${formatList(nodes)}`;
+  return {
+    sentence: `${subject} of job ${show(job.id)} was committed ${by}. Only one attempt may commit.`,
+    nodes,
+    figures: [attemptLanes(`${subject} in ${stageName(stage)}`, [task]), stageTable([...job.stages.values()])],
+  };
 }
 
 function commitsOf({ attempts }: Task): Attempt[] {
@@ -60,17 +59,17 @@ function commitsOf({ attempts }: Task): Attempt[] {
 }
 
 function attemptLanes(subject: string, tasks: readonly Task[]): LanesFigure {
-  const all = tasks.flatMap((task) =>
+  const attempts = tasks.flatMap((task) =>
     [...new Set([...commitsOf(task), ...task.attempts])].map((attempt) => ({ task, attempt })),
   );
-  const shown = all.slice(0, ATTEMPTS_SHOWN).sort((a, b) => a.attempt.from - b.attempt.from);
+  const shown = attempts.slice(0, ATTEMPTS_SHOWN).sort((a, b) => a.attempt.from - b.attempt.from);
   return {
     shape: 'lanes',
-    title: `${subject}: ${shown.length < all.length ? `${shown.length} of ${all.length} ` : ''}attempts by worker`,
-    lanes: [...Map.groupBy(shown, ({ attempt }) => attempt.worker)].map(([node, own]) => ({
+    title: `${subject}: ${shown.length < attempts.length ? `${shown.length} of ${attempts.length} ` : ''}attempts by worker`,
+    lanes: [...Map.groupBy(shown, ({ attempt }) => attempt.worker)].map(([node, onWorker]) => ({
       name: node,
       node,
-      marks: own.map(({ task, attempt }) => markOf(task, attempt)),
+      marks: onWorker.map(({ task, attempt }) => markOf(task, attempt)),
     })),
   };
 }

@@ -6,7 +6,7 @@
  * - `result` returns `{ state: 'succeeded', parts, counters }`, `{ state: 'failed', error }`, `{ state: 'cancelled' }`,
  *   or `{ state: 'unknown' }` if the system has no such job. Each part is `{ partition, file, lines }`. It fails while
  *   the job runs. A forgotten job is `unknown`. In every state, `parts` can show the job's output folder.
- * - `cancel` allows the job to end as `cancelled`. batch-ends.ts judges its answer.
+ * - `cancel` allows the job to end as `cancelled`. batch-ends.ts judges its response.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { lowerBound } from '../../harness/base/searching.ts';
@@ -69,15 +69,15 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
   return {
     name: 'batch-result',
     check(history, { logs = {} }: Partial<CheckContext> = {}) {
-      const all = callsByJob(history);
-      const mayForget = forgetting(all, jobsKept);
-      const found = all.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
-      const ended = all.filter((calls) => endsIn(calls).length > 0).length;
+      const jobCalls = callsByJob(history);
+      const mayForget = makeMayForget(jobCalls, jobsKept);
+      const found = jobCalls.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
+      const ended = jobCalls.filter((calls) => endsIn(calls).length > 0).length;
       // A cancelled job has no result that could be wrong.
-      const judged = all.filter((calls) =>
+      const judged = jobCalls.filter((calls) =>
         endsIn(calls).some((read) => resultOf(read).state !== 'cancelled'),
       );
-      const open = all.filter(isOpen).length;
+      const open = jobCalls.filter(isOpen).length;
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
       const explain = (each: Found): Problem => problemOf(each, logged.get(each.value));
       const findings = findingsByKind(Object.keys(TITLES), found, explain);
@@ -103,15 +103,16 @@ function resultOf({ completion }: Answered): Result {
   return completion.value as Result;
 }
 
+/** The reads that show how the job ended. */
 function endsIn(calls: readonly Call[]): Answered[] {
   return answered(calls, 'result').filter((read) => resultOf(read).state !== 'unknown' || hasOutput(read));
 }
 
-/** Whether the job may have been accepted, and no later read has told anything of it. */
+/** Whether the job may have been accepted, and no later read has shown its outcome. */
 function isOpen(calls: readonly Call[]): boolean {
   if (submissionIn(calls) === undefined || endsIn(calls).length > 0) return false;
   const acceptedAt = acceptanceIn(calls)?.completion?.index;
-  // A submission without an answer can start its job at any time, even after a read that did not find it.
+  // A submission without a response can start its job at any time, even after a read that did not find it.
   if (acceptedAt === undefined) return callsOf(calls, 'result').at(-1)?.completion?.type !== 'ok';
   return answered(calls, 'result').every(({ invoke }) => invoke.index < acceptedAt);
 }
@@ -120,12 +121,10 @@ function hasOutput(read: Answered): boolean {
   return (resultOf(read).parts ?? []).length > 0;
 }
 
-/** Counts the jobs that can have ended after a submission and before the end of a read. */
-function forgetting(all: readonly (readonly Call[])[], jobsKept: number): MayForget {
-  const [submitted, ended] = [
-    all.flatMap((calls) => submissionIn(calls)?.invoke.index ?? []),
-    all.flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? []),
-  ].map((indexes) => indexes.sort((a, b) => a - b));
+/** A job may be forgotten if more than `jobsKept` jobs can have ended between its submission and the end of a read. */
+function makeMayForget(jobCalls: readonly (readonly Call[])[], jobsKept: number): MayForget {
+  const submitted = jobCalls.flatMap((calls) => submissionIn(calls)?.invoke.index ?? []).sort((a, b) => a - b);
+  const ended = jobCalls.flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? []).sort((a, b) => a - b);
   return (submit, read) =>
     lowerBound(submitted, read.completion.index) - lowerBound(ended, submit.invoke.index) > jobsKept;
 }
@@ -145,7 +144,9 @@ function judge(
   mayForget: MayForget,
 ): Found | undefined {
   const value = calls[0].invoke.key ?? null;
-  const [ends, submit] = [endsIn(calls), submissionIn(calls)];
+  const ends = endsIn(calls);
+  const submit = submissionIn(calls);
+  /** The first call to show that the system has the job. */
   const proof = acceptanceIn(calls) ?? ends.at(0);
   if (proof?.completion === undefined) return undefined;
   if (submit === undefined) {
@@ -161,13 +162,11 @@ function judge(
   const mayBeCancelled = callsOf(calls, 'cancel').some(({ completion }) => completion?.type !== 'fail');
   const mustHaveOutput = (): boolean =>
     ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && expectedOf(submission, job) !== undefined;
+  // The system may forget an old job, but not its output.
+  const deniesJob = (read: Answered): boolean =>
+    resultOf(read).state === 'unknown' && (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput()));
   const provenAt = proof.completion.index;
-  const denial = answered(calls, 'result').findLast(
-    (read) =>
-      resultOf(read).state === 'unknown' &&
-      read.invoke.index > provenAt &&
-      (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput())),
-  );
+  const denial = answered(calls, 'result').findLast((read) => read.invoke.index > provenAt && deniesJob(read));
   if (denial !== undefined) {
     const explanation = 'The system accepted the job, and later had no record of it.';
     return { kind: 'lost', explanation, value, calls: [proof, denial] };
@@ -200,7 +199,7 @@ function problemOf(
     kind: `job ${TITLES[kind]}`,
     sentence: `${name} ${SENTENCES[kind]}.`,
     ...(mismatch && { mismatch }),
-    // The figure has only some attempts. Unless it shows a second commit, a later one may have done the harm.
+    // Only a second commit dates the flaw. Otherwise any attempt up to the last read may have caused it.
     ...(partition === undefined && { window: [calls[0].invoke.time, lastTimeOf(calls[calls.length - 1])] }),
     figures: [labelledCalls(name, ...labelled)],
     ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : pictureOf(job, partition)),

@@ -1,7 +1,6 @@
 /**
- * The course of batch jobs: their stages, the tasks of each stage, and the attempts of each task. It is folded from
- * the master's events one at a time, so the same code serves a checker, a report and a terminal that follows a running
- * job. Any target can provide the events by writing these log entries:
+ * Builds the stages, tasks and attempts of batch jobs from the master's log, one entry at a time. So the same code
+ * serves a checker, a report and a terminal that follows a running job. Any target can write these log entries:
  *
  * - `job`, with `{job, name, state, error?, counters?}`. A second `running` means that the master has restarted.
  * - `stage`, with `{job, stage, name, stageAttempt, tasks, parents}`, when an attempt of the stage begins.
@@ -10,7 +9,6 @@
  *
  * Entries of these names with other fields are ignored. The events may begin in the middle of a job.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 
@@ -91,17 +89,14 @@ export function isDisturbed({ attempts }: Task): boolean {
   return attempts.length > 1 || attempts.some(({ state }) => state === 'lost' || state === 'failed');
 }
 
-/** For example `stage 0 (map)`. */
 export function stageName({ number, plan }: Stage): string {
   return plan === undefined ? `stage ${number}` : `stage ${number} (${plan.name})`;
 }
 
-/** `task 0.7` is task 7 of stage 0. */
 export function taskName({ stage, number }: Task): string {
   return `task ${stage}.${number}`;
 }
 
-/** For example `backup attempt 2`. */
 export function attemptName({ isBackup, number, stageAttempt }: Attempt): string {
   return `${isBackup ? 'backup ' : ''}attempt ${number}${stageAttempt > 1 ? ` of stage attempt ${stageAttempt}` : ''}`;
 }
@@ -126,7 +121,7 @@ export class JobBook {
   #takeJob(id: string, { time, name, state, error, counters }: LogEntry): JobChange | undefined {
     if (typeof name !== 'string' || !isOneOf(JOB_STATES, state)) return undefined;
     const isRestart = state === 'running' && this.jobs.has(id);
-    const job = this.#jobAt(id, time);
+    const job = this.#advanceJob(id, time);
     job.name = name;
     job.state = state;
     if (typeof error === 'string') job.error = error;
@@ -134,16 +129,16 @@ export class JobBook {
     if (isJsonObject(counters)) job.counters = counters;
     if (isRestart) {
       job.restarts++;
-      endAttempts(job, { state: 'lost', why: 'the master restarted' });
-    } else endAttempts(job, { state: 'discarded', why: 'the job ended' });
+      endRunningAttempts(job, { state: 'lost', why: 'the master restarted' });
+    } else endRunningAttempts(job, { state: 'discarded', why: 'the job ended' });
     return { kind: 'job', job };
   }
 
   #takeStage(id: string, entry: LogEntry): JobChange | undefined {
     const { name, parents } = entry;
     if (!hasCounts(entry, 'stage', 'stageAttempt', 'tasks') || typeof name !== 'string') return undefined;
-    const job = this.#jobAt(id, entry.time);
-    const stage = stageOf(job, entry);
+    const job = this.#advanceJob(id, entry.time);
+    const stage = enterStage(job, entry);
     stage.plan = { name, tasks: entry.tasks, parents: Array.isArray(parents) ? parents.filter(isCount) : [] };
     return { kind: 'stage', job, stage };
   }
@@ -153,10 +148,10 @@ export class JobBook {
     if (!hasCounts(entry, 'stage', 'stageAttempt', 'task', 'attempt')) return undefined;
     if (typeof worker !== 'string' || !isOneOf(ATTEMPT_STATES, state)) return undefined;
     const { stageAttempt, attempt: number } = entry;
-    const job = this.#jobAt(id, entry.time);
-    const stage = stageOf(job, entry);
-    const task = taskOf(stage, entry.task);
-    let attempt = task.attempts.findLast((own) => own.stageAttempt === stageAttempt && own.number === number);
+    const job = this.#advanceJob(id, entry.time);
+    const stage = enterStage(job, entry);
+    const task = enterTask(stage, entry.task);
+    let attempt = task.attempts.findLast((known) => known.stageAttempt === stageAttempt && known.number === number);
     // A restarted master may use the same numbers again.
     if (attempt === undefined || state === 'running') {
       const begun = { from: job.to, to: job.to, restarts: job.restarts, hasCommitted: false };
@@ -167,33 +162,33 @@ export class JobBook {
     attempt.state = state;
     if (typeof why === 'string') attempt.why = why;
     else delete attempt.why;
-    settle(stage, task, attempt);
+    updateWinner(stage, task, attempt);
     return { kind: 'attempt', job, stage, task, attempt };
   }
 
   /** The job, with its span extended to this time. A wall clock can jump back, but a job's time never does. */
-  #jobAt(id: string, time: number): Job {
-    let job = this.jobs.get(id);
-    job ??= { id, from: time, to: time, state: 'running', counters: {}, restarts: 0, stages: new Map() };
-    this.jobs.set(id, job);
+  #advanceJob(id: string, time: number): Job {
+    const job = this.jobs.getOrInsertComputed(id, () => {
+      return { id, from: time, to: time, state: 'running', counters: {}, restarts: 0, stages: new Map() };
+    });
     job.to = Math.max(job.to, time);
     return job;
   }
 }
 
-function stageOf(job: Job, { stage: number, stageAttempt }: Record<'stage' | 'stageAttempt', number>): Stage {
-  let stage = job.stages.get(number);
-  stage ??= { number, from: job.to, to: job.to, attempts: 1, tasks: new Map(), winners: new Map() };
-  job.stages.set(number, stage);
+function enterStage(job: Job, { stage: number, stageAttempt }: Record<'stage' | 'stageAttempt', number>): Stage {
+  const stage = job.stages.getOrInsertComputed(number, () => {
+    return { number, from: job.to, to: job.to, attempts: 1, tasks: new Map(), winners: new Map() };
+  });
   stage.attempts = Math.max(stage.attempts, stageAttempt);
   return stage;
 }
 
-function taskOf({ number: stage, tasks }: Stage, number: number): Task {
-  return getOrInsert(tasks, number, () => ({ stage, number, attempts: [], committedTwice: false }));
+function enterTask({ number: stage, tasks }: Stage, number: number): Task {
+  return tasks.getOrInsertComputed(number, () => ({ stage, number, attempts: [], committedTwice: false }));
 }
 
-function settle(stage: Stage, task: Task, attempt: Attempt): void {
+function updateWinner(stage: Stage, task: Task, attempt: Attempt): void {
   const winner = stage.winners.get(task.number);
   // A master can die before it logs a loss. So an attempt after a restart means that the earlier output is gone.
   if (winner === attempt || (winner !== undefined && winner.restarts < attempt.restarts))
@@ -206,8 +201,7 @@ function settle(stage: Stage, task: Task, attempt: Attempt): void {
   if (attempt.state !== 'discarded') stage.to = Math.max(stage.to, attempt.to);
 }
 
-/** Ends the attempts that still run. */
-function endAttempts(job: Job, end: Pick<Attempt, 'state' | 'why'>): void {
+function endRunningAttempts(job: Job, end: Pick<Attempt, 'state' | 'why'>): void {
   for (const attempt of tasksOf(job).flatMap(({ attempts }) => attempts))
     if (attempt.state === 'running') Object.assign(attempt, end, { to: job.to });
 }

@@ -26,7 +26,7 @@ function withNode(nodes: Nodes, name: string, data: Json): Nodes {
   return { ...above, [name]: { data, version: 0 } };
 }
 
-/** The right result of an operation, and the nodes after it. */
+/** The correct result of an operation, and the nodes after it. */
 function perform(nodes: Nodes, { f, argument }: ModelOperation): readonly [Json, Nodes] {
   const { name, data = null, version = null } = argument as Request;
   const { [name]: node, ...others } = nodes;
@@ -52,13 +52,13 @@ export const nestedNodes = defineModel<Nodes>({
   },
   init: () => ({}),
   step(nodes, operation) {
-    const [right, after] = perform(nodes, operation);
-    const { result = right } = operation;
+    const [expected, after] = perform(nodes, operation);
+    const { result = expected } = operation;
     // The model `znodes` checks the zxids.
-    const told = isJsonObject(result)
+    const actual = isJsonObject(result)
       ? { data: result['data'] ?? null, version: result['version'] ?? null }
       : result;
-    return equal(told, right) ? after : undefined;
+    return equal(actual, expected) ? after : undefined;
   },
   pure: ({ f, result = 'done' }) => f === 'get' || f === 'children' || result !== 'done',
 });

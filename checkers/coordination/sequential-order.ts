@@ -1,15 +1,11 @@
 /**
- * Sequential nodes: `create` gives a sequential node a name that ends in a number. The number is greater than all
- * that the parent (the operations' key) gave before, even if nodes have been deleted since. Locks and queues rely
- * on this: the first client has the lowest number. So
+ * Checks sequential znodes, whose names end in a number that their parent (the operations' key) assigns. Locks and
+ * queues rely on these numbers. The rules need no search, so they suit histories that are too long for linearizability:
  *
- * - numbers increase with zxids, the positions of the creations in the order of all changes, and no number and no
- *   zxid is given twice,
- * - numbers increase in real time: a creation that began after another one ended has the greater number,
- * - `children` shows every node whose creation was acknowledged before, as long as no client has asked to delete
- *   it.
- *
- * The check needs no search, so it works on histories for which linearizability would take too long.
+ * 1. Each name ends in a number of ten digits.
+ * 2. Numbers increase with zxids (positions in the order of all changes). No number and no zxid is given twice.
+ * 3. Numbers increase in real time: a creation that began after another one ended has the greater number.
+ * 4. `children` shows every node whose creation was acknowledged before, unless a client has asked to delete it.
  */
 import { isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
@@ -32,13 +28,14 @@ const NUMBER = /\d{10}$/;
 interface Creation {
   readonly call: Call;
   readonly name: string;
+  /** The number at the end of the name. NaN if there is none; rule 1 reports that, and no comparison holds for it. */
   readonly number: number;
   readonly zxid: number;
   readonly invoked: number;
   readonly returned: number;
 }
 
-function creationsOf(calls: readonly Call[]): Creation[] {
+function listCreations(calls: readonly Call[]): Creation[] {
   return calls.flatMap((call) => {
     const { invoke, completion } = call;
     const { name, zxid } = answerOf(call);
@@ -50,8 +47,8 @@ function creationsOf(calls: readonly Call[]): Creation[] {
   });
 }
 
-/** Names that do not end in a number. */
-function unnumbered(creations: readonly Creation[]): Sketch[] {
+/** Rule 1. */
+function findUnnumbered(creations: readonly Creation[]): Sketch[] {
   return creations
     .filter(({ number }) => Number.isNaN(number))
     .map(({ call, name }) => ({
@@ -65,38 +62,40 @@ function unnumbered(creations: readonly Creation[]): Sketch[] {
     }));
 }
 
-/** Consecutive creations, in order of zxids, that share a zxid or whose numbers do not increase. */
-function disorder(creations: readonly Creation[]): Sketch[] {
+const numbersFailToIncrease = (earlier: Creation, later: Creation): boolean => earlier.number >= later.number;
+
+/** Rule 2. It is enough to compare neighbours in the order of zxids. */
+function findZxidOrderViolations(creations: readonly Creation[]): Sketch[] {
   const ordered = creations.toSorted((a, b) => a.zxid - b.zxid);
   return ordered.slice(1).flatMap((later, position) => {
     const earlier = ordered[position];
-    if (earlier.zxid < later.zxid && !(earlier.number >= later.number)) return [];
+    if (earlier.zxid !== later.zxid && !numbersFailToIncrease(earlier, later)) return [];
     return [orderProblem(earlier, later, `created by change ${earlier.zxid}`, `by change ${later.zxid}`)];
   });
 }
 
-/** Finds creations that began after another one had ended, but did not get a greater number. */
-function lateness(creations: readonly Creation[]): Sketch[] {
+/** Rule 3. It is enough to compare each creation with the greatest number that was returned before it began. */
+function findRealTimeViolations(creations: readonly Creation[]): Sketch[] {
   const greatestBefore = trackGreatest(creations, ({ number }) => number);
   return creations
     .toSorted((a, b) => a.invoked - b.invoked)
     .flatMap((creation) => {
       const greatest = greatestBefore(creation.invoked);
-      if (greatest === undefined || !(greatest.number >= creation.number)) return [];
+      if (greatest === undefined || !numbersFailToIncrease(greatest, creation)) return [];
       return [orderProblem(greatest, creation, 'created', 'afterwards')];
     });
 }
 
-function orderProblem(earlier: Creation, later: Creation, first: string, then: string): Sketch {
+function orderProblem(earlier: Creation, later: Creation, earlierHow: string, laterHow: string): Sketch {
   const parent = nameOf('parent', later.call.invoke);
   return {
     title: `Sequential nodes ${earlier.name} and ${later.name} are out of order`,
     explanation:
-      `Below ${parent}, ${earlier.name} was ${first}, and ${later.name} ${then}. ` +
+      `Below ${parent}, ${earlier.name} was ${earlierHow}, and ${later.name} ${laterHow}. ` +
       'A later node must have a greater number.',
     operations: entriesOf([earlier.call, later.call]),
     kind: 'sequential nodes out of order',
-    sentence: `Node ${earlier.name} was ${first}, and ${later.name} ${then}, which is out of order.`,
+    sentence: `Node ${earlier.name} was ${earlierHow}, and ${later.name} ${laterHow}, which is out of order.`,
     ...sketchCalls(
       'The assigned node names',
       [later.call, `create → ${later.name}`],
@@ -105,31 +104,32 @@ function orderProblem(earlier: Creation, later: Creation, first: string, then: s
   };
 }
 
-/** For each name, the first request to delete it. Requests that certainly failed do not count. */
-function deletionsOf(calls: readonly Call[]): Map<string, number> {
+/** For each name, the history index of the first request to delete it that did not fail. */
+function findFirstDeletions(calls: readonly Call[]): Map<string, number> {
   const deletions = new Map<string, number>();
   for (const { invoke, completion } of calls) {
     const name = askedName(invoke);
     if (invoke.f !== 'delete' || completion?.type === 'fail' || name === undefined) continue;
-    if (!deletions.has(name)) deletions.set(name, invoke.index);
+    deletions.getOrInsert(name, invoke.index);
   }
   return deletions;
 }
 
-/** Nodes that are missing from a list of children. Only nodes that no client has asked to delete are checked. */
-function missing(calls: readonly Call[], creations: readonly Creation[]): Sketch[] {
-  const deletions = deletionsOf(calls);
+/** Rule 4. Sweeps over the lists in order of invocation, and tracks the nodes that must exist at that point. */
+function findMissingChildren(calls: readonly Call[], creations: readonly Creation[]): Sketch[] {
+  const deletions = findFirstDeletions(calls);
   const keptUntil = ({ name }: Creation): number => deletions.get(name) ?? Infinity;
-  const made = creations.toSorted((a, b) => a.returned - b.returned);
-  let position = 0;
-  let there: Creation[] = [];
+  const byReturn = creations.toSorted((a, b) => a.returned - b.returned);
+  let next = 0;
+  let existing: Creation[] = [];
   return calls.flatMap((list) => {
     const { invoke, completion } = list;
     if (invoke.f !== 'children' || completion?.type !== 'ok' || !Array.isArray(completion.value)) return [];
-    while (position < made.length && made[position].returned < invoke.index) there.push(made[position++]);
-    there = there.filter((creation) => keptUntil(creation) > invoke.index);
+    while (next < byReturn.length && byReturn[next].returned < invoke.index) existing.push(byReturn[next++]);
+    existing = existing.filter((creation) => keptUntil(creation) > invoke.index);
+    // A deletion that began while the list was running may already have taken effect.
     const names = new Set<unknown>(completion.value);
-    return there
+    return existing
       .filter((creation) => keptUntil(creation) > completion.index && !names.has(creation.name))
       .map((creation) => missingProblem(creation, list));
   });
@@ -153,13 +153,13 @@ function missingProblem({ call, name }: Creation, list: Call): Sketch {
 }
 
 function check(history: History): Verdict {
-  const parents = byKey(pairCalls(history)).map((calls) => ({ calls, creations: creationsOf(calls) }));
+  const parents = byKey(pairCalls(history)).map((calls) => ({ calls, creations: listCreations(calls) }));
   const count = parents.reduce((sum, { creations }) => sum + creations.length, 0);
   const problems = parents.flatMap(({ calls, creations }) => [
-    ...unnumbered(creations),
-    ...disorder(creations),
-    ...lateness(creations),
-    ...missing(calls, creations),
+    ...findUnnumbered(creations),
+    ...findZxidOrderViolations(creations),
+    ...findRealTimeViolations(creations),
+    ...findMissingChildren(calls, creations),
   ]);
   const verdict = judgeSketches(problems, `${count} sequential nodes`, 'numbered in order and listed');
   return examinedBy(WORDS, history, count, {

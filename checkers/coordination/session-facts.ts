@@ -2,11 +2,11 @@
  * Reads from a history the facts about sessions and about ephemeral nodes, which live as long as their session.
  * sessions.ts has the rules for them, and describes the results of the operations.
  *
- * A session has one client, and once it is over it stays over. So an operation that succeeds in a session, or a
- * list that shows one of its nodes, proves that the session was alive all the time before. And the last promise to
- * its client holds from the start of the session.
+ * A session has one client, and once it is over it stays over. So an operation that succeeds in a session, or a list
+ * that shows one of its nodes, proves that the session was alive all the time before. Likewise, the latest `untilMs`
+ * that its client got guarantees the whole time from the start of the session.
  */
-import { addTo, getOrInsert } from '../../harness/base/collections.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { isNemesisAction } from '../../harness/history/external/background.ts';
@@ -28,20 +28,19 @@ export interface Session {
   readonly process: Operation['process'];
   /** When the history first mentions the session. */
   readonly since: number;
-  /** The time until which the session was promised to live, and the operation that got this promise. */
-  until: number;
-  promisedTo: Call;
-  /** The start of the last list that shows one of its nodes. The session was alive then. */
-  seen: number;
+  /** The time until which the session is guaranteed to live, and the operation that got this guarantee. */
+  guaranteedUntil: number;
+  guarantee: Call;
+  /** The start of the last list that shows one of its nodes, or 0. The session was alive then. */
+  lastListedAt: number;
   /** The time at which its client first asked to close it. Infinity if it never did. */
-  closing: number;
-  over: End | undefined;
-  /** Operations that succeeded in the session after its end. */
-  readonly after: Call[];
-  /** Set if the session was found expired before a promise ended. */
-  early: { readonly promise: Call; readonly until: number } | undefined;
+  closeRequestedAt: number;
+  end: End | undefined;
+  readonly successesAfterEnd: Call[];
+  /** Set if the session was found expired before a guarantee ended. */
+  brokenGuarantee: { readonly call: Call; readonly until: number } | undefined;
   /** The time by which the session must be over because its client was silent. Infinity if there is none. */
-  gone: number;
+  expiryDeadline: number;
 }
 
 /** An ephemeral node, by the registration that created it. */
@@ -68,7 +67,7 @@ export interface Listing {
 export interface Directory {
   readonly registrations: readonly Registration[];
   /** For each name, the registrations that may have created a node, whatever their outcome. */
-  readonly asked: ReadonlyMap<string, readonly Call[]>;
+  readonly attempts: ReadonlyMap<string, readonly Call[]>;
   /** In order of invocation. */
   readonly lists: readonly Listing[];
 }
@@ -83,15 +82,14 @@ export function askedName({ value }: Operation): string | undefined {
   return typeof name === 'string' ? name : undefined;
 }
 
-/** The session that the operation's answer names. The operation succeeded in it, closed it, or found it expired. */
-function toldSession(call: Call): string | undefined {
+/** The session that the operation's response names. The operation succeeded in it, closed it, or found it expired. */
+function sessionNameIn(call: Call): string | undefined {
   const answer: Partial<JsonObject> = answerOf(call);
   const { session } = answer;
   return session === undefined ? undefined : canonical(session);
 }
 
-/** Whether the operation shows that the session is over: closed, or found expired. */
-function tellsEnd(call: Call): boolean {
+function showsSessionEnd(call: Call): boolean {
   const { invoke, completion } = call;
   if (completion?.type === 'fail') return completion.error === EXPIRED;
   if (completion?.type !== 'ok') return false;
@@ -106,54 +104,54 @@ class Sessions {
 
   add(call: Call): void {
     const { invoke, completion } = call;
-    const name = toldSession(call);
-    const ended = tellsEnd(call);
+    const name = sessionNameIn(call);
+    const ended = showsSessionEnd(call);
     const session = name === undefined ? this.#latest.get(invoke.process) : this.#named(name, call);
     if (session === undefined) return;
     if (invoke.f === 'close' && completion?.type !== 'fail') {
-      session.closing = Math.min(session.closing, invoke.time);
+      session.closeRequestedAt = Math.min(session.closeRequestedAt, invoke.time);
     }
-    if (name !== undefined && !ended && session.over !== undefined) session.after.push(call);
-    if (ended) end(session, call);
-    else if (name !== undefined) promise(session, call);
+    if (ended) recordEnd(session, call);
+    else if (name !== undefined) recordSuccess(session, call);
   }
 
   #named(name: string, call: Call): Session {
     const { process, time } = call.invoke;
-    const session = getOrInsert(this.all, name, () => ({
+    const session = this.all.getOrInsertComputed(name, () => ({
       name,
       process,
       since: call.completion?.time ?? time,
-      until: 0,
-      promisedTo: call,
-      seen: 0,
-      closing: Infinity,
-      over: undefined,
-      after: [],
-      early: undefined,
-      gone: Infinity,
+      guaranteedUntil: 0,
+      guarantee: call,
+      lastListedAt: 0,
+      closeRequestedAt: Infinity,
+      end: undefined,
+      successesAfterEnd: [],
+      brokenGuarantee: undefined,
+      expiryDeadline: Infinity,
     }));
     this.#latest.set(process, session);
     return session;
   }
 }
 
-function promise(session: Session, call: Call): void {
+function recordSuccess(session: Session, call: Call): void {
+  if (session.end !== undefined) session.successesAfterEnd.push(call);
   const { untilMs } = answerOf(call);
   const until = typeof untilMs === 'number' ? call.invoke.time + untilMs * NANOS_PER_MS : 0;
-  if (until <= session.until) return;
-  session.until = until;
-  session.promisedTo = call;
+  if (until <= session.guaranteedUntil) return;
+  session.guaranteedUntil = until;
+  session.guarantee = call;
 }
 
-function end(session: Session, call: Call): void {
-  if (session.over !== undefined) return;
-  const closed = call.invoke.f === 'close' && call.completion?.type === 'ok';
-  session.over = { call, closed };
-  const { until, promisedTo } = session;
+function recordEnd(session: Session, call: Call): void {
+  if (session.end !== undefined) return;
+  session.end = { call, closed: call.invoke.f === 'close' && call.completion?.type === 'ok' };
+  const isEarly = (call.completion?.time ?? Infinity) < session.guaranteedUntil;
   // A client that asks to close the session no longer relies on it.
-  const early = (call.completion?.time ?? Infinity) < until && session.closing === Infinity;
-  if (early) session.early = { promise: promisedTo, until };
+  const wasCloseRequested = session.closeRequestedAt < Infinity;
+  if (isEarly && !wasCloseRequested)
+    session.brokenGuarantee = { call: session.guarantee, until: session.guaranteedUntil };
 }
 
 /** An interval in which a client did nothing, in nanoseconds. */
@@ -169,15 +167,13 @@ function silencesOf(
   atLeast: number,
 ): Map<Operation['process'], Silence[]> {
   const silences = new Map<Operation['process'], Silence[]>();
-  for (const [process, own] of Map.groupBy(calls, ({ invoke }) => invoke.process)) {
-    const found = own.map(({ completion }, position) => ({
+  for (const [process, processCalls] of Map.groupBy(calls, ({ invoke }) => invoke.process)) {
+    const gaps = processCalls.map(({ completion }, position) => ({
       from: Math.max(from, completion?.time ?? Infinity),
-      to: own.at(position + 1)?.invoke.time ?? Infinity,
+      to: processCalls.at(position + 1)?.invoke.time ?? Infinity,
     }));
-    silences.set(
-      process,
-      found.filter((silence) => silence.to - silence.from > atLeast),
-    );
+    const longGaps = gaps.filter((gap) => gap.to - gap.from > atLeast);
+    silences.set(process, longGaps);
   }
   return silences;
 }
@@ -192,27 +188,25 @@ function listedIn(value: Json): Listed[] {
 }
 
 function directoryOf(calls: readonly Call[], sessions: ReadonlyMap<string, Session>): Directory {
-  const asked = new Map<string, Call[]>();
+  const attempts = new Map<string, Call[]>();
   const registrations: Registration[] = [];
   const lists: Listing[] = [];
   for (const call of calls) {
     const { invoke, completion } = call;
     const name = call.invoke.f === 'register' ? askedName(call.invoke) : undefined;
     if (name !== undefined && completion?.type !== 'fail') {
-      addTo(asked, name, call);
-      const session = sessions.get(toldSession(call) ?? '');
+      addTo(attempts, name, call);
+      const session = sessions.get(sessionNameIn(call) ?? '');
       if (session !== undefined) registrations.push({ call, name, session });
     }
     if (invoke.f === 'list' && completion?.type === 'ok') {
       lists.push({ call, invoked: invoke, completed: completion, nodes: listedIn(completion.value) });
     }
   }
-  return { registrations, asked, lists };
+  return { registrations, attempts, lists };
 }
 
-/**
- * @param goneWithinMs time after the last fault and the last activity of its client by which a session must be over
- */
+/** @param goneWithinMs time after the last fault and its client's last activity by which a session must be over */
 export function sessionFactsOf(history: History, goneWithinMs: number): SessionFacts {
   const calls = pairCalls(history);
   const sessions = new Sessions();
@@ -222,13 +216,13 @@ export function sessionFactsOf(history: History, goneWithinMs: number): SessionF
   const silences = silencesOf(calls, faultsOver, goneWithin);
   for (const session of sessions.all.values()) {
     const silence = silences.get(session.process)?.find(({ from }) => from >= session.since);
-    if (silence !== undefined) session.gone = silence.from + goneWithin;
+    if (silence !== undefined) session.expiryDeadline = silence.from + goneWithin;
   }
-  const directories = byKey(calls).map((own) => directoryOf(own, sessions.all));
+  const directories = byKey(calls).map((keyCalls) => directoryOf(keyCalls, sessions.all));
   for (const { invoked, nodes } of directories.flatMap(({ lists }) => lists)) {
     for (const node of nodes) {
       const session = sessions.all.get(node.session);
-      if (session !== undefined) session.seen = Math.max(session.seen, invoked.time);
+      if (session !== undefined) session.lastListedAt = Math.max(session.lastListedAt, invoked.time);
     }
   }
   return { sessions: sessions.all, directories };

@@ -5,18 +5,13 @@
  * in a session return `{ session, untilMs }`: the session, and how long it lives at least, counted from the
  * invocation of the operation. The rules:
  *
- * - A session is not found expired before the last promise to its client ends.
- * - No operation succeeds in a session after an answer showed that it is over, either closed or expired.
- * - Every `list` shows a node if it lies completely between the registration of the node and the end of its
- *   session. The session lasts at least until the promised time or until its client asks to close it, and longer if
- *   a later list shows that it was still alive.
- * - A list that begins after an answer showed that the session is over does not show the node.
- * - Nor does a list that begins when the session must be over: some time after the last fault and the last sign of
- *   life.
- * - A name belongs to one session at a time, and is listed once. A listed node was registered by its session's client.
- *
- * The fifth rule needs a bound, because no operation reports the end of a session whose client disappears. The
- * bound is the longest duration of a session plus the time that a new leader may take to end it.
+ * 1. A session is not found expired before the time that was last guaranteed to its client.
+ * 2. No operation succeeds in a session after a response showed that it is closed or expired.
+ * 3. A `list` shows a node if the list lies wholly within the time in which that node certainly exists.
+ * 4. A list does not show a node if it begins after a response showed that the node's session is over.
+ * 5. Nor does it once the session's client has been silent for `goneWithinMs` after the last fault. No operation
+ *    reports the end of such a session, so this rule needs a time limit.
+ * 6. A name belongs to one session at a time, and is listed once. A listed node was registered by its session's client.
  */
 import { sum } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -51,29 +46,26 @@ const WORDS: Vocabulary = {
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
 const indexOf = ({ call }: End): number => call.completion?.index ?? Infinity;
 
-/** The interval in which a node certainly exists. */
-const from = ({ call }: Registration): number => call.completion?.time ?? Infinity;
-const to = ({ session: { until, closing, seen } }: Registration): number =>
-  Math.max(Math.min(until, closing), seen);
+/** A node certainly exists until its session's guarantee ends or its client closes it, or as long as lists show it. */
+const existsUntil = ({ session }: Registration): number =>
+  Math.max(Math.min(session.guaranteedUntil, session.closeRequestedAt), session.lastListedAt);
+const existsFrom = ({ call }: Registration): number => call.completion?.time ?? Infinity;
 
 function sessionLane({ name }: Session, label: string, start: number, end: number): Lane {
   return { name: `session ${name}`, marks: [{ from: start, to: end, label, look: 'state' }] };
 }
 
 function ownerLane(registration: Registration): Lane {
-  return sessionLane(
-    registration.session,
-    `owns "${registration.name}"`,
-    from(registration),
-    to(registration),
-  );
+  const { session, name } = registration;
+  return sessionLane(session, `owns "${name}"`, existsFrom(registration), existsUntil(registration));
 }
 
-const ending = ({ call, closed }: End): Labelled => [call, closed ? 'close' : `${call.invoke.f} → expired`];
-const showing = (name: string, { call }: Listing): Labelled => [call, `list with "${name}"`];
+const labelEnd = ({ call, closed }: End): Labelled => [call, closed ? 'close' : `${call.invoke.f} → expired`];
+const labelList = (name: string, { call }: Listing): Labelled => [call, `list with "${name}"`];
 
-function endsTooSoon(session: Session): Sketch[] {
-  const { early, over, name, process } = session;
+/** Rule 1. */
+function findEarlyExpiry(session: Session): Sketch[] {
+  const { brokenGuarantee: early, end: over, name, process } = session;
   if (early === undefined || over === undefined) return [];
   const at = over.call.completion?.time ?? 0;
   return [
@@ -82,27 +74,27 @@ function endsTooSoon(session: Session): Sketch[] {
       explanation:
         `Process ${process} was guaranteed that session ${name} would last at least until ${ms(early.until)}. ` +
         `At ${ms(at)} it learned that the session had expired.`,
-      operations: entriesOf([early.promise, over.call]),
-      window: [Math.min(early.promise.invoke.time, at), Math.max(lastTimeOf(early.promise), at)],
+      operations: entriesOf([early.call, over.call]),
+      window: [Math.min(early.call.invoke.time, at), Math.max(lastTimeOf(early.call), at)],
       kind: 'session expired early',
       sentence:
         `Session ${name} expired at least ${spanWords(early.until - at)} earlier ` +
         `than process ${process} was guaranteed.`,
       ...sketchCalls(
         'The guaranteed lifetime and the actual end of the session',
-        ending(over),
-        [[early.promise, early.promise.invoke.f]],
+        labelEnd(over),
+        [[early.call, early.call.invoke.f]],
         [sessionLane(session, 'guaranteed lifetime', session.since, early.until)],
       ),
     },
   ];
 }
 
-function livesOn(session: Session): Sketch[] {
-  const { after, over, name, process } = session;
-  if (over === undefined || after.length === 0) return [];
+/** Rule 2. */
+function findUseAfterEnd({ successesAfterEnd, end: over, name, process }: Session): Sketch[] {
+  const late = successesAfterEnd.at(0);
+  if (over === undefined || late === undefined) return [];
   const how = over.closed ? 'was closed' : 'had expired';
-  const [late] = after;
   return [
     {
       title: `An operation succeeded in session ${name} after its end`,
@@ -114,41 +106,39 @@ function livesOn(session: Session): Sketch[] {
       sentence:
         `${subjectOf(late)} succeeded in session ${name}, ` +
         `which had ended ${earlierWords(over.call, late)}.`,
-      ...sketchCalls(`The end of session ${name}`, [late, `${late.invoke.f} succeeded`], [ending(over)]),
+      ...sketchCalls(`The end of session ${name}`, [late, `${late.invoke.f} succeeded`], [labelEnd(over)]),
     },
   ];
 }
 
-/** Nodes that a list shows although their session is over, or although no client can have registered them. */
-function wronglyListed(directory: Directory, sessions: SessionFacts['sessions']): Sketch[] {
+/** Rules 4 and 5, and nodes that no client can have registered. */
+function findWronglyListed(directory: Directory, sessions: SessionFacts['sessions']): Sketch[] {
   return directory.lists.flatMap((list) =>
     list.nodes.flatMap((node) => {
       const session = sessions.get(node.session);
-      if (session?.over !== undefined && indexOf(session.over) < list.invoked.index)
-        return [leftOver(node, session, session.over, list)];
-      if (session !== undefined && session.gone < list.invoked.time) return [forgotten(node, session, list)];
-      return mayBeRegistered(node, session, list, directory) ? [] : [stranger(node, list)];
+      if (session?.end !== undefined && indexOf(session.end) < list.invoked.index)
+        return [explainListedAfterEnd(node, session, session.end, list)];
+      if (session !== undefined && session.expiryDeadline < list.invoked.time)
+        return [explainUnexpired(node, session, list)];
+      return mayBeRegistered(node, session, list, directory) ? [] : [explainUnregistered(node, list)];
     }),
   );
 }
 
-/**
- * Whether this session's client may have registered the node before the list ended. If the session is unknown, any
- * client may have.
- */
+/** Whether the session's client, or any client if it is unknown, may have registered the node before the list ended. */
 function mayBeRegistered(
   { name }: Listed,
   session: Session | undefined,
   { completed }: Listing,
-  { asked }: Directory,
+  { attempts }: Directory,
 ): boolean {
-  return (asked.get(name) ?? []).some(
+  return (attempts.get(name) ?? []).some(
     ({ invoke }) =>
       invoke.index < completed.index && (session === undefined || session.process === invoke.process),
   );
 }
 
-function leftOver({ name }: Listed, session: Session, over: End, list: Listing): Sketch {
+function explainListedAfterEnd({ name }: Listed, session: Session, over: End, list: Listing): Sketch {
   const how = over.closed ? 'closed' : 'found expired';
   const { process } = list.invoked;
   return {
@@ -161,32 +151,33 @@ function leftOver({ name }: Listed, session: Session, over: End, list: Listing):
     sentence:
       `${subjectOf(list.call)} still showed "${name}" of session ${session.name}, ` +
       `which was ${how} ${earlierWords(over.call, list.call)}.`,
-    ...sketchCalls(`The end of session ${session.name}`, showing(name, list), [ending(over)]),
+    ...sketchCalls(`The end of session ${session.name}`, labelList(name, list), [labelEnd(over)]),
   };
 }
 
-function forgotten({ name }: Listed, session: Session, list: Listing): Sketch {
+function explainUnexpired({ name }: Listed, session: Session, list: Listing): Sketch {
+  const deadline = session.expiryDeadline;
   return {
     title: `${name} of session ${session.name} was listed long after the last sign of life`,
     explanation:
       `Process ${session.process}, the client of session ${session.name}, had been silent for so long that the ` +
-      `session had to end by ${ms(session.gone)}. At ${ms(list.invoked.time)} process ${list.invoked.process} listed ` +
+      `session had to end by ${ms(deadline)}. At ${ms(list.invoked.time)} process ${list.invoked.process} listed ` +
       `${nameOf('directory', list.invoked)} and found ${name}.`,
-    operations: entriesOf([session.promisedTo, list.call]),
+    operations: entriesOf([session.guarantee, list.call]),
     kind: 'silent session did not expire',
     sentence:
       `${subjectOf(list.call)} still showed "${name}" of the silent session ${session.name}, ` +
-      `which should have expired ${spanWords(list.invoked.time - session.gone)} earlier.`,
+      `which should have expired ${spanWords(list.invoked.time - deadline)} earlier.`,
     ...sketchCalls(
       'The maximum lifetime of the session',
-      showing(name, list),
+      labelList(name, list),
       [],
-      [sessionLane(session, 'maximum lifetime', session.since, session.gone)],
+      [sessionLane(session, 'maximum lifetime', session.since, deadline)],
     ),
   };
 }
 
-function stranger({ name, session }: Listed, list: Listing): Sketch {
+function explainUnregistered({ name, session }: Listed, list: Listing): Sketch {
   const directory = nameOf('directory', list.invoked);
   return {
     title: `${name} of session ${session} was listed but never registered`,
@@ -196,22 +187,22 @@ function stranger({ name, session }: Listed, list: Listing): Sketch {
     operations: entriesOf([list.call]),
     kind: 'node never registered',
     sentence: `${subjectOf(list.call)} showed "${name}" of session ${session}, whose client had not registered it.`,
-    ...sketchCalls('The list', showing(name, list)),
+    ...sketchCalls('The list', labelList(name, list)),
   };
 }
 
-/** Nodes that are missing from a list. Only nodes that certainly exist at that time are checked. */
-function missing({ registrations, lists }: Directory): Sketch[] {
-  const coming = registrations.toSorted((a, b) => from(a) - from(b));
-  let position = 0;
-  let there: Registration[] = [];
+/** Rule 3. Sweeps over the lists in order of invocation, and tracks the nodes that certainly exist at that time. */
+function findMissingNodes({ registrations, lists }: Directory): Sketch[] {
+  const byStart = registrations.toSorted((a, b) => existsFrom(a) - existsFrom(b));
+  let next = 0;
+  let existing: Registration[] = [];
   return lists.flatMap((list) => {
     const { invoked, completed, nodes } = list;
-    while (position < coming.length && from(coming[position]) <= invoked.time) there.push(coming[position++]);
-    there = there.filter((registration) => to(registration) >= invoked.time);
+    while (next < byStart.length && existsFrom(byStart[next]) <= invoked.time) existing.push(byStart[next++]);
+    existing = existing.filter((registration) => existsUntil(registration) >= invoked.time);
     const shown = new Set(nodes.map(({ name, session }) => `${session} ${name}`));
-    return there
-      .filter((registration) => to(registration) >= completed.time)
+    return existing
+      .filter((registration) => existsUntil(registration) >= completed.time)
       .filter(({ session, name }) => !shown.has(`${session.name} ${name}`))
       .map((registration) => missingProblem(registration, list));
   });
@@ -224,10 +215,10 @@ function missingProblem(registration: Registration, list: Listing): Sketch {
     title: `${name} of session ${session.name} is missing from a list`,
     explanation:
       `Process ${session.process} had registered ${name} in ${directory}, and its session ${session.name} lived at ` +
-      `least until ${ms(to(registration))}. Process ${list.invoked.process} listed ${directory} from ` +
+      `least until ${ms(existsUntil(registration))}. Process ${list.invoked.process} listed ${directory} from ` +
       `${ms(list.invoked.time)} to ${ms(list.completed.time)} and did not find it.`,
-    operations: entriesOf([...new Set([call, session.promisedTo, list.call])]),
-    window: [from(registration), list.completed.time],
+    operations: entriesOf([...new Set([call, session.guarantee, list.call])]),
+    window: [existsFrom(registration), list.completed.time],
     kind: 'node of a live session missing',
     sentence: `${subjectOf(list.call)} missed "${name}", though its session ${session.name} was still alive.`,
     ...sketchCalls(
@@ -239,7 +230,7 @@ function missingProblem(registration: Registration, list: Listing): Sketch {
   };
 }
 
-function listedTwice({ lists }: Directory): Sketch[] {
+function findListedTwice({ lists }: Directory): Sketch[] {
   return lists.flatMap(({ call, invoked, nodes }) =>
     [...Map.groupBy(nodes, ({ name }) => name)]
       .filter(([, { length }]) => length > 1)
@@ -254,35 +245,32 @@ function listedTwice({ lists }: Directory): Sketch[] {
   );
 }
 
-/** Names that two sessions held at the same time. */
-function shared({ registrations }: Directory): Sketch[] {
-  return [...Map.groupBy(registrations, ({ name }) => name).values()].flatMap((own) => {
-    let longest: Registration | undefined;
-    return own
-      .toSorted((a, b) => from(a) - from(b))
-      .flatMap((registration) => {
-        const other = longest;
-        if (other === undefined || to(registration) > to(other)) longest = registration;
-        const both =
-          other !== undefined &&
-          other.session !== registration.session &&
-          Math.min(to(other), to(registration)) > from(registration);
-        return both ? [sharedProblem(other, registration)] : [];
-      });
-  });
+/** Rule 6. Compares each registration of a name with the earlier one that lasts longest. */
+function findSharedNames({ registrations }: Directory): Sketch[] {
+  const problems: Sketch[] = [];
+  for (const sameName of Map.groupBy(registrations, ({ name }) => name).values()) {
+    let [longest, ...later] = sameName.toSorted((a, b) => existsFrom(a) - existsFrom(b));
+    for (const next of later) {
+      const overlaps = Math.min(existsUntil(longest), existsUntil(next)) > existsFrom(next);
+      if (overlaps && longest.session !== next.session) problems.push(sharedProblem(longest, next));
+      if (existsUntil(next) > existsUntil(longest)) longest = next;
+    }
+  }
+  return problems;
 }
 
 function sharedProblem(first: Registration, second: Registration): Sketch {
   const directory = nameOf('directory', second.call.invoke);
-  const both = [from(second), Math.min(to(first), to(second))] as const;
-  const length = spanWords(both[1] - both[0]);
+  const from = existsFrom(second);
+  const to = Math.min(existsUntil(first), existsUntil(second));
+  const length = spanWords(to - from);
   return {
     title: `${second.name} was registered by two sessions at once`,
     explanation:
       `In ${directory}, ${second.name} belonged to session ${first.session.name}, which lived at least until ` +
-      `${ms(to(first))}. Before that, session ${second.session.name} registered it as well.`,
-    operations: entriesOf([...new Set<Call>([first.call, first.session.promisedTo, second.call])]),
-    window: [from(first), from(second)],
+      `${ms(existsUntil(first))}. Before that, session ${second.session.name} registered it as well.`,
+    operations: entriesOf([...new Set<Call>([first.call, first.session.guarantee, second.call])]),
+    window: [existsFrom(first), existsFrom(second)],
     kind: 'two owners of a name',
     sentence:
       `Sessions ${first.session.name} and ${second.session.name} ` +
@@ -292,30 +280,31 @@ function sharedProblem(first: Registration, second: Registration): Sketch {
       shape: 'lanes',
       title: `Who owned "${second.name}"`,
       lanes: [first, second].map(ownerLane),
-      overlap: { from: both[0], to: both[1], label: `both owned it for ${length}` },
+      overlap: { from, to, label: `both owned it for ${length}` },
     }),
   };
 }
 
 function check(history: History, goneWithinMs: number): Verdict {
   const { sessions, directories } = sessionFactsOf(history, goneWithinMs);
-  const all = [...sessions.values()];
-  const lists = sum(directories.map((own) => own.lists.length));
-  const registered = sum(directories.map((own) => own.registrations.length));
-  const judged = sum(directories.map((own) => (own.registrations.length > 0 ? own.lists.length : 0)));
-  const over = all.filter((session) => session.over !== undefined).length;
+  const allSessions = [...sessions.values()];
+  const lists = sum(directories.map((directory) => directory.lists.length));
+  const registered = sum(directories.map(({ registrations }) => registrations.length));
+  const used = directories.filter(({ registrations }) => registrations.length > 0);
+  const judged = sum(used.map((directory) => directory.lists.length));
+  const over = allSessions.filter(({ end }) => end !== undefined).length;
   const problems = [
-    ...all.flatMap(endsTooSoon),
-    ...all.flatMap(livesOn),
+    ...allSessions.flatMap(findEarlyExpiry),
+    ...allSessions.flatMap(findUseAfterEnd),
     ...directories.flatMap((directory) => [
-      ...wronglyListed(directory, sessions),
-      ...missing(directory),
-      ...shared(directory),
-      ...listedTwice(directory),
+      ...findWronglyListed(directory, sessions),
+      ...findMissingNodes(directory),
+      ...findSharedNames(directory),
+      ...findListedTwice(directory),
     ]),
   ];
-  const details = { sessions: all.length, over, registered, lists, problems: problems.length };
-  const checked = `${all.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists`;
+  const details = { sessions: allSessions.length, over, registered, lists, problems: problems.length };
+  const checked = `${allSessions.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists`;
   const verdict = judgeSketches(problems, checked, 'ephemeral nodes lived as long as their sessions');
   return examinedBy(WORDS, history, judged, { ...verdict, details });
 }

@@ -13,7 +13,7 @@
  * - A client that watches is notified. A watch that gives up (`fail` with 'no-event') was lost if, while nothing
  *   was broken, another client's change began and ended when the watch was certainly set.
  *
- * Only the last rule needs time limits, because no answer tells when a watch has been set. The limits are the time
+ * Only the last rule needs time limits, because no response tells when a watch has been set. The limits are the time
  * from the start of a watch until it is set, and the time from a change until the notification. They do not hold
  * while anything is broken, so only watches that began after the cluster had recovered count.
  */
@@ -25,7 +25,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
 import { subjectOf } from '../../harness/history/words.ts';
-import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
+import { answerOf, byKey, entriesOf, hasUnknownOutcome, nameOf, trackGreatest } from '../common/calls.ts';
 import { firstAndLast, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
@@ -65,8 +65,8 @@ interface Notification {
 interface NodeHistory {
   readonly calls: readonly Call[];
   /** Changes that were acknowledged to the clients that made them. */
-  readonly made: readonly Change[];
-  readonly told: readonly Notification[];
+  readonly acknowledged: readonly Change[];
+  readonly notifications: readonly Notification[];
   /** All known changes, by zxid. A change appears once for each operation that shows it. */
   readonly known: readonly Change[];
 }
@@ -81,30 +81,30 @@ function changeIn(value: Json | undefined, call: Call): Change[] {
 
 function nodeHistoryOf(calls: readonly Call[]): NodeHistory {
   const done = calls.filter(({ completion }) => completion?.type === 'ok');
-  const made = done
+  const acknowledged = done
     .filter(({ invoke: { f } }) => f === 'set')
     .flatMap((call) => changeIn(call.completion?.value, call));
-  const told = done
+  const notifications = done
     .filter(({ invoke: { f } }) => f === 'watch')
     .flatMap((call): Notification[] => {
       const seen = changeIn(answerOf(call)['seen'], call).at(0);
       const event = changeIn(answerOf(call)['event'], call).at(0);
       return seen === undefined || event === undefined ? [] : [{ call, seen, event }];
     });
-  const known = [...made, ...told.flatMap(({ seen, event }) => [seen, event])];
-  return { calls, made, told, known: known.sort((a, b) => a.zxid - b.zxid) };
+  const known = [...acknowledged, ...notifications.flatMap(({ seen, event }) => [seen, event])];
+  return { calls, acknowledged, notifications, known: known.sort((a, b) => a.zxid - b.zxid) };
 }
 
-const named = ({ version, zxid }: Pick<Change, 'version' | 'zxid'>): string =>
+const describeChange = ({ version, zxid }: Pick<Change, 'version' | 'zxid'>): string =>
   version < 0 ? 'no node' : `version ${version} (zxid ${zxid})`;
 const versionOf = ({ version }: Change): string => (version < 0 ? 'no node' : `version ${version}`);
-const labelled = (change: Change, words = versionOf): Labelled => [
+const labelled = (change: Change, describe = versionOf): Labelled => [
   change.call,
-  `${change.call.invoke.f} → ${words(change)}`,
+  `${change.call.invoke.f} → ${describe(change)}`,
 ];
 
 /** Consecutive changes that have equal zxids and different versions, or whose versions do not increase. */
-function contradictions({ known }: NodeHistory): Sketch[] {
+function findContradictions({ known }: NodeHistory): Sketch[] {
   return known.slice(1).flatMap((later, position) => {
     const earlier = known[position];
     const same = earlier.zxid === later.zxid;
@@ -114,37 +114,34 @@ function contradictions({ known }: NodeHistory): Sketch[] {
       {
         title: `The changes of ${node} contradict each other`,
         explanation:
-          `Clients saw ${named(earlier)} and ${named(later)} of ${node}. ` +
+          `Clients saw ${describeChange(earlier)} and ${describeChange(later)} of ${node}. ` +
           'Each change has one zxid, and versions increase with zxids.',
         operations: entriesOf([...new Set([earlier.call, later.call])]),
         kind: 'contradicting versions',
-        sentence: `Clients saw ${named(earlier)} and ${named(later)}, which fit no order of changes.`,
-        ...sketchCalls('The two changes', labelled(later, named), [labelled(earlier, named)]),
+        sentence: `Clients saw ${describeChange(earlier)} and ${describeChange(later)}, which fit no order of changes.`,
+        ...sketchCalls('The two changes', labelled(later, describeChange), [labelled(earlier, describeChange)]),
       },
     ];
   });
 }
 
 /** Events that are not the first change after the state that was seen. */
-function missedChanges({ told, known }: NodeHistory): Sketch[] {
-  return told.flatMap(({ call, seen, event }) => {
+function findWrongEvents({ notifications, known }: NodeHistory): Sketch[] {
+  return notifications.flatMap(({ call, seen, event }) => {
     const first = known.at(firstIndexWhere(0, known.length, (at) => known[at].zxid > seen.zxid));
     const isLater = event.zxid > seen.zxid;
     if (isLater && event.version === seen.version + 1 && first?.zxid === event.zxid) return [];
     const { process } = call.invoke;
     const node = nameOf('node', call.invoke);
-    const between = first !== undefined && first.zxid < event.zxid ? [first] : [];
+    const skipped = first !== undefined && first.zxid < event.zxid ? [first] : [];
     const what = isLater ? 'missed the first change' : 'reported a change that its client had already seen';
     return [
       {
         title: `A watch of ${node} ${what}`,
         explanation:
-          `Process ${process} watched ${node}, found ${named(seen)}, and was notified of ${named(event)}.` +
-          (between.length > 0 && first !== undefined ? ` But ${named(first)} came in between.` : ''),
-        operations: entriesOf([
-          ...between.map((other) => other.call).filter((other) => other !== call),
-          call,
-        ]),
+          `Process ${process} watched ${node}, found ${describeChange(seen)}, and was notified of ${describeChange(event)}.` +
+          skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
+        operations: entriesOf([...skipped.map((change) => change.call).filter((other) => other !== call), call]),
         kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
         sentence:
           `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
@@ -152,7 +149,7 @@ function missedChanges({ told, known }: NodeHistory): Sketch[] {
         ...sketchCalls(
           'The notification that the watch received',
           [call, `watch ${versionOf(seen)} → ${versionOf(event)}`],
-          between.map((change) => labelled(change)),
+          skipped.map((change) => labelled(change)),
         ),
       },
     ];
@@ -160,9 +157,9 @@ function missedChanges({ told, known }: NodeHistory): Sketch[] {
 }
 
 /** Watches that read an older state than one that was already known when they began. */
-function staleReads({ told, known }: NodeHistory): Sketch[] {
+function findStaleReads({ notifications, known }: NodeHistory): Sketch[] {
   const latestBefore = trackGreatest(known, ({ zxid }) => zxid);
-  return told.flatMap(({ call, seen }) => {
+  return notifications.flatMap(({ call, seen }) => {
     const { invoke } = call;
     const latest = latestBefore(invoke.index);
     if (latest === undefined || latest.zxid <= seen.zxid) return [];
@@ -171,8 +168,8 @@ function staleReads({ told, known }: NodeHistory): Sketch[] {
       {
         title: `A watch of ${node} read an outdated state`,
         explanation:
-          `Process ${latest.call.invoke.process} already knew ${named(latest)} of ${node} when process ` +
-          `${invoke.process} began to watch it and read ${named(seen)}.`,
+          `Process ${latest.call.invoke.process} already knew ${describeChange(latest)} of ${node} when process ` +
+          `${invoke.process} began to watch it and read ${describeChange(seen)}.`,
         operations: entriesOf([latest.call, call]),
         kind: 'stale watch',
         sentence:
@@ -186,44 +183,41 @@ function staleReads({ told, known }: NodeHistory): Sketch[] {
 }
 
 /** Finds a violation if watches saw more unacknowledged changes than there are `set`s with an unknown outcome. */
-function unexplained({ calls, made, told }: NodeHistory): Sketch[] {
-  const own = new Set(made.map(({ zxid }) => zxid));
-  const others = new Map(
-    told.flatMap(({ seen, event }) => [seen, event]).map((change) => [change.zxid, change]),
+function findInventedChanges({ calls, acknowledged, notifications }: NodeHistory): Sketch[] {
+  const acknowledgedZxids = new Set(acknowledged.map(({ zxid }) => zxid));
+  const observed = new Map(
+    notifications.flatMap(({ seen, event }) => [seen, event]).map((change) => [change.zxid, change]),
   );
   // A node may have been created by an operation other than `set`.
-  const strange = [...others.values()].filter(({ zxid, version }) => version > 0 && !own.has(zxid));
-  const open = calls.filter(
-    ({ invoke: { f }, completion }) =>
-      f === 'set' && completion?.type !== 'ok' && completion?.type !== 'fail',
-  );
-  if (strange.length <= open.length) return [];
-  const [first] = strange;
+  const unacknowledged = [...observed.values()].filter(({ zxid, version }) => version > 0 && !acknowledgedZxids.has(zxid));
+  const unknownSets = calls.filter((call) => call.invoke.f === 'set' && hasUnknownOutcome(call));
+  if (unacknowledged.length <= unknownSets.length) return [];
+  const [first] = unacknowledged;
   const node = nameOf('node', first.call.invoke);
   return [
     {
       title: `Clients saw more changes of ${node} than they made`,
       explanation:
-        `Clients saw ${strange.length} changes of ${node} that were not acknowledged to any client, such as ` +
-        `${named(first)}. But only ${open.length} changes have an unknown outcome.`,
+        `Clients saw ${unacknowledged.length} changes of ${node} that were not acknowledged to any client, such as ` +
+        `${describeChange(first)}. But only ${unknownSets.length} changes have an unknown outcome.`,
       operations: entriesOf([
-        ...firstAndLast([...new Set(strange.map(({ call }) => call))]),
-        ...firstAndLast(open),
+        ...firstAndLast([...new Set(unacknowledged.map(({ call }) => call))]),
+        ...firstAndLast(unknownSets),
       ]),
       kind: 'change that no client made',
       sentence: `Watches saw more changes than clients could have made. No "set" returned ${versionOf(first)}.`,
       ...sketchCalls(
         'A change that was not acknowledged',
         labelled(first),
-        firstAndLast(open).map((call) => [call, 'set → ?']),
+        firstAndLast(unknownSets).map((call) => [call, 'set → ?']),
       ),
     },
   ];
 }
 
 /** Watches that gave up although another client's change began and ended while they were certainly set. */
-function lostWatches({ calls, made }: NodeHistory, from: number, toldWithin: number): Sketch[] {
-  const changes = made.toSorted((a, b) => a.call.invoke.time - b.call.invoke.time);
+function findLostWatches({ calls, acknowledged }: NodeHistory, recoveredNs: number, limitNs: number): Sketch[] {
+  const changes = acknowledged.toSorted((a, b) => a.call.invoke.time - b.call.invoke.time);
   /** For each i, the change that ends first among `changes[i]` and all that begin later. */
   const soonest: Change[] = [];
   for (const change of changes.toReversed()) {
@@ -235,11 +229,11 @@ function lostWatches({ calls, made }: NodeHistory, from: number, toldWithin: num
   const begun = changes.map(({ call }) => call.invoke.time);
   return calls.flatMap((call) => {
     const { invoke, completion } = call;
-    if (!gaveUp(call) || invoke.time < from || completion === undefined) return [];
-    const change = soonest.at(lowerBound(begun, invoke.time + toldWithin));
-    return change !== undefined && endOf(change) + toldWithin <= completion.time
-      ? [lostProblem(call, change)]
-      : [];
+    if (!gaveUp(call) || invoke.time < recoveredNs || completion === undefined) return [];
+    // The change must begin after the watch was certainly set, and end early enough for a notification.
+    const change = soonest.at(lowerBound(begun, invoke.time + limitNs));
+    const wasDue = change !== undefined && endOf(change) + limitNs <= completion.time;
+    return wasDue ? [lostProblem(call, change)] : [];
   });
 }
 
@@ -260,7 +254,7 @@ function lostProblem(watch: Call, change: Change): Sketch {
     title: `A watch of ${node} missed a change`,
     explanation:
       `Process ${invoke.process} began to watch ${node} while no fault was active. ${begun} later, process ` +
-      `${change.call.invoke.process} began to make ${named(change)}, and succeeded. The watch gave up ` +
+      `${change.call.invoke.process} began to make ${describeChange(change)}, and succeeded. The watch gave up ` +
       `${ms(until - endOf(change))} after that, without a notification.`,
     operations: entriesOf([watch, change.call]),
     window: [invoke.time, until],
@@ -285,20 +279,20 @@ function recoveredAt(history: History, { recoveredWithinMs }: WatchBounds): numb
 
 function check(history: History, bounds: WatchBounds): Verdict {
   const nodes = byKey(pairCalls(history)).map(nodeHistoryOf);
-  const told = nodes.reduce((sum, node) => sum + node.told.length, 0);
-  const gave = nodes.reduce((sum, { calls }) => sum + calls.filter(gaveUp).length, 0);
+  const notified = nodes.reduce((sum, node) => sum + node.told.length, 0);
+  const abandoned = nodes.reduce((sum, { calls }) => sum + calls.filter(gaveUp).length, 0);
   const from = recoveredAt(history, bounds);
   const problems = nodes.flatMap((node) => [
-    ...contradictions(node),
-    ...missedChanges(node),
-    ...staleReads(node),
-    ...unexplained(node),
-    ...lostWatches(node, from, bounds.toldWithinMs * NANOS_PER_MS),
+    ...findContradictions(node),
+    ...findWrongEvents(node),
+    ...findStaleReads(node),
+    ...findInventedChanges(node),
+    ...findLostWatches(node, from, bounds.toldWithinMs * NANOS_PER_MS),
   ]);
-  const details = { told, gaveUp: gave, problems: problems.length };
-  const checked = `${told} watches were notified of a change`;
+  const details = { told: notified, gaveUp: abandoned, problems: problems.length };
+  const checked = `${notified} watches were notified of a change`;
   const verdict = judgeSketches(problems, checked, 'each reported the first change after its read');
-  return examinedBy(WORDS, history, told, { ...verdict, details });
+  return examinedBy(WORDS, history, notified, { ...verdict, details });
 }
 
 /**

@@ -22,7 +22,7 @@ export interface DeviceHistory {
   readonly writes: readonly Call[];
   /** The reads that succeeded, in order. */
   readonly reads: readonly Read[];
-  /** The read that stands for each device, in the order of their names. */
+  /** The last read of each device, in the order of their names. */
   readonly last: readonly Read[];
   readonly restarts: readonly Operation[];
 }
@@ -32,31 +32,27 @@ export interface DeviceRules {
   readonly read: string;
   /** What is written, such as `edit`. */
   readonly noun: string;
-  /** The violations that more time may remove. */
+  /** The violations that may disappear as the devices catch up, such as a missing value. */
   findPending(run: DeviceHistory): Problem[];
-  /** The violations that it cannot. */
+  /** The violations that are permanent, such as a message that was received twice. */
   findLasting?(run: DeviceHistory): Problem[];
-  /** Why the run says nothing about this device, in words that follow its name. */
-  findDoubt(run: DeviceHistory, device: string): string | undefined;
+  /** Why the run did not test this device, in words that follow its name. Undefined if it did. */
+  whyUntested(run: DeviceHistory, device: string): string | undefined;
 }
 
-function parse(
-  history: History,
-  f: string,
-  counts: (read: Read) => boolean,
-): DeviceHistory & { unread: string[] } {
+/** `unread` names the devices that have no read for which `canBeLast` holds. */
+function parse(history: History, f: string, canBeLast: (read: Read) => boolean): DeviceHistory & { unread: string[] } {
   const calls = pairCalls(history);
-  const { asked = [], writes = [] } = Object.groupBy(calls, ({ invoke }) =>
-    invoke.f === f ? 'asked' : 'writes',
-  );
-  const reads = asked.flatMap(({ invoke, completion }): Read[] => {
+  const readCalls = calls.filter(({ invoke }) => invoke.f === f);
+  const writes = calls.filter(({ invoke }) => invoke.f !== f);
+  const reads = readCalls.flatMap(({ invoke, completion }): Read[] => {
     if (completion?.type !== 'ok' || completion.node === undefined) return [];
     return [{ invoke, completion, device: completion.node, items: [completion.value].flat() }];
   });
-  const named = [...calls.map(nodeOf), ...asked.map(({ invoke }) => invoke.value)];
+  const named = [...calls.map(nodeOf), ...readCalls.map(({ invoke }) => invoke.value)];
   const devices = [...new Set(named.filter((name) => typeof name === 'string'))].sort();
-  const last = devices.flatMap((one) => reads.findLast((read) => read.device === one && counts(read)) ?? []);
-  const unread = devices.filter((one) => !last.some(({ device }) => device === one));
+  const last = devices.flatMap((name) => reads.findLast((read) => read.device === name && canBeLast(read)) ?? []);
+  const unread = devices.filter((name) => !last.some(({ device }) => device === name));
   return { writes, reads, last, unread, restarts: backgroundEntries(history, NEW_PROCESS) };
 }
 
@@ -71,9 +67,10 @@ export function isSettled(rules: DeviceRules, history: History): boolean {
 
 function check(rules: DeviceRules, history: History): Verdict {
   const { read, noun } = rules;
+  // A final read has the name of its device as its argument.
   const run = parse(history, read, ({ invoke, device }) => invoke.value === device);
   const { last, unread } = run;
-  // The history has the argument in place of a result that is missing.
+  // If a client returns nothing, the history repeats the argument as the result.
   if (last.length > 0 && run.reads.every(({ invoke, completion }) => invoke.value === completion.value))
     return undecided(`${read}() returned nothing`, 'Make it return what the device has.');
   const judged = run.writes.filter(({ completion }) => completion?.type === 'ok').length;
@@ -84,7 +81,6 @@ function check(rules: DeviceRules, history: History): Verdict {
     const kinds = new Set(problems.map(({ kind }) => kind));
     return { valid: false, summary: `${checked}: ${[...kinds].join(', ')}.`, problems, examined };
   }
-  const passed = { valid: true, summary: `${checked}: no problems found.`, problems: [], examined };
   if (unread.length > 0) {
     const why = `There is no final read of ${formatList(unread)}`;
     const remedy = `Make ${read}() respond on every device.`;
@@ -95,10 +91,10 @@ function check(rules: DeviceRules, history: History): Verdict {
   const remedy = `Check that the devices connect, and that ${read}() returns what the device has; or run longer.`;
   if (judged === 0) return undecided(`No ${noun} was acknowledged`, remedy);
   for (const { device } of last) {
-    const doubt = rules.findDoubt(run, device);
-    if (doubt !== undefined) return undecided(`${device} ${doubt}`, remedy);
+    const reason = rules.whyUntested(run, device);
+    if (reason !== undefined) return undecided(`${device} ${reason}`, remedy);
   }
-  return passed;
+  return { valid: true, summary: `${checked}: no problems found.`, problems: [], examined };
 }
 
 export function deviceChecker<const Name extends string>(
@@ -108,7 +104,7 @@ export function deviceChecker<const Name extends string>(
   return { name, check: (history) => check(rules, history) } as Checker & Named<Name>;
 }
 
-/** The history's index at which the device got the process that it had at this index. -1 for its first one. */
+/** The history index of the device's last restart before this index. -1 if it had none. */
 export function findStart({ restarts }: DeviceHistory, device: string | undefined, index = Infinity): number {
   return restarts.findLast((restart) => restart.node === device && restart.index < index)?.index ?? -1;
 }

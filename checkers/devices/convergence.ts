@@ -6,7 +6,7 @@ import { type Json, equal, isJsonObject } from '../../harness/base/json.ts';
 import { hideSecrets } from '../../harness/base/passwords.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { show } from '../../harness/history/words.ts';
-import { type DeviceHistory, type DeviceRules, groupByState } from './checker.ts';
+import { type DeviceHistory, type DeviceRules, type Read, groupByState } from './checker.ts';
 import {
   findMissing,
   findRepeated,
@@ -27,19 +27,20 @@ export function convergenceRules(survivesRestart: boolean): DeviceRules {
   return {
     read: 'read',
     noun,
-    findDoubt: findSilence,
+    whyUntested: findSilence,
     findPending(run) {
       const due = new Set(listDue(run, survivesRestart));
+      // A write that any device has kept must reach all of them, even if it was not acknowledged.
       const kept = new Set(run.last.flatMap(({ items }) => items));
       const owed = run.writes.filter(
         (write) => due.has(write) || (kept.has(write.invoke.value) && write.completion?.type !== 'fail'),
       );
-      const [usual, ...others] = groupByState(run.last);
+      const [majority, ...others] = groupByState(run.last);
       return [
         ...findRepeated(run, run.last, noun, 'Each edit must take effect once.'),
         ...findUnexpected(run, run.last, noun),
         ...findMissing(run, noun, () => owed),
-        ...others.flatMap(([read]) => findSwap(run, read, usual[0], SORT)),
+        ...others.flatMap(([read]) => findSwap(run, read, majority[0], SORT)),
       ];
     },
   };
@@ -48,54 +49,55 @@ export function convergenceRules(survivesRestart: boolean): DeviceRules {
 type Part = Json | undefined;
 
 const isList = (part: Part): part is readonly Json[] => Array.isArray(part);
-const isSame = (one: Part, other: Part): boolean =>
-  one === undefined || other === undefined ? one === other : equal(one, other);
+const isSame = (a: Part, b: Part): boolean =>
+  a === undefined || b === undefined ? a === b : equal(a, b);
 
 /** The first place at which two states differ, and what each has there. */
-function locateDifference(one: Part, other: Part, path: string): { path: string; words: string[] } {
+function locateDifference(a: Part, b: Part, path: string): { path: string; words: string[] } {
   const findPlace = (left: ArrayLike<Json>, right: ArrayLike<Json>): number => {
     let place = 0;
     while (place < left.length && isSame(left[place], right[place])) place++;
     return place;
   };
-  if (typeof one === 'string' && typeof other === 'string') {
-    const place = findPlace(one, other);
-    const [from, to] = [Math.max(0, place - AROUND), place + AROUND];
+  if (typeof a === 'string' && typeof b === 'string') {
+    const place = findPlace(a, b);
+    const from = Math.max(0, place - AROUND);
+    const to = place + AROUND;
     const cut = (text: string): string =>
       `${from > 0 ? '…' : ''}${text.slice(from, to)}${to < text.length ? '…' : ''}`;
-    return { path: `${path}[${place}]`, words: [one, other].map((text) => JSON.stringify(cut(text))) };
+    return { path: `${path}[${place}]`, words: [a, b].map((text) => JSON.stringify(cut(text))) };
   }
-  if (isList(one) && isList(other)) {
-    const place = findPlace(one, other);
-    return locateDifference(one.at(place), other.at(place), `${path}[${place}]`);
+  if (isList(a) && isList(b)) {
+    const place = findPlace(a, b);
+    return locateDifference(a.at(place), b.at(place), `${path}[${place}]`);
   }
-  if (isJsonObject(one) && isJsonObject(other)) {
-    const name = Object.keys({ ...one, ...other }).find((field) => !isSame(one[field], other[field]));
-    if (name !== undefined) return locateDifference(one[name], other[name], `${path}.${name}`);
+  if (isJsonObject(a) && isJsonObject(b)) {
+    const name = Object.keys({ ...a, ...b }).find((field) => !isSame(a[field], b[field]));
+    if (name !== undefined) return locateDifference(a[name], b[name], `${path}.${name}`);
   }
-  return { path, words: [one, other].map((part) => (part === undefined ? 'nothing' : show(part))) };
+  return { path, words: [a, b].map((part) => (part === undefined ? 'nothing' : show(part))) };
 }
 
 function findDisagreement({ last }: DeviceHistory): Problem[] {
-  const [usual, ...others] = groupByState(last);
-  return others.map((odd) => {
-    const [one, other] = [odd, usual].map(([{ completion }]) => hideSecrets(completion.value));
-    const { path, words } = locateDifference(one, other, 'state');
+  const [majority, ...others] = groupByState(last);
+  return others.map((minority) => {
+    const stateOf = ([read]: readonly Read[]): Json => hideSecrets(read.completion.value);
+    const { path, words } = locateDifference(stateOf(minority), stateOf(majority), 'state');
     // Without a majority, nothing says which side is wrong.
-    const blamed = odd.length < usual.length ? odd : [...usual, ...odd];
+    const blamed = minority.length < majority.length ? minority : [...majority, ...minority];
     const rows = [
-      [listDevices(odd), { wrong: words[0] }],
-      [listDevices(usual), blamed === odd ? words[1] : { wrong: words[1] }],
+      [listDevices(minority), { wrong: words[0] }],
+      [listDevices(majority), blamed === minority ? words[1] : { wrong: words[1] }],
     ];
     return {
       title: `Different state on ${listDevices(blamed)}`,
       kind: 'different state',
       sentence:
-        `The devices differ at ${path}: ${words[0]} on ${listDevices(odd)}, ` +
-        `but ${words[1]} on ${listDevices(usual)}.`,
+        `The devices differ at ${path}: ${words[0]} on ${listDevices(minority)}, ` +
+        `but ${words[1]} on ${listDevices(majority)}.`,
       explanation: 'The run healed all faults, and waited for settleMs. This is the first difference.',
       nodes: blamed.map(({ device }) => device),
-      operations: [odd[0].invoke.index, usual[0].invoke.index],
+      operations: [minority[0].invoke.index, majority[0].invoke.index],
       figures: [{ shape: 'table', title: 'The first difference', columns: ['device', path], rows }],
     };
   });
@@ -106,7 +108,7 @@ export const ownEditRules: DeviceRules = {
   read: 'read',
   noun: 'edit',
   findPending: findDisagreement,
-  findDoubt: ({ reads }, device) =>
+  whyUntested: ({ reads }, device) =>
     groupByState(reads.filter((read) => read.device === device)).length > 1
       ? undefined
       : 'showed the same state in every read',

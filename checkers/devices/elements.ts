@@ -1,6 +1,6 @@
 /**
- * Unique numbers that devices write and list: which are missing, repeated, unexpected or in another order. A state has
- * hundreds of them, so evidence names only those that are wrong, with a table of the devices that have them.
+ * Finds the unique numbers that devices have wrong: missing, repeated, unexpected or in another order. A state has
+ * hundreds of them, so a problem names only the wrong ones, with a table of the devices that have them.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { capitalized, formatList, listFew } from '../../harness/base/words.ts';
@@ -29,18 +29,18 @@ interface Flaw {
   readonly values: readonly Json[];
 }
 
-/** Devices with the same wrong values share a problem, so that none is blamed for what all have. */
+/** Devices with the same wrong values share one problem. */
 function collectFlaws(reads: readonly Read[], find: (read: Read) => readonly Json[]): Flaw[] {
   const found = reads.map((read) => ({ read, values: [...new Set(find(read))] }));
   const alike = Map.groupBy(found, ({ values }) => JSON.stringify(values));
   return [...alike.values()]
-    .map((own) => ({ reads: own.map(({ read }) => read), values: own[0].values }))
+    .map((group) => ({ reads: group.map(({ read }) => read), values: group[0].values }))
     .filter(({ values }) => values.length > 0);
 }
 
 /** `app-1 has`, `app-1 and app-2 have`. */
-function conjugate({ reads }: Flaw, one: string, several: string): string {
-  return `${listDevices(reads)} ${reads.every(({ device }) => device === reads[0].device) ? one : several}`;
+function conjugate({ reads }: Flaw, singular: string, plural: string): string {
+  return `${listDevices(reads)} ${reads.every(({ device }) => device === reads[0].device) ? singular : plural}`;
 }
 
 function explain(
@@ -63,6 +63,7 @@ function explain(
     ];
   });
   const first = writes.get(values[0]);
+  const writer = first && nodeOf(first);
   const columns = ['value', 'written on', 'at', ...shown.map(({ device }) => device)];
   return {
     title: `${capitalized(kind)} ${show(values[0])} on ${listDevices(reads)}`,
@@ -70,7 +71,7 @@ function explain(
     sentence,
     explanation,
     // The faults of the writer matter as much as those of the reader.
-    nodes: [...new Set([...reads.map(({ device }) => device), ...[(first && nodeOf(first)) ?? []].flat()])],
+    nodes: [...new Set([...reads.map(({ device }) => device), writer])].filter((node) => node !== undefined),
     operations: [(first ?? reads[0]).invoke.index],
     figures: [{ shape: 'table', title: 'What each device has', columns, rows }],
   };
@@ -96,33 +97,30 @@ export function findUnexpected(run: DeviceHistory, reads: readonly Read[], noun:
     !writes.has(item) || writes.get(item)?.completion?.type === 'fail';
   return collectFlaws(reads, ({ items }) => items.filter(isUnexpected)).map((flaw) => {
     const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)}, which no device has accepted.`;
-    return explain(
-      run,
-      flaw,
-      `unexpected ${noun}`,
-      sentence,
-      'Such a value was never written, or was refused.',
-    );
+    const explanation = 'Such a value was never written, or was refused.';
+    return explain(run, flaw, `unexpected ${noun}`, sentence, explanation);
   });
 }
 
 /**
- * The writes that must arrive. A restart excuses one only if it may have been nowhere but in the memory of its device,
- * and so not if any other process has shown it.
+ * The writes that must reach every device. An acknowledged write is excused only if its device restarted, and it may
+ * have been nowhere but in that device's memory. A write that has left its process is due even if unacknowledged.
  */
 export function listDue(run: DeviceHistory, survivesRestart: boolean): Call[] {
   const writes = indexWrites(run);
-  const spread = new Set<Call>();
+  const seenByOtherProcess = new Set<Call>();
   for (const { device, items, invoke } of run.reads) {
-    const start = findStart(run, device, invoke.index);
-    for (const write of items.map((item) => writes.get(item)))
-      if (write && (nodeOf(write) !== device || (write.completion?.index ?? Infinity) < start))
-        spread.add(write);
+    const restart = findStart(run, device, invoke.index);
+    for (const write of items.flatMap((item) => writes.get(item) ?? [])) {
+      const precedesRestart = (write.completion?.index ?? Infinity) < restart;
+      if (nodeOf(write) !== device || precedesRestart) seenByOtherProcess.add(write);
+    }
   }
   return run.writes.filter((write) => {
     const { type } = write.completion ?? {};
-    if (spread.has(write)) return type !== 'fail';
-    return type === 'ok' && (survivesRestart || findStart(run, nodeOf(write)) < write.invoke.index);
+    if (seenByOtherProcess.has(write)) return type !== 'fail';
+    const hasRestartedSince = findStart(run, nodeOf(write)) > write.invoke.index;
+    return type === 'ok' && (survivesRestart || !hasRestartedSince);
   });
 }
 
@@ -174,14 +172,14 @@ export function showOrder(
 /** The first two values that both reads have, but in another order. A repeated value counts where it comes first. */
 export function findSwap(
   run: DeviceHistory,
-  one: Read,
+  read: Read,
   other: Read,
   explanation: string,
-  counts = (_item: Json): boolean => true,
+  isCompared = (_item: Json): boolean => true,
 ): Problem[] {
   const others = new Set(other.items);
-  const shared = new Set(one.items.filter((item) => others.has(item) && counts(item)));
-  const [left, right] = [one, other].map(({ items }) =>
+  const shared = new Set(read.items.filter((item) => others.has(item) && isCompared(item)));
+  const [left, right] = [read, other].map(({ items }) =>
     [...new Set(items)].filter((item) => shared.has(item)),
   );
   const place = left.findIndex((item, at) => item !== right[at]);
@@ -189,11 +187,11 @@ export function findSwap(
   const [a, b] = [show(left[place]), show(right[place])];
   return [
     {
-      title: `Different order on ${listDevices([one, other])}`,
+      title: `Different order on ${listDevices([read, other])}`,
       kind: 'different order',
-      sentence: `${one.device} has ${a} before ${b}, but ${other.device} has ${b} before ${a}.`,
+      sentence: `${read.device} has ${a} before ${b}, but ${other.device} has ${b} before ${a}.`,
       explanation,
-      ...showOrder(run, [one, other], [left[place], right[place]]),
+      ...showOrder(run, [read, other], [left[place], right[place]]),
     },
   ];
 }

@@ -1,6 +1,6 @@
 /**
  * Each device receives the messages of all others, as often and in the order that the target claims. A device lists
- * what it has received. That list may end with its process, so the last read of each process is judged.
+ * what it has received. A restart may clear that list, so the last read of each process (its inbox) is judged.
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
@@ -34,7 +34,10 @@ function listInboxes(run: DeviceHistory): Read[] {
   return [...latest.values()].sort((a, b) => a.device.localeCompare(b.device));
 }
 
-/** The history's index from which messages are meant for this list. A new process has subscribed once it responds. */
+/**
+ * The history index from which messages must be in this inbox: -1 for all of them. A restarted process has subscribed
+ * once it responds to a call, and Infinity means that it never did.
+ */
 function findSubscription(run: DeviceHistory, read: Read, { survivesRestart }: Claims): number {
   const start = findStart(run, read.device, read.completion.index);
   if (survivesRestart || start < 0) return -1;
@@ -61,6 +64,7 @@ function findUndelivered(run: DeviceHistory, claims: Claims): Problem[] {
 function findOvertaken(run: DeviceHistory, read: Read, claims: Claims): Problem[] {
   const writes = indexWrites(run);
   const since = findSubscription(run, read, claims);
+  /** For each publisher, its latest write so far in the inbox. A restart may make a device a new publisher. */
   const newest = new Map<string, Call>();
   for (const item of new Set(read.items)) {
     const write = writes.get(item);
@@ -87,12 +91,12 @@ function findOvertaken(run: DeviceHistory, read: Read, claims: Claims): Problem[
 
 function findSwaps(run: DeviceHistory, inboxes: readonly Read[], claims: Claims): Problem[] {
   const writes = indexWrites(run);
-  return inboxes.flatMap((one, place) =>
+  return inboxes.flatMap((inbox, place) =>
     inboxes.slice(place + 1).flatMap((other) => {
       // A new process may get the repetition of an old message without its original.
-      const since = Math.max(findSubscription(run, one, claims), findSubscription(run, other, claims));
-      const counts = (item: Json): boolean => (writes.get(item)?.invoke.index ?? -1) > since;
-      return findSwap(run, one, other, "The workload's order is 'total'.", counts);
+      const since = Math.max(findSubscription(run, inbox, claims), findSubscription(run, other, claims));
+      const isCompared = (item: Json): boolean => (writes.get(item)?.invoke.index ?? -1) > since;
+      return findSwap(run, inbox, other, "The workload's order is 'total'.", isCompared);
     }),
   );
 }
@@ -102,7 +106,7 @@ export function pubSubRules(claims: Claims): DeviceRules {
   return {
     read: 'received',
     noun: NOUN,
-    findDoubt: findSilence,
+    whyUntested: findSilence,
     findPending: (run) => (delivery === 'at-most-once' ? [] : findUndelivered(run, claims)),
     findLasting(run) {
       const inboxes = listInboxes(run);

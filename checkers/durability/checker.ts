@@ -50,46 +50,43 @@ export interface DurabilityOptions {
 
 const name = 'durability';
 
-function shownBy(read: Read, siblings: boolean): readonly Json[] {
+function listShown(read: Read, siblings: boolean): readonly Json[] {
   if (siblings) return elementsIn(read);
   const { value } = read.completion;
   return value === null ? [] : [value];
 }
 
-/** Judges the operations on one key. Reads that begin before the history index `quietFrom` may miss values. */
-function judge(calls: readonly Call[], options: DurabilityOptions, quietFrom: number): Verdict {
+/** Judges the operations on one key. Reads that begin before the history index `lastFault` may miss values. */
+function judge(calls: readonly Call[], options: DurabilityOptions, lastFault: number): Verdict {
   const { siblings = false, mayMiss = false } = options;
   const values = new Elements(Value);
   for (const call of calls) if (call.invoke.f !== 'read') values.of(valueOf(call)).attempt(call);
   const reads = calls.filter(isRead);
   const repeated = reads.flatMap((read) => {
-    const shown = shownBy(read, siblings).map((value) => values.of(value));
+    const shown = listShown(read, siblings).map((value) => values.of(value));
     for (const value of shown) value.appear(read);
     const twice = shown.find((value, at) => shown.indexOf(value) !== at);
     return twice === undefined ? [] : [{ value: twice.value, read }];
   });
-  const all = values.all().filter(({ value }) => value !== null);
-  const last = reads.findLast(({ invoke }) => invoke.index > quietFrom);
+  const written = values.all().filter(({ value }) => value !== null);
+  const last = reads.findLast(({ invoke }) => invoke.index > lastFault);
   const findLosses = siblings ? lossesAmongSiblings : lossesInRegister;
   const isMiss = mayMiss && last?.completion.value === null;
   const losses = last === undefined || isMiss ? [] : findLosses(calls, values, last);
   const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
+  const neverWritten = written.filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const { tested = [], unread = [] } = Object.groupBy(
     calls.filter((call) => !isMiss && call.invoke.f !== 'read' && returnOf(call) < Infinity),
     (call) => (last !== undefined && returnOf(call) < last.invoke.index ? 'tested' : 'unread'),
   );
   return verdictOn(
-    `${plural(all.length, 'value')}, ${plural(reads.length, 'read')}`,
+    `${plural(written.length, 'value')}, ${plural(reads.length, 'read')}`,
     [
       finding('lost', lossesOf('lost'), explain),
       finding('stale', lossesOf('stale'), explain),
       finding('resurrected', lossesOf('resurrected'), explain),
       finding('duplicated', repeated, duplicated),
-      finding(
-        'unexpected',
-        all.filter(({ unexpectedIn }) => unexpectedIn !== undefined),
-        (value) => unexpected('Value', value),
-      ),
+      finding('unexpected', neverWritten, (value) => unexpected('Value', value)),
     ],
     { reads: reads.length, unread: unread.length },
     examinedWrites(tested.length, unread),
@@ -108,7 +105,7 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-function lastFault(history: History): number {
+function findLastFault(history: History): number {
   return history.findLast(isNemesisAction)?.index ?? -1;
 }
 
@@ -124,14 +121,14 @@ function explainUnread(verdict: Verdict, history: History): Verdict {
   const { examined, details } = verdict;
   const count = Number(details?.['unread'] ?? 0);
   if (examined === undefined || count === 0) return verdict;
-  const quietFrom = lastFault(history);
-  const error = commonestError(history.filter(({ index }) => index > quietFrom));
+  const lastFault = findLastFault(history);
+  const error = commonestError(history.filter(({ index }) => index > lastFault));
   const remedy =
     error === undefined
       ? "Make the workload's finalGenerator read every key."
       : `The final reads failed with ${error}. If that means a missing key, return null from the client.`;
-  const all = plural(count + examined.judged, 'acknowledged write');
-  const unread = `${formatCount(count)} of ${all} could not be read back. ${remedy}`;
+  const total = plural(count + examined.judged, 'acknowledged write');
+  const unread = `${formatCount(count)} of ${total} could not be read back. ${remedy}`;
   return { ...verdict, examined: { ...examined, unread } };
 }
 
@@ -141,7 +138,7 @@ function checkKeys(
   options: DurabilityOptions,
   harmless: readonly string[],
 ): Verdict {
-  const quietFrom = lastFault(history);
+  const lastFault = findLastFault(history);
   const damages: Damage[] = [];
   let unread = 0;
   const keys = perKey({
@@ -149,17 +146,14 @@ function checkKeys(
     functions: ['write', 'delete', 'read'],
     harmless,
     judge(calls) {
-      const own = judge(calls, options, quietFrom);
-      for (const { kind = '' } of own.problems) damages.push({ key: getKey(calls[0]) ?? null, kind });
-      unread += Number(own.details?.['unread']);
-      return own;
+      const keyVerdict = judge(calls, options, lastFault);
+      for (const { kind = '' } of keyVerdict.problems) damages.push({ key: getKey(calls[0]) ?? null, kind });
+      unread += Number(keyVerdict.details?.['unread']);
+      return keyVerdict;
     },
   });
-  const verdict = addKeyMoves(keys.check(history, context) as Verdict, damages, {
-    ...context,
-    history,
-    locate: options.locate,
-  });
+  const sources = { ...context, history, locate: options.locate };
+  const verdict = addKeyMoves(keys.check(history, context) as Verdict, damages, sources);
   const note =
     unread === 0 || verdict.valid === 'unknown'
       ? ''
@@ -168,18 +162,18 @@ function checkKeys(
 }
 
 function checkTransactions(history: History, context: CheckContext, ignored: readonly string[]): Verdict {
-  // An operation that names neither a key nor a value, such as a probe of the commit protocol, writes nothing.
-  const bare = new Set(history.map(({ f }) => f));
+  // A function whose calls name neither a key nor a value, such as a probe of the commit protocol, is harmless.
+  const harmless = new Set(history.map(({ f }) => f));
   for (const { invoke, completion } of pairCalls(history)) {
     const mayBeFinalRead = ASKING.has(invoke.f) || stepsIn(completion?.value ?? null).length > 0;
-    if (invoke.key !== undefined || invoke.value !== null || mayBeFinalRead) bare.delete(invoke.f);
+    if (invoke.key !== undefined || invoke.value !== null || mayBeFinalRead) harmless.delete(invoke.f);
   }
-  bare.delete('txn');
+  harmless.delete('txn');
   return workloadChecker({
     name,
     functions: ['txn'],
-    harmless: [...ignored, ...bare],
-    judge: (calls) => judgeFinalReads(calls, lastFault(history)),
+    harmless: [...ignored, ...harmless],
+    judge: (calls) => judgeFinalReads(calls, findLastFault(history)),
   }).check(history, context) as Verdict;
 }
 
@@ -201,6 +195,6 @@ export function durability(options: DurabilityOptions = {}): WorkloadChecker & N
       return explainUnread(verdict, history);
     },
   });
-  // This operation changes nothing, and is for the checker `convergence`.
+  // The operation `copies` changes nothing. Only the checker `convergence` reads it.
   return ignoring(['copies']);
 }

@@ -1,5 +1,5 @@
 /**
- * The promise of strict quorums with R + W > N, for keys with siblings: a read sees every write and every delete that
+ * The guarantee of strict quorums with R + W > N, for keys with siblings: a read sees every write and delete that
  * was acknowledged before it began, or one that replaced it. So each read must pass the test that `durability` applies
  * to the last one. That is weaker than linearizability: two reads may disagree about a write that has not ended.
  */
@@ -22,18 +22,13 @@ function judge(calls: readonly Call[]): Verdict {
     const begun = calls.filter(({ invoke }) => invoke.index < read.completion.index);
     return lossesAmongSiblings(begun, values, read).slice(-1);
   });
-  return verdictOn(
-    plural(reads.length, 'read'),
-    [
-      finding('stale', stale, (loss) => ({
-        ...explainRead(loss, 'stale read'),
-        title: `A read missed a ${loss.write.invoke.f}`,
-        kind: 'stale read',
-      })),
-    ],
-    { reads: reads.length },
-    { judged: reads.length, what: 'reads after an acknowledged write' },
-  );
+  const staleReads = finding('stale', stale, (loss) => ({
+    ...explainRead(loss, 'stale read'),
+    title: `A read missed a ${loss.write.invoke.f}`,
+    kind: 'stale read',
+  }));
+  const examined = { judged: reads.length, what: 'reads after an acknowledged write' };
+  return verdictOn(plural(reads.length, 'read'), [staleReads], { reads: reads.length }, examined);
 }
 
 /**

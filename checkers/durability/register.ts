@@ -19,17 +19,20 @@ export function lossesInRegister(
 ): readonly LossFound[] {
   const newest = calls.findLast((call) => call.invoke.f !== 'read' && returnOf(call) < last.invoke.index);
   const shown = values.of(last.completion.value);
-  if (newest === undefined || newest.invoke.index < shown.settled) return [];
-  const value = valueOf(newest);
+  if (newest === undefined) return [];
+  const shownMayBeNewer = newest.invoke.index < shown.settled;
+  if (shownMayBeNewer) return [];
+  const missed = valueOf(newest);
+  const evidence = { write: newest, read: last };
+  if (shown.value === null) return [{ ...evidence, kind: 'lost', value: missed }];
   // A value that no client wrote is reported as unexpected, not as a loss.
-  if (shown.value !== null && shown.begun === undefined) return [];
-  const found = { write: newest, read: last };
-  if (shown.value === null) return [{ ...found, kind: 'lost', value }];
-  const wasGone = (call: Call): boolean =>
+  if (shown.begun === undefined) return [];
+  // An old value is resurrected if it was deleted, or if a read in between showed that it was gone.
+  const showsItGone = (call: Call): boolean =>
     isRead(call) &&
     call.invoke.index > shown.settled &&
     returnOf(call) < last.invoke.index &&
     values.of(call.completion.value) !== shown;
-  const isBack = value === null || calls.some(wasGone);
-  return [{ ...found, kind: isBack ? 'resurrected' : 'stale', value: isBack ? shown.value : value }];
+  if (missed === null || calls.some(showsItGone)) return [{ ...evidence, kind: 'resurrected', value: shown.value }];
+  return [{ ...evidence, kind: 'stale', value: missed }];
 }

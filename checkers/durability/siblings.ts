@@ -3,7 +3,7 @@
  * values that its client had seen, as in Dynamo (DeCandia and others, SOSP 2007). So an acknowledged value must still
  * be there, unless a write had replaced it that took effect itself.
  *
- * A successful write returns the list of the values that it replaced. If a write is without an answer, it may have
+ * A successful write returns the list of the values that it replaced. A write without a response may have
  * replaced what its process had seen before: the siblings in its latest read of the key, or its own latest value.
  *
  * A delete is a write without a value. No read shows whether it took effect, so each one that did not fail may have.
@@ -31,8 +31,8 @@ function writesIn(calls: readonly Call[], values: Elements<Value>): readonly Wri
       seen.set(client, valuesOf(elementsIn(call)));
     } else if (invoke.f !== 'read' && completion?.type !== 'fail') {
       const value = values.of(invoke.value);
-      const told = completion?.type === 'ok' ? completion.value : null;
-      const replaces = Array.isArray(told) ? valuesOf(told as readonly Json[]) : (seen.get(client) ?? []);
+      const result = completion?.type === 'ok' ? completion.value : null;
+      const replaces = Array.isArray(result) ? valuesOf(result as readonly Json[]) : (seen.get(client) ?? []);
       writes.push({ call, value, replaces });
       seen.set(client, invoke.f === 'delete' ? [] : [value]);
     }
@@ -51,15 +51,15 @@ export function lossesAmongSiblings(
   const deleted = writes.flatMap(({ call, replaces }) => (call.invoke.f === 'delete' ? replaces : []));
   /** Values that the read shows, or that were replaced by a write that took effect. */
   const kept = new Set([...shown, ...deleted]);
-  // With a coarse clock, a write may stand before the one that it replaces.
-  for (const value of kept)
-    for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) kept.add(sibling);
+  // The loop also visits the values that it adds, so it follows chains of replacements in any order of the writes.
+  for (const value of accountedFor)
+    for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) accountedFor.add(sibling);
   const losses: LossFound[] = [];
   for (const { call, value, replaces } of writes) {
     if (returnOf(call) >= last.invoke.index) continue;
     const old = replaces.find((sibling) => shown.has(sibling));
     const evidence = { write: call, read: last, hasSiblings: true } as const;
-    if (call.invoke.f !== 'delete' && !kept.has(value))
+    if (call.invoke.f !== 'delete' && !accountedFor.has(value))
       losses.push({ kind: old === undefined ? 'lost' : 'stale', value: value.value, ...evidence });
     else if (old !== undefined) losses.push({ kind: 'resurrected', value: old.value, ...evidence });
   }

@@ -6,7 +6,6 @@
  * is the last transaction which reads the key without writing it. It must begin after the last fault, and no
  * acknowledged write of the key may follow it. The checker `isolation` judges all other reads.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -38,8 +37,9 @@ interface Key {
   isList: boolean;
   /** In order of invocation. */
   readonly writes: Write[];
-  /** The latest step on the key. `lastRead` is the last read by a committed transaction that does not write the key. */
+  /** The latest step on the key. */
   latest?: Access;
+  /** The last read by a committed transaction that does not write the key. */
   lastRead?: Access;
 }
 
@@ -52,9 +52,9 @@ interface Loss extends Access {
 /** How many keys without a final read the summary names. */
 const NAMED_MAX = 5;
 
-/** Judges the transactions of a history. Reads that begin before the history index `quietFrom` may miss values. */
-export function judgeFinalReads(calls: readonly Call[], quietFrom: number): Verdict {
-  const keys = keysIn(calls).map((key) => judgeKey(key, quietFrom));
+/** Judges the transactions of a history. Reads that begin before the history index `lastFault` may miss values. */
+export function judgeFinalReads(calls: readonly Call[], lastFault: number): Verdict {
+  const keys = collectKeys(calls).map((key) => judgeKey(key, lastFault));
   const losses = keys.flatMap((key) => key.losses);
   const tested = keys.reduce((sum, key) => sum + key.tested, 0);
   const unread = keys.flatMap((key) => key.unread);
@@ -75,20 +75,20 @@ export function judgeFinalReads(calls: readonly Call[], quietFrom: number): Verd
   return { ...verdict, summary: `${verdict.summary} ${note}` };
 }
 
-function keysIn(calls: readonly Call[]): Key[] {
+function collectKeys(calls: readonly Call[]): Key[] {
   const keys = new Map<string, Key>();
   for (const call of calls) {
     const { invoke, completion } = call;
-    const entry = completion?.type === 'ok' ? completion : invoke;
-    const touched = stepsOf(entry).map(([f, name, value = null]) => {
+    const isCommitted = completion?.type === 'ok';
+    const touched = stepsOf(isCommitted ? completion : invoke).map(([f, name, value = null]) => {
       // Operations with different `key` fields use different objects, so their keys must not mix.
       const id = canonical([invoke.key ?? null, name]);
-      const key = getOrInsert(keys, id, () => ({ name, isList: false, writes: [] }));
+      const key = keys.getOrInsertComputed(id, () => ({ name, isList: false, writes: [] }));
       if (!READS.has(f)) addWrite(key, f, { call, value });
       key.latest = { call, value };
       return key;
     });
-    if (entry === invoke) continue;
+    if (!isCommitted) continue;
     for (const key of touched) {
       if (key.latest !== undefined && key.writes.at(-1)?.call !== call) key.lastRead = key.latest;
     }
@@ -109,19 +109,19 @@ function addWrite(key: Key, f: Json, write: Access): void {
 
 function judgeKey(
   key: Key,
-  quietFrom: number,
+  lastFault: number,
 ): { name: Json; tested: number; unread: readonly Write[]; losses: readonly Loss[] } {
   const { name, lastRead: read } = key;
   const acknowledged = key.writes.filter(({ call }) => returnOf(call) < Infinity);
   const isFinal =
     read !== undefined &&
-    read.call.invoke.index > quietFrom &&
+    read.call.invoke.index > lastFault &&
     acknowledged.every(({ call }) => call.invoke.index < returnOf(read.call));
   if (!isFinal) return { name, tested: 0, unread: acknowledged, losses: [] };
   const { due = [], unread = [] } = Object.groupBy(acknowledged, ({ call }) =>
     returnOf(call) < read.call.invoke.index ? 'due' : 'unread',
   );
-  const lost = key.isList ? missingIn(read, due) : disregardedBy(read, due, key.writes);
+  const lost = key.isList ? findMissingAppends(read, due) : findReplacingWrite(read, due, key.writes);
   return {
     name,
     tested: due.length,
@@ -130,7 +130,7 @@ function judgeKey(
   };
 }
 
-function missingIn({ call, value }: Access, due: readonly Write[]): readonly Write[] {
+function findMissingAppends({ call, value }: Access, due: readonly Write[]): readonly Write[] {
   if (value !== null && !Array.isArray(value)) {
     throw new UsageError(
       `operation ${call.invoke.index} read ${show(value)} from a list; expected a list of elements, or nil`,
@@ -142,18 +142,20 @@ function missingIn({ call, value }: Access, due: readonly Write[]): readonly Wri
 
 /**
  * The write that had certainly replaced the value that a register read shows, if there is one. Concurrent writes may
- * take effect in either order. A write without an answer may take effect at any later time.
+ * take effect in either order. A write without a response may take effect at any later time.
  */
-function disregardedBy(read: Access, due: readonly Write[], all: readonly Write[]): readonly Write[] {
+function findReplacingWrite(read: Access, due: readonly Write[], writes: readonly Write[]): readonly Write[] {
   const newest = due.at(-1);
   if (newest === undefined) return [];
-  const sources = all.filter(({ call: { completion }, value }) => {
+  /** The writes that can have stored the value that was read. */
+  const sources = writes.filter(({ call: { completion }, value }) => {
     const wasUndone = completion?.type === 'fail' && completion.index < read.call.invoke.index;
     return !wasUndone && equal(value, read.value);
   });
   if (sources.every(({ call }) => returnOf(call) < newest.call.invoke.index)) return [newest];
   // If the value was written twice, or is also the initial one, it may have come back.
   if (sources.length > 1 || read.value === null) return [];
+  // A committed transaction that saw the value and then wrote the key has replaced it, even if it was concurrent.
   const replaces = (write: Write): boolean =>
     write !== sources[0] && write.replaced !== undefined && equal(write.replaced, read.value);
   return due.filter(replaces).slice(-1);
@@ -164,6 +166,7 @@ function explain({ call, value, key, read }: Loss): Problem {
   const got = key.isList ? showElements(read.value, [value]) : show(read.value);
   const change = `${key.isList ? 'append' : 'write'} of ${show(value)} to ${name}`;
   const why = key.isList ? 'The element is missing.' : 'No later or concurrent write explains that value.';
+  const did = `missed the ${change}, which had been acknowledged ${earlierWords(call, read.call)}`;
   return {
     title: `The ${change} was lost`,
     explanation:
@@ -171,11 +174,7 @@ function explain({ call, value, key, read }: Loss): Problem {
       `${read.call.invoke.index}, began later and returned ${got}. ${why}`,
     operations: entriesOf([call, read.call]),
     missed: call.invoke.index,
-    ...blame(
-      'lost write',
-      read.call,
-      `missed the ${change}, which had been acknowledged ${earlierWords(call, read.call)}`,
-    ),
+    ...blame('lost write', read.call, did),
     mismatch: {
       expected: key.isList ? `a list with ${show(value)}` : `${show(value)} or a value written later`,
       got,

@@ -1,8 +1,4 @@
-/**
- * The values that clients wrote under one key, and what became of them. Both kinds of stores, those with one value for
- * each key and those with siblings, are judged by the last successful read of the key. Earlier reads may be stale, as
- * many systems allow.
- */
+/** The values that clients wrote under one key, and the explanation of a read that has lost one. */
 import type { Examined, Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
 import { entriesOf, leftOutOf } from '../common/calls.ts';
@@ -24,10 +20,6 @@ export class Value extends Element {
   }
 }
 
-/**
- * What happened to a value. `lost`: it is missing, and no client had replaced it. `stale`: an older value is in its
- * place. `resurrected`: it is there, though it had been replaced.
- */
 export type Loss = 'lost' | 'stale' | 'resurrected';
 
 /** Evidence against a read of a key. */

@@ -1,9 +1,8 @@
 /**
  * Change feeds: from its start on, each subscriber gets every change once, in the order of their positions. A
- * subscription may lag or end at any time, as after a compaction, but it must never go on behind a gap. So no rule
+ * subscription may lag or end at any time, as after a compaction, but it must never continue after a gap. So no rule
  * depends on time, and positions need not be consecutive. Apart from sorting, the check is linear.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { lowerBound } from '../../harness/base/searching.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
@@ -24,8 +23,8 @@ export interface Polled {
   readonly events: readonly RecordedEvent[];
 }
 
-/** Fewer subscriptions with several subscribers do not show that some of those are never served. */
-const CROWDS_MIN = 3;
+/** How many shared subscriptions must each serve only one of their subscribers before that counts as suspicious. */
+const SHARED_SUBSCRIPTIONS_MIN = 3;
 const NO_GAP = 'A feed that cannot deliver a change must end the subscription.';
 const RULES = {
   'position decreased':
@@ -48,6 +47,8 @@ interface Subscriber {
 }
 
 const readPoll = (poll: Call): Polled => answerOf(poll) as unknown as Polled;
+/** Several subscribers may share one subscription. They are numbered from 0. */
+const subscriberOf = ([, , , subscriber = 0]: RecordedEvent): number => subscriber;
 
 function labelCall(call: Call): string {
   if (call.invoke.f !== 'poll') return callWords(call);
@@ -78,13 +79,14 @@ function* findDisorder({ from, positions, polls }: Subscriber): Iterable<Found> 
   }
 }
 
-/** @param known the positions of `changes`, which are sorted */
+/** Finds the changes that a subscriber skipped. `known` has the positions of `changes`, and both are sorted. */
 function* findGaps(
   subscriber: Subscriber,
   changes: readonly Change[],
   known: readonly number[],
 ): Iterable<Found> {
   const { from, positions, polls } = subscriber;
+  /** The index in `changes` of the change that the subscriber must get next. */
   let next = lowerBound(known, from);
   let previous: number | undefined;
   // In sorted order, because an event that comes late is not lost.
@@ -94,12 +96,11 @@ function* findGaps(
     if (known[rank] !== position) continue;
     if (rank > next) {
       const lost = changes[next];
-      let upsert = next;
-      while (upsert < rank && changes[upsert].id === null) upsert++;
+      const lostOnlyDeletes = changes.slice(next, rank).every(({ id }) => id === null);
       const more = rank - next > 1 ? `, and ${plural(rank - next - 1, 'later change')}` : '';
       const after = previous === undefined ? `subscribing from ${from}` : `delivering ${positions[previous]}`;
       yield {
-        kind: upsert === rank ? 'lost delete' : 'lost event',
+        kind: lostOnlyDeletes ? 'lost delete' : 'lost event',
         value: lost.position,
         culprit: polls[at],
         did: `skipped ${describeChange(lost)} at position ${lost.position}${more}, after ${after}`,
@@ -112,18 +113,18 @@ function* findGaps(
   }
 }
 
-/** One subscriber of a connection may lag behind the others, but not in every subscription. */
-function findSilentCrowd(polls: readonly Call[]): string | undefined {
-  const crowds = [...Map.groupBy(polls, (poll) => readPoll(poll).subscription).values()]
+/** The subscribers of a shared subscription may lag. It is suspicious if never more than one of them gets events. */
+function findStarvedSubscribers(polls: readonly Call[]): string | undefined {
+  const servedSets = [...Map.groupBy(polls, (poll) => readPoll(poll).subscription).values()]
     .filter(([{ invoke }]) => isJsonObject(invoke.value) && Number(invoke.value['subscribers']) > 1)
-    .map((own) => new Set(own.flatMap((poll) => readPoll(poll).events.map((event) => event[3] ?? 0))))
+    .map((sharedPolls) => new Set(sharedPolls.flatMap((poll) => readPoll(poll).events.map(subscriberOf))))
     .filter((served) => served.size > 0);
-  if (crowds.length < CROWDS_MIN || crowds.some((served) => served.size > 1)) return undefined;
-  return `On each of ${plural(crowds.length, 'shared connection')}, only one subscriber got any event`;
+  if (servedSets.length < SHARED_SUBSCRIPTIONS_MIN || servedSets.some(({ size }) => size > 1)) return undefined;
+  return `On each of ${plural(servedSets.length, 'shared connection')}, only one subscriber got any event`;
 }
 
 /**
- * A gap shows only when a later event arrives. So a silent feed breaks no rule, and must not pass either.
+ * Why the feed delivered too little to pass. A gap shows only when a later event arrives, so silence breaks no rule.
  *
  * @param polls those of `calls` that returned a subscription's events
  */
@@ -148,7 +149,8 @@ function findSilence(
   }
   const delivered = new Set([...subscribers.values()].flatMap(({ positions }) => positions));
   const unseen = acknowledged.filter(({ position }) => !delivered.has(position)).length;
-  if (2 * unseen < acknowledged.length) return findSilentCrowd(polls);
+  const wereMostDelivered = 2 * unseen < acknowledged.length;
+  if (wereMostDelivered) return findStarvedSubscribers(polls);
   return `No subscriber got ${formatCount(unseen)} of ${plural(acknowledged.length, 'acknowledged write')}`;
 }
 
@@ -162,16 +164,13 @@ function judge(calls: readonly Call[]): Verdict {
     judged += events.length;
     for (const event of events) {
       changes.observe(event, poll);
-      const own = getOrInsert(subscribers, `${subscription}/${event[3] ?? 0}`, () => ({
-        from,
-        positions: [],
-        polls: [],
-      }));
-      own.positions.push(event[0]);
-      own.polls.push(poll);
+      const id = `${subscription}/${subscriberOf(event)}`;
+      const subscriber = subscribers.getOrInsertComputed(id, () => ({ from, positions: [], polls: [] }));
+      subscriber.positions.push(event[0]);
+      subscriber.polls.push(poll);
     }
   }
-  const certain = changes.sorted().filter(({ position }) => position < changes.ambiguousFrom);
+  const certain = changes.sorted().filter(({ position }) => position < changes.firstConflict);
   const known = certain.map(({ position }) => position);
   const found = [...subscribers.values()].flatMap((each) => [
     ...findDisorder(each),
@@ -184,17 +183,12 @@ function judge(calls: readonly Call[]): Verdict {
   };
   const remedy = 'Check that `subscribe` yields the changes, and look at the errors of the writes and polls.';
   const wasTried = (f: string): boolean => calls.some(({ invoke }) => invoke.f === f);
-  const untested = [
-    ...(wasTried('compact') && counts.compactions === 0 ? ['no compaction succeeded'] : []),
-    ...(wasTried('remove') && changes.acknowledged.every(({ id }) => id !== null)
-      ? ['no delete returned a position']
-      : []),
-  ];
-  const examined = {
-    judged,
-    what: untested.length > 0 ? `events (${untested.join('; ')})` : 'events',
-    remedy,
-  };
+  const untested: string[] = [];
+  if (wasTried('compact') && counts.compactions === 0) untested.push('no compaction succeeded');
+  if (wasTried('remove') && changes.acknowledged.every(({ id }) => id !== null))
+    untested.push('no delete returned a position');
+  const what = untested.length > 0 ? `events (${untested.join('; ')})` : 'events';
+  const examined = { judged, what, remedy };
   const checked =
     `${plural(judged, 'event')} for ${plural(counts.subscribers, 'subscriber')}, ` +
     `with ${plural(counts.writes, 'write')} and ${plural(counts.compactions, 'compaction')}`;

@@ -13,7 +13,7 @@
 import { canonical, isJsonObject, asList, type Json } from '../../harness/base/json.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
-import { byKey } from '../common/calls.ts';
+import { byKey, hasUnknownOutcome } from '../common/calls.ts';
 import { hasNumbers } from '../common/vocabulary.ts';
 import { UPDATES } from './holds.ts';
 
@@ -73,22 +73,19 @@ function resourceOf(calls: readonly Call[]): ResourceHistory {
     if (!isJsonObject(found)) continue;
     const items = asList(found['value']);
     const ids = new Set<string>();
-    const [repeated] = items.filter((id) => ids.size === ids.add(canonical(id)).size);
-    reads.push({ ids, repeated: items.length === ids.size ? undefined : show(repeated), call });
-    for (const effect of asList(found['effects']).flatMap((told) => effectOf(told, call))) {
-      const name = `${effect.version} ${effect.id}`;
-      if (!effects.has(name)) effects.set(name, effect);
+    let repeated: string | undefined;
+    for (const item of items) {
+      const id = canonical(item);
+      if (ids.has(id)) repeated ??= show(item);
+      ids.add(id);
     }
+    reads.push({ ids, repeated, call });
+    for (const effect of asList(found['effects']).flatMap((listed) => effectOf(listed, call)))
+      effects.getOrInsert(`${effect.version} ${effect.id}`, effect);
   }
-  const unsure = calls.filter(
-    ({ invoke: { f }, completion }) => UPDATES.includes(f) && (completion?.type ?? 'info') === 'info',
-  ).length;
-  return {
-    acknowledged,
-    effects: [...effects.values()].sort((a, b) => a.version - b.version),
-    reads,
-    unsure,
-  };
+  const unsure = calls.filter((call) => UPDATES.includes(call.invoke.f) && hasUnknownOutcome(call)).length;
+  const byVersion = [...effects.values()].sort((a, b) => a.version - b.version);
+  return { acknowledged, effects: byVersion, reads, unsure };
 }
 
 /** The events at each resource, by the operations' keys. */

@@ -42,34 +42,37 @@ interface Streak {
 
 /** The attempts to get one lock. */
 interface Attempts {
-  readonly longest: Streak | undefined;
+  readonly longest: Streak;
   readonly granted: number;
 }
+
+const durationOf = ({ from, to }: Streak): number => to - from;
 
 /** The acquires of each lock, separately for reading and writing. */
 function acquiresOf(calls: readonly Call[]): Call[][] {
   const asked = calls.filter(({ invoke }) => asksForLock(invoke));
   const mode = ({ invoke: { value } }: Call): unknown => (isJsonObject(value) ? value['mode'] : undefined);
-  return byKey(asked).flatMap((own) => [...Map.groupBy(own, mode).values()]);
+  return byKey(asked).flatMap((lockCalls) => [...Map.groupBy(lockCalls, mode).values()]);
 }
 
-function attemptsOf(acquires: readonly Call[], end: number): Attempts {
-  let longest: Streak | undefined;
+/** @param end the time of the last entry, until which an unanswered acquire has waited */
+function summarizeAttempts(acquires: readonly Call[], end: number): Attempts {
+  const streaks: Streak[] = [];
   let streak: Streak | undefined;
   let granted = 0;
-  const length = (of: Streak | undefined): number => (of === undefined ? -1 : of.to - of.from);
   for (const call of acquires) {
     const { time } = call.invoke;
-    if (streak === undefined || time > streak.to + PAUSE_NS) streak = { calls: [], from: time, to: time };
+    if (streak === undefined || time > streak.to + PAUSE_NS) {
+      streak = { calls: [], from: time, to: time };
+      streaks.push(streak);
+    }
     streak.calls.push(call);
-    const ok = call.completion?.type === 'ok';
     streak.to = Math.max(streak.to, call.completion?.time ?? end);
-    if (length(streak) > length(longest)) longest = streak;
-    if (!ok) continue;
+    if (call.completion?.type !== 'ok') continue;
     granted++;
     streak = undefined;
   }
-  return { longest, granted };
+  return { longest: streaks.reduce((a, b) => (durationOf(b) > durationOf(a) ? b : a)), granted };
 }
 
 function callsAfterFaults(history: History): Call[] {
@@ -101,16 +104,10 @@ function lostLocks(history: History, streaks: readonly Streak[], withinMs: numbe
   if (streaks.length === 0) return [];
   const granted = pairCalls(history).filter((call) => asksForLock(call.invoke) && isGrant(call));
   const grants = Map.groupBy(granted, lockOf);
-  return streaks.map((streak) => ({
-    ...lostLock(streak, withinMs),
-    figures: [
-      {
-        shape: 'lanes',
-        title: 'Waiting for the lock',
-        lanes: lanesOf(streak, grants.get(lockOf(streak.calls[0]))),
-      },
-    ],
-  }));
+  return streaks.map((streak) => {
+    const lanes = lanesOf(streak, grants.get(lockOf(streak.calls[0])));
+    return { ...lostLock(streak, withinMs), figures: [{ shape: 'lanes', title: 'Waiting for the lock', lanes }] };
+  });
 }
 
 function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
@@ -137,26 +134,19 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
 }
 
 function check(history: History, withinMs: number): Verdict {
-  const locks = acquiresOf(callsAfterFaults(history))
-    .map((calls) => attemptsOf(calls, history.at(-1)?.time ?? 0))
-    .filter(({ longest }) => longest !== undefined);
-  const tooLong = locks.flatMap(({ longest }) =>
-    longest !== undefined && longest.to - longest.from > withinMs * NANOS_PER_MS ? [longest] : [],
-  );
+  const end = history.at(-1)?.time ?? 0;
+  const locks = acquiresOf(callsAfterFaults(history)).map((calls) => summarizeAttempts(calls, end));
+  const waits = locks.map(({ longest }) => longest);
+  const tooLong = waits.filter((wait) => durationOf(wait) > withinMs * NANOS_PER_MS);
   const problems = lostLocks(history, tooLong, withinMs);
   const undecided = locks.filter(({ granted }) => granted === 0).length;
-  const longestNs = Math.max(0, ...locks.map(({ longest }) => (longest ? longest.to - longest.from : 0)));
+  const longestNs = Math.max(0, ...waits.map(durationOf));
   const allowed = seconds(withinMs * NANOS_PER_MS);
   const longest = `${seconds(longestNs)} of ${allowed}`;
   const summary = `${locks.length} locks requested after the faults: the longest wait was ${longest}.`;
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
-  if (problems.length > 0 || undecided === 0)
-    return examinedBy(WORDS, history, locks.length, {
-      valid: problems.length === 0,
-      summary,
-      problems,
-      details,
-    });
+  const valid = problems.length === 0;
+  if (!valid || undecided === 0) return examinedBy(WORDS, history, locks.length, { valid, summary, problems, details });
   const explanation = `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }

@@ -57,17 +57,18 @@ function grantsOf(calls: readonly Call[]): Grant[] {
 }
 
 /** Pairs of grants that share a token, or in which the later grant has the lower token. */
-function disorder(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
+function findTokenViolations(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
   const found: (readonly [Grant, Grant])[] = [];
   const owners = new Map<number, Grant>();
   const exclusive = grants.filter(({ shared }) => !shared);
   const greatest = trackGreatest(grants, ({ token }) => token);
   const greatestExclusive = trackGreatest(exclusive, ({ token }) => token);
   for (const grant of grants.toSorted((a, b) => a.invoked - b.invoked)) {
+    // A reader's token need only exceed those of writers.
     const before = (grant.shared ? greatestExclusive : greatest)(grant.invoked);
-    const twin = owners.get(grant.token);
+    const sameToken = owners.get(grant.token);
     if (before !== undefined && before.token >= grant.token) found.push([before, grant]);
-    else if (twin !== undefined && !(twin.shared && grant.shared)) found.push([twin, grant]);
+    else if (sameToken !== undefined && !(sameToken.shared && grant.shared)) found.push([sameToken, grant]);
     owners.set(grant.token, grant);
   }
   return found;
@@ -75,21 +76,22 @@ function disorder(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
 
 function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
   const lock = nameOf('lock', later.call.invoke);
-  const [one, other] = [earlier.call.invoke.process, later.call.invoke.process];
+  const first = earlier.call.invoke.process;
+  const second = later.call.invoke.process;
   const isLater = earlier.returned < later.invoked;
   const granted = ({ call, token }: Grant): Labelled => [call, `${call.invoke.f} → token ${token}`];
   const when = isLater ? 'Later' : 'At about the same time';
   return {
     title: `Tokens of ${lock} do not increase: ${later.token} after ${earlier.token}`,
     explanation:
-      `Process ${one} was granted ${lock} with token ${earlier.token}. ${when}, process ${other} was granted it with ` +
+      `Process ${first} was granted ${lock} with token ${earlier.token}. ${when}, process ${second} was granted it with ` +
       `token ${later.token}. So a resource cannot recognise requests of an earlier holder.`,
     operations: entriesOf([earlier.call, later.call]),
     kind: 'fencing token did not increase',
     sentence: isLater
-      ? `Process ${other} got fencing token ${later.token}, though process ${one} received token ${earlier.token} ` +
+      ? `Process ${second} got fencing token ${later.token}, though process ${first} received token ${earlier.token} ` +
         `${earlierWords(earlier.call, later.call)}.`
-      : `Processes ${one} and ${other} both got fencing token ${later.token}.`,
+      : `Processes ${first} and ${second} both got fencing token ${later.token}.`,
     mismatch: {
       expected: `a token ${isLater ? 'above' : 'other than'} ${earlier.token}`,
       got: `token ${later.token}`,
@@ -104,13 +106,13 @@ function staleWrites({ effects }: ResourceHistory): (readonly [Effect, Effect])[
   let greatest: Effect | undefined;
   for (const effect of effects) {
     if (effect.token === null) continue;
-    if (greatest?.token !== undefined && (greatest.token ?? 0) > effect.token) found.push([greatest, effect]);
+    if (greatest !== undefined && (greatest.token ?? 0) > effect.token) found.push([greatest, effect]);
     else greatest = effect;
   }
   return found;
 }
 
-function obeyProblem([newer, older]: readonly [Effect, Effect], drawWrites: DrawWrites): Sketch {
+function staleWriteProblem([newer, older]: readonly [Effect, Effect], drawWrites: DrawWrites): Sketch {
   const isLost = older.base < newer.version && newer.version < older.version;
   const resource = nameOf('resource', older.call.invoke);
   const named = ({ id, token, version }: Effect): string =>
@@ -141,22 +143,22 @@ function check(history: History): ReturnType<Checker['check']> {
   const resources = resourcesOf(history);
   const grants = locks.reduce((sum, { length }) => sum + length, 0);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
-  const tokens = locks.flatMap(disorder);
-  const accepted = resources.flatMap(staleWrites);
-  const wrong = tokens.length + accepted.length;
+  const badTokens = locks.flatMap(findTokenViolations);
+  const badWrites = resources.flatMap(staleWrites);
+  const wrong = badTokens.length + badWrites.length;
   const drawWrites = writesDrawer(history);
   const outcome =
     wrong === 0
       ? 'tokens increase, and the resource enforces them'
-      : `${tokens.length} tokens out of order, ${accepted.length} accepted writes with a stale token`;
+      : `${badTokens.length} tokens out of order, ${badWrites.length} accepted writes with a stale token`;
   return examinedBy(WORDS, history, grants, {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
     problems: reported([
-      ...accepted.map((pair) => obeyProblem(pair, drawWrites)),
-      ...tokens.map(tokenProblem),
+      ...badWrites.map((pair) => staleWriteProblem(pair, drawWrites)),
+      ...badTokens.map(tokenProblem),
     ]),
-    details: { grants, effects, tokensOutOfOrder: tokens.length, effectsOutOfOrder: accepted.length },
+    details: { grants, effects, tokensOutOfOrder: badTokens.length, effectsOutOfOrder: badWrites.length },
   });
 }
 

@@ -1,12 +1,6 @@
 /**
- * Holds: the intervals in which a client certainly holds a lock, and which of them overlap. The checks of locks
- * share this file. They differ in how they know that a client holds a lock.
- *
- * Only certain overlaps count. An acquire and a release of two clients at the same time prove nothing: the lock may
- * have changed hands at any moment in between.
- *
- * A client that was granted the lock with `mode: 'read'` holds it together with other readers. Leading is holding a
- * lock as well: `campaign` wins an election, and `resign` gives it up.
+ * Finds holds, the intervals in which a client certainly holds a lock, and those that overlap. Only certain overlaps
+ * count: while an acquire and a release run at the same time, the lock may change hands at any moment.
  */
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
@@ -40,12 +34,10 @@ export const RELEASES: readonly string[] = ['release', 'resign'];
 export const UPDATES: readonly string[] = ['update', 'cas-update'];
 export const LOCK_FUNCTIONS = [...GRANTS, ...RELEASES, ...UPDATES, 'read', 'examine', 'leader'];
 
-/** Whether the operation asks for a lock that its process does not hold. */
 export function asksForLock({ f }: Operation): boolean {
   return ASKS.includes(f);
 }
 
-/** Whether the grant lets other clients hold the lock too. */
 export function isShared(grant: Call): boolean {
   return answerOf(grant)['mode'] === 'read';
 }
@@ -84,24 +76,24 @@ export function holdsOf(calls: readonly Call[], endOf: (grant: Call) => number):
   return holds.sort((a, b) => a.from - b.from);
 }
 
-const who = ({ call }: Hold): Operation['process'] => call.invoke.process;
+const holderOf = ({ call }: Hold): Operation['process'] => call.invoke.process;
 
 /** Tracks the hold that ends last, and the runner-up among the holds of other processes. */
-class Longest {
+class LatestEnding {
   #first: Hold | undefined;
   #second: Hold | undefined;
 
   add(hold: Hold): void {
     const first = this.#first;
     if (first === undefined || hold.to > first.to) {
-      if (first !== undefined && who(first) !== who(hold)) this.#second = first;
+      if (first !== undefined && holderOf(first) !== holderOf(hold)) this.#second = first;
       this.#first = hold;
-    } else if (who(first) !== who(hold) && hold.to > (this.#second?.to ?? 0)) this.#second = hold;
+    } else if (holderOf(first) !== holderOf(hold) && hold.to > (this.#second?.to ?? 0)) this.#second = hold;
   }
 
   /** The hold that ends last among those of other processes. */
   besides(hold: Hold): Hold | undefined {
-    return this.#first !== undefined && who(this.#first) === who(hold) ? this.#second : this.#first;
+    return this.#first !== undefined && holderOf(this.#first) === holderOf(hold) ? this.#second : this.#first;
   }
 }
 
@@ -111,8 +103,10 @@ class Longest {
  */
 function overlapsOf(holds: readonly Hold[]): Overlap[] {
   const overlaps: Overlap[] = [];
-  const [all, exclusive] = [new Longest(), new Longest()];
+  const all = new LatestEnding();
+  const exclusive = new LatestEnding();
   for (const hold of holds) {
+    // A reader conflicts only with writers.
     const other = (hold.shared ? exclusive : all).besides(hold);
     if (other !== undefined && other.to > hold.from) overlaps.push([other, hold]);
     all.add(hold);
@@ -129,6 +123,6 @@ export function findOverlaps(history: History, endOf: (grant: Call) => number): 
   const calls = pairCalls(history);
   return {
     grants: calls.filter(isGrant).length,
-    overlaps: byKey(calls).flatMap((own) => overlapsOf(holdsOf(own, endOf))),
+    overlaps: byKey(calls).flatMap((lockCalls) => overlapsOf(holdsOf(lockCalls, endOf))),
   };
 }

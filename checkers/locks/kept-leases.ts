@@ -1,11 +1,12 @@
 /**
  * Leases that are kept alive. Each key is one lease, which is granted once.
  *
- * An acknowledged grant or renewal holds for the time to live, counted from its invocation. A lease ended early only if
- * the response that says so arrived within that time. Pauses and slow responses thus hide violations, and cause none.
+ * An acknowledged grant or renewal guarantees the time to live, counted from its invocation. A lease ended early only
+ * if the response that says so arrived within that time. So a pause or a slow response can hide a violation, but never
+ * causes a false one.
  *
  * A system may extend its leases whenever it fails over. So an abandoned lease is overdue only in the final phase, and
- * only the time counts in which the system kept responding.
+ * only time in which the system kept responding counts.
  */
 import { NANOS_PER_MS, formatDuration } from '../../harness/base/time.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
@@ -37,16 +38,21 @@ export interface LeaseTimes {
   readonly graceMs: number;
 }
 
+/** Finds a lease that consecutive final inspections saw alive for longer than its time to live plus the grace time. */
 function findOverdue(calls: readonly Call[], { ttlMs, graceMs }: LeaseTimes): Found | undefined {
-  let first: Call | undefined;
-  let previousNs = 0;
-  let aliveMs = 0;
+  let streak: { readonly first: Call; lastNs: number; aliveMs: number } | undefined;
   for (const call of calls.filter(isFinal)) {
     const { time, key = null } = call.invoke;
-    aliveMs = first ? aliveMs + Math.min(GAP_MS_MAX, (time - previousNs) / NANOS_PER_MS) : 0;
-    previousNs = time;
-    first = call.completion?.value === true ? (first ?? call) : undefined;
-    if (first === undefined || aliveMs <= ttlMs + graceMs) continue;
+    const isAlive = call.completion?.value === true;
+    if (!isAlive) {
+      streak = undefined;
+      continue;
+    }
+    streak ??= { first: call, lastNs: time, aliveMs: 0 };
+    streak.aliveMs += Math.min(GAP_MS_MAX, (time - streak.lastNs) / NANOS_PER_MS);
+    streak.lastNs = time;
+    if (streak.aliveMs <= ttlMs + graceMs) continue;
+    const { first } = streak;
     const span = spanWords(time - first.invoke.time);
     const did = `found lease ${show(key)} alive after ${span} without renewals or faults`;
     return { kind: 'lease never ended', value: key, culprit: call, did, witnesses: [first] };
@@ -65,25 +71,26 @@ function judgeLease(
   const inspections = succeeded(calls, 'inspect')
     .filter(({ invoke }) => invoke.index > returnOf(grant))
     .sort((a, b) => a.invoke.index - b.invoke.index);
-  const promises = [grant, ...succeeded(calls, 'renew')].map((call) => ({ call }));
-  const findLatest = trackGreatest(promises, ({ call }) => call.invoke.time);
+  const extensions = [grant, ...succeeded(calls, 'renew')].map((call) => ({ call }));
+  const findLatest = trackGreatest(extensions, ({ call }) => call.invoke.time);
   let ended: Call | undefined;
   let found: Found | undefined;
   let judged = 0;
   for (const culprit of inspections) {
     const { invoke, completion } = culprit;
-    const promise = findLatest(invoke.index)?.call ?? grant;
-    const ageNs = completion.time - promise.invoke.time;
+    const extension = findLatest(invoke.index)?.call ?? grant;
+    const ageNs = completion.time - extension.invoke.time;
     const mustLive = ended === undefined && ageNs < REQUIRED_SHARE * ttlNs;
-    // Before that time, the lease would be alive without any renewal.
+    // Only an inspection after the first time to live tests a renewal.
     if (mustLive && invoke.time > grant.completion.time + ttlNs) judged++;
-    if (completion.value === false) {
+    const isGone = completion.value === false;
+    if (isGone) {
       ended ??= culprit;
       if (!mustLive) continue;
       const did =
         `found lease ${show(value)} gone ${spanWords(ageNs)} after it was ` +
-        `${promise === grant ? 'granted' : 'renewed'} for ${formatDuration(times.ttlMs)}`;
-      found = { kind: 'lease revoked early', value, culprit, did, witnesses: [promise] };
+        `${extension === grant ? 'granted' : 'renewed'} for ${formatDuration(times.ttlMs)}`;
+      found = { kind: 'lease revoked early', value, culprit, did, witnesses: [extension] };
     } else if (ended !== undefined && returnOf(ended) < invoke.index) {
       const did = `found lease ${show(value)} alive, which had been gone ${earlierWords(ended, culprit)}`;
       found ??= { kind: 'lease came back', value, culprit, did, witnesses: [ended] };
@@ -95,7 +102,7 @@ function judgeLease(
 /** Fails if a lease ends early, comes back, or never ends. `unknown` unless every lease was seen to end. */
 export function keptLeases(times: LeaseTimes): WorkloadChecker & Named<'leases'> {
   const judge = (calls: readonly Call[]): Verdict => {
-    const leases = byKey(calls).map((own) => judgeLease(own, times));
+    const leases = byKey(calls).map((leaseCalls) => judgeLease(leaseCalls, times));
     const judged = leases.reduce((sum, lease) => sum + lease.judged, 0);
     const remedy = 'Run for several times `ttlMs`, and look at the errors of the operations.';
     const examined = { judged, what: 'inspections of renewed leases', remedy };

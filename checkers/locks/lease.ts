@@ -58,7 +58,7 @@ function judge(history: History, terms: LeaseTerms): Verdict {
  * @example lease({ ttlMs: 2000, drift: 0.01 })
  */
 export function lease({ ttlMs, drift = 0 }: { readonly ttlMs: number; readonly drift?: number }): Checker {
-  // Targets run without a type check, and with such terms no lease is ever held.
+  // Targets run without a type check. With invalid terms, no lease would ever be held, and so none could overlap.
   if (!(ttlMs > 0)) throw new UsageError(`lease: ttlMs: expected a positive number, got ${ttlMs}`);
   if (!(drift < 1))
     throw new UsageError(`lease: drift: expected a share below 1, such as 0.01, got ${drift}`);

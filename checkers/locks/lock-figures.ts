@@ -27,10 +27,9 @@ export function holderLane(hold: Hold, verb = 'holds', look: NonNullable<Mark['l
   };
 }
 
-/** One lane for each name. */
 export function mergedLanes(lanes: readonly Lane[]): Lane[] {
   const byName = Map.groupBy(lanes, ({ name }) => name);
-  return [...byName].map(([name, own]) => ({ name, marks: own.flatMap(({ marks }) => marks) }));
+  return [...byName].map(([name, named]) => ({ name, marks: named.flatMap(({ marks }) => marks) }));
 }
 
 /** A write that was never acknowledged has no known time, so it is an event at the read that shows it. */
@@ -45,15 +44,16 @@ export function writeMark({ id, token, call }: Effect, remark?: string): Mark {
  * The hold under which a write was made, merged with the renewals before it. `holds` all have the write's token. The
  * result is the last of them that began before the write ended.
  */
-function holdBehind({ call }: Effect, holds: readonly Hold[] = []): Hold | undefined {
-  const isSame = (one: Call, other: Call): boolean => one.invoke.process === other.invoke.process;
+function findHoldOfWrite({ call }: Effect, holds: readonly Hold[] = []): Hold | undefined {
+  const isSameProcess = (a: Call, b: Call): boolean => a.invoke.process === b.invoke.process;
   let last: Hold | undefined;
   for (const hold of holds) {
-    if (hold.from > lastTimeOf(call) || !(call.invoke.f === 'read' || isSame(hold.call, call))) continue;
-    last =
-      last !== undefined && isSame(last.call, hold.call) && hold.from <= last.to
-        ? { ...last, to: Math.max(last.to, hold.to) }
-        : hold;
+    // If only a read shows the write, its writer is unknown.
+    const mayBeWriter = call.invoke.f === 'read' || isSameProcess(hold.call, call);
+    if (hold.from > lastTimeOf(call) || !mayBeWriter) continue;
+    if (last !== undefined && isSameProcess(last.call, hold.call) && hold.from <= last.to)
+      last = { ...last, to: Math.max(last.to, hold.to) };
+    else last = hold;
   }
   return last;
 }
@@ -68,7 +68,7 @@ interface WritesFigure {
 }
 
 /** Draws writes at a resource, below the holds of their writers. */
-export type DrawWrites = (scene: WritesFigure) => LanesFigure;
+export type DrawWrites = (figure: WritesFigure) => LanesFigure;
 
 /** Finds the holds only when the first figure is drawn, so a passing run does not pay for that. */
 export function writesDrawer(history: History): DrawWrites {
@@ -82,14 +82,13 @@ export function writesDrawer(history: History): DrawWrites {
     );
     return token === null ? undefined : byToken.get(idOf(call, token));
   };
-  return (scene) =>
-    figureOf(
-      scene,
-      scene.writes.flatMap(([write]) => holdBehind(write, holdsFor(write)) ?? []),
-    );
+  return (figure) => {
+    const holds = figure.writes.flatMap(([write]) => findHoldOfWrite(write, holdsFor(write)) ?? []);
+    return drawFigure(figure, holds);
+  };
 }
 
-function figureOf({ title, writes, wrong, others = [] }: WritesFigure, found: readonly Hold[]): LanesFigure {
+function drawFigure({ title, writes, wrong, others = [] }: WritesFigure, found: readonly Hold[]): LanesFigure {
   const holds = [...new Map(found.map((hold) => [hold.call, hold])).values()].sort((a, b) => a.from - b.from);
   const lanes = mergedLanes([...holds.map((hold) => holderLane(hold)), ...others]);
   const marks = writes.map(([write, remark]): Mark => ({

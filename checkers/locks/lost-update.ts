@@ -10,7 +10,7 @@
  * - an update that a read shows twice,
  * - more versions between acknowledged updates than updates with an unknown outcome can have made.
  *
- * An update that failed is no violation, nor is one with an unknown outcome that takes effect later or never.
+ * An update that failed is not a violation, nor is one with an unknown outcome that takes effect later or never.
  */
 import { canonical } from '../../harness/base/json.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
@@ -42,7 +42,7 @@ const WORDS: Vocabulary = {
 /** Number of overwritten updates that are drawn. */
 const LOST_SHOWN = 3;
 
-function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
+function findOverwrites({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
   return effects.flatMap((effect): Sketch[] => {
     const { id, base, version, call } = effect;
     if (base === version - 1) return [];
@@ -72,7 +72,7 @@ function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sket
   });
 }
 
-function forgotten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
+function findRepeatedVersions({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
   return effects.slice(1).flatMap((effect, position): Sketch[] => {
     const before = effects[position];
     if (before.version !== effect.version) return [];
@@ -99,18 +99,18 @@ function forgotten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch
 }
 
 /** Acknowledged updates that are missing from the first read after them, or from the last read. */
-function missing({ acknowledged, reads }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
-  const asked = reads.toSorted((a, b) => askedAt(a) - askedAt(b));
-  const last = asked.slice(-1);
+function findMissingUpdates({ acknowledged, reads }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
+  const byStart = reads.toSorted((a, b) => invokedAt(a) - invokedAt(b));
+  const last = byStart.slice(-1);
   let position = 0;
   return acknowledged
-    .toSorted((a, b) => doneAt(a) - doneAt(b))
+    .toSorted((a, b) => completedAt(a) - completedAt(b))
     .flatMap((effect) => {
-      while (askedAt(asked.at(position)) < doneAt(effect)) position++;
-      const blind = [...asked.slice(position, position + 1), ...last].find(
-        (read) => askedAt(read) > doneAt(effect) && !read.ids.has(canonical(effect.id)),
+      while (invokedAt(byStart.at(position)) < completedAt(effect)) position++;
+      const missedBy = [...byStart.slice(position, position + 1), ...last].find(
+        (read) => invokedAt(read) > completedAt(effect) && !read.ids.has(canonical(effect.id)),
       );
-      return blind === undefined ? [] : [missedProblem(effect, blind, drawWrites)];
+      return missedBy === undefined ? [] : [missedProblem(effect, missedBy, drawWrites)];
     });
 }
 
@@ -131,13 +131,13 @@ function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWri
       drawWrites({
         title: 'The write, and the read that missed it',
         writes: [[effect]],
-        others: processLanes([read.call], (blind) => callMark(blind, true, `read without ${id}`)),
+        others: processLanes([read.call], (readCall) => callMark(readCall, true, `read without ${id}`)),
       }),
   };
 }
 
 /** The first read that shows an update twice. Later reads show the same. */
-function repeated({ reads }: ResourceHistory): Sketch[] {
+function findRepeatedUpdate({ reads }: ResourceHistory): Sketch[] {
   const read = reads.find((each) => each.repeated !== undefined);
   if (read === undefined) return [];
   const { call, repeated: id } = read;
@@ -154,11 +154,14 @@ function repeated({ reads }: ResourceHistory): Sketch[] {
 }
 
 /** Finds the first acknowledged update whose version is higher than all updates of clients can explain. */
-function unexplained({ acknowledged, unsure }: ResourceHistory): Sketch[] {
-  const made = acknowledged.toSorted((a, b) => a.version - b.version);
-  const at = made.findIndex(({ version }, position) => version - made[0].version - position > unsure);
+function findUnexplainedVersion({ acknowledged, unsure }: ResourceHistory): Sketch[] {
+  const byVersion = acknowledged.toSorted((a, b) => a.version - b.version);
+  // Each version between two acknowledged ones needs an update with an unknown outcome.
+  const countGapsUpTo = (position: number): number => byVersion[position].version - byVersion[0].version - position;
+  const at = byVersion.findIndex((_, position) => countGapsUpTo(position) > unsure);
   if (at < 0) return [];
-  const [before, { id, version, call }] = [made[at - 1], made[at]];
+  const before = byVersion[at - 1];
+  const { id, version, call } = byVersion[at];
   return [
     {
       title: `Update ${id} made version ${version}, but clients did not write that often`,
@@ -177,19 +180,19 @@ function unexplained({ acknowledged, unsure }: ResourceHistory): Sketch[] {
   ];
 }
 
-const askedAt = (read: ReadOfResource | undefined): number => read?.call.invoke.index ?? Infinity;
-const doneAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
+const invokedAt = (read: ReadOfResource | undefined): number => read?.call.invoke.index ?? Infinity;
+const completedAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
 
 function check(history: History): Verdict {
   const resources = resourcesOf(history);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
   const drawWrites = writesDrawer(history);
   const problems = resources.flatMap((resource) => [
-    ...overwritten(resource, drawWrites),
-    ...forgotten(resource, drawWrites),
-    ...missing(resource, drawWrites),
-    ...repeated(resource),
-    ...unexplained(resource),
+    ...findOverwrites(resource, drawWrites),
+    ...findRepeatedVersions(resource, drawWrites),
+    ...findMissingUpdates(resource, drawWrites),
+    ...findRepeatedUpdate(resource),
+    ...findUnexplainedVersion(resource),
   ]);
   const verdict = judgeSketches(problems, `${effects} updates took effect`, 'no update was lost');
   return examinedBy(WORDS, history, effects, { ...verdict, details: { effects, lost: problems.length } });

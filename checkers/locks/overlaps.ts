@@ -60,7 +60,7 @@ function contextOf(history: History): OverlapContext {
 }
 
 /** The last release by a process without the lock that can have taken effect between the two grants. */
-function strayRelease([first, second]: Overlap, { releases }: OverlapContext): Call | undefined {
+function findStrayRelease([first, second]: Overlap, { releases }: OverlapContext): Call | undefined {
   const { key = null, process } = first.call.invoke;
   return releases.findLast((release) => {
     const { invoke, isLate } = release;
@@ -79,17 +79,16 @@ function lanesOf(
   { writes }: OverlapContext,
 ): LanesFigure['lanes'] {
   const marks = overlap.flatMap(({ call, from, to }) => {
+    const { token } = answerOf(call);
     const write = writes
       .get(holderOf(call))
-      ?.findLast(
-        (one) => one.call.invoke.time < to && (one.token === null || one.token === answerOf(call)['token']),
-      );
+      ?.findLast((effect) => effect.call.invoke.time < to && (effect.token === null || effect.token === token));
     return write === undefined || write.call.invoke.time < from ? [] : [writeMark(write)];
   });
   const released = processLanes(stray === undefined ? [] : [stray], (call) =>
     callMark(call, false, `${call.invoke.f} by a non-holder`),
   );
-  // A lease that the client counts from the wrong moment shows in the time that its request took.
+  // The first request is drawn because a slow one reveals a client that counts its lease from the response.
   const asked = processLanes([overlap[0].call], (call) => callMark(call, false, call.invoke.f));
   const holders = mergedLanes([
     ...asked,
@@ -102,34 +101,34 @@ function lanesOf(
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;
 
-/** Names the holders and the times of their holds. */
 function overlapProblem(what: string, overlap: Overlap, context: OverlapContext): Problem {
   const [first, second] = overlap;
-  const known = (time: number): number => (time === Infinity ? context.end : time);
+  const clampToEnd = (time: number): number => (time === Infinity ? context.end : time);
   const lock = nameOf(what, second.call.invoke);
-  const told = ({ call, from, to, shared }: Hold): string =>
+  const describeHold = ({ call, from, to, shared }: Hold): string =>
     `process ${call.invoke.process} held it${shared ? ' as a reader' : ''} from ${ms(from)}, ` +
-    `when its ${call.invoke.f} returned, to at least ${ms(known(to))}`;
-  const [from, to] = [second.from, known(Math.min(first.to, second.to))];
+    `when its ${call.invoke.f} returned, to at least ${ms(clampToEnd(to))}`;
+  const { from } = second;
+  const to = clampToEnd(Math.min(first.to, second.to));
   const length = spanWords(to - from);
-  const [one, other] = overlap.map(({ call }) => call.invoke.process);
+  const [firstProcess, secondProcess] = overlap.map(({ call }) => call.invoke.process);
   const { kind, got, had, verb } = context.elections.has(canonical(second.call.invoke.key ?? null))
     ? { kind: 'two leaders at once', got: 'the lead', had: 'led', verb: 'leads' }
     : { kind: `two holders of a ${what}`, got: `the ${what}`, had: 'held it', verb: 'holds' };
-  const stray = strayRelease(overlap, context);
+  const stray = findStrayRelease(overlap, context);
   const hint =
     stray === undefined
       ? ''
       : `Process ${stray.invoke.process} sent a ${stray.invoke.f} without having ${got}, and was not rejected. `;
   return {
-    title: `Processes ${one} and ${other} held ${lock} at once`,
-    explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${told(first)}; ${told(second)}.`,
+    title: `Processes ${firstProcess} and ${secondProcess} held ${lock} at once`,
+    explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${describeHold(first)}; ${describeHold(second)}.`,
     operations: entriesOf([first.call, stray ?? [], second.call].flat()),
     // The second grant completes the violation, however long the overlap lasts.
     window: [first.from, second.from],
     kind,
     sentence:
-      `Process ${other} was granted ${got} while process ${one} still ${had}. ` +
+      `Process ${secondProcess} was granted ${got} while process ${firstProcess} still ${had}. ` +
       `Both ${had} for at least ${length}.`,
     culprit: second.call.invoke.index,
     figures: [
@@ -143,10 +142,7 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
   };
 }
 
-/**
- * False if two processes must have held the lock at once. `unknown` if no process was granted it. `what` is the
- * word for it: `lock` or `lease`.
- */
+/** False if two processes must have held the lock at once, `unknown` if none got it. `what` is `lock` or `lease`. */
 export function overlapVerdict(what: string, history: History, { grants, overlaps }: HoldFindings): Verdict {
   const valid = overlaps.length === 0;
   const context = contextOf(valid ? [] : history);

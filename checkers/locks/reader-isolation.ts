@@ -48,7 +48,7 @@ function examinationsOf(calls: readonly Call[]): Examination[] {
   });
 }
 
-function disturbance(
+function explainChange(
   { call, before, after }: Examination,
   effects: readonly Effect[],
   drawWrites: DrawWrites,
@@ -87,10 +87,10 @@ function check(history: History): Verdict {
   const found = byKey(pairCalls(history)).map(examinationsOf);
   const examinations = found.reduce((sum, { length }) => sum + length, 0);
   const drawWrites = writesDrawer(history);
-  const problems = found.flatMap((own, resource) =>
-    own
+  const problems = found.flatMap((ofResource, resource) =>
+    ofResource
       .filter(({ before, after }) => before !== after)
-      .map((examination) => disturbance(examination, resources[resource].effects, drawWrites)),
+      .map((examination) => explainChange(examination, resources[resource].effects, drawWrites)),
   );
   const outcome =
     problems.length === 0

@@ -1,21 +1,21 @@
 /**
- * Queues that promise delivery, and no order. `enqueue` puts a message into the queue of its key, and no message is
+ * Queues that guarantee delivery, but no order. `enqueue` puts a message into the queue of its key, and no message is
  * enqueued twice. `dequeue` returns one, or nil. Unlike in `total-queue`, nil only means that none is ready now. The
  * queue is empty once a final dequeue has returned nil.
  *
  * Without acks, a dequeue takes its message for good. So each dequeue with an unknown outcome excuses one missing
  * message.
  *
- * With acks, a dequeue returns `{ message, receipt }`, and only an `ack` of that answer takes the message. So unknown
+ * With acks, a dequeue returns `{ message, receipt }`, and only an `ack` of that response takes the message. So unknown
  * dequeues excuse nothing, and a message that no client acks must come again. A replay repeats the acks of another run,
- * whose receipts may fit any message of any queue. Such a *blind* ack excuses one message, and proves nothing.
+ * whose receipts may fit any message of any queue. Such a *blind* ack excuses one missing message.
  */
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { show } from '../../harness/history/words.ts';
 import { earlierWords } from '../common/blame.ts';
-import { byKey } from '../common/calls.ts';
+import { byKey, hasUnknownOutcome } from '../common/calls.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import {
@@ -48,18 +48,21 @@ type Found = Anomaly<keyof typeof RULES>;
 const NAMED_LOSSES = 3;
 
 class Message extends Element {
-  /** The dequeues that returned it, in the order of their answers. */
+  /** The dequeues that returned it, in the order of their responses. */
   readonly deliveries: Answered[] = [];
   /** The calls that took it for good, or may have done so. */
   readonly takers: Call[] = [];
 }
 
+/** Whether the queue has acks, and if so, which of them are blind. */
+type Acks = { readonly enabled: false } | { readonly enabled: true; readonly blind: ReadonlySet<Call> };
+
 const mayHaveActed = ({ completion }: Call): boolean => completion?.type !== 'fail';
 
 const messageIn = (answer: Json): Json => (isJsonObject(answer) ? (answer['message'] ?? null) : answer);
 
-/** The acks that do not directly follow their client's delivery. A receipt may be valid only there. */
-function blindAcks(calls: readonly Call[]): Set<Call> {
+/** An ack is blind unless it directly follows the dequeue that gave its client this receipt. */
+function findBlindAcks(calls: readonly Call[]): Set<Call> {
   const previous = new Map<Call['invoke']['process'], Call>();
   const blind = new Set<Call>();
   for (const call of calls) {
@@ -67,34 +70,28 @@ function blindAcks(calls: readonly Call[]): Set<Call> {
     const before = previous.get(process)?.completion;
     previous.set(process, call);
     if (f !== 'ack' || !mayHaveActed(call)) continue;
-    if (before?.f !== 'dequeue' || !equal([before.key ?? null, before.value], [key, value])) blind.add(call);
+    const followsDelivery = before?.f === 'dequeue' && equal([before.key ?? null, before.value], [key, value]);
+    if (!followsDelivery) blind.add(call);
   }
   return blind;
 }
 
-/** Notes who got and who took each message. Returns the number of calls that may have taken an unknown one. */
-function follow(
-  calls: readonly Call[],
-  messages: Elements<Message>,
-  blind: ReadonlySet<Call> | undefined,
-): number {
+/** Records who got and who took each message. */
+function recordDeliveries(calls: readonly Call[], messages: Elements<Message>, acks: Acks): void {
   for (const dequeue of succeeded(calls, 'dequeue')) {
-    const answer = resultOf(dequeue.completion);
-    if (answer === null) continue;
-    const message = messages.of(messageIn(answer));
+    const result = resultOf(dequeue.completion);
+    if (result === null) continue;
+    const message = messages.of(messageIn(result));
     message.appear(dequeue);
     message.deliveries.push(dequeue);
-    if (blind === undefined) message.takers.push(dequeue);
+    if (!acks.enabled) message.takers.push(dequeue);
   }
-  if (blind === undefined)
-    return callsOf(calls, 'dequeue').filter((call) => mayHaveActed(call) && returnOf(call) === Infinity)
-      .length;
+  if (!acks.enabled) return;
   for (const ack of callsOf(calls, 'ack'))
-    if (mayHaveActed(ack) && !blind.has(ack)) messages.of(messageIn(ack.invoke.value)).takers.push(ack);
-  return blind.size;
+    if (mayHaveActed(ack) && !acks.blind.has(ack)) messages.of(messageIn(ack.invoke.value)).takers.push(ack);
 }
 
-function unexpected(message: Message): Found | undefined {
+function findUnexpected(message: Message): Found | undefined {
   const { value, unexpectedIn: culprit, begun, failed } = message;
   if (culprit === undefined) return undefined;
   const did = `returned ${show(value)}, but ${message.whyAbsent(returnOf(culprit)) ?? ''}`;
@@ -102,7 +99,7 @@ function unexpected(message: Message): Found | undefined {
 }
 
 /** A delivery after the message was taken, or a second call that took it. */
-function duplicated({ value, begun, deliveries, takers }: Message): Found | undefined {
+function findDuplicate({ value, begun, deliveries, takers }: Message): Found | undefined {
   const taken = takers.filter((call) => returnOf(call) < Infinity).sort((a, b) => returnOf(a) - returnOf(b));
   const first = taken.at(0);
   const culprit = deliveries.find(({ invoke }) => invoke.index > returnOf(first)) ?? taken.at(1);
@@ -114,10 +111,10 @@ function duplicated({ value, begun, deliveries, takers }: Message): Found | unde
 }
 
 /**
- * Each loss also names a few others of the same client. Shrinking tries the named calls alone, and one message would
- * not do: after a crash, the client's next dequeue has an unknown outcome, which excuses it.
+ * Each loss also names a few other lost messages of the same client. Shrinking first tries only the named calls. With
+ * one message the loss would vanish, because the unknown dequeue that follows a crash would excuse it.
  */
-function lost(missing: readonly Message[], empty: Answered): Found[] {
+function explainLosses(missing: readonly Message[], empty: Answered): Found[] {
   const enqueues = missing.map(({ confirmed }) => confirmed);
   const byProcess = Map.groupBy(enqueues, (call) => call?.invoke.process);
   return missing.map(({ value, confirmed, deliveries }) => {
@@ -128,38 +125,30 @@ function lost(missing: readonly Message[], empty: Answered): Found[] {
         : 'was never redelivered, though no client had acked it';
     const did = `found the queue empty at the end of the test, but message ${show(value)}${when} ${fate}`;
     const others = byProcess.get(confirmed?.invoke.process)?.slice(0, NAMED_LOSSES) ?? [];
-    return {
-      kind: 'lost message',
-      value,
-      culprit: empty,
-      did,
-      witnesses: [confirmed, deliveries.at(-1), ...others],
-    };
+    const witnesses = [confirmed, deliveries.at(-1), ...others];
+    return { kind: 'lost message', value, culprit: empty, did, witnesses };
   });
 }
 
-/** @param blind undefined for queues without acks */
-function judgeKey(
-  calls: readonly Call[],
-  atLeastOnce: boolean,
-  blind: ReadonlySet<Call> | undefined,
-): KeyResult<Found['kind']> {
+function judgeKey(calls: readonly Call[], atLeastOnce: boolean, acks: Acks): KeyResult<Found['kind']> {
   const messages = new Elements(Message);
   for (const call of callsOf(calls, 'enqueue')) messages.of(call.invoke.value).attempt(call);
-  const unseen = follow(calls, messages, blind);
-  const all = messages.all();
+  recordDeliveries(calls, messages, acks);
+  /** The number of calls that may each have taken some message unseen. */
+  const unseen = acks.enabled ? acks.blind.size : callsOf(calls, 'dequeue').filter(hasUnknownOutcome).length;
+  const allMessages = messages.all();
   const empty = succeeded(calls, 'dequeue').findLast(
     (call) => isFinal(call) && resultOf(call.completion) === null,
   );
-  const acknowledged = all.filter(({ confirmed }) => confirmed !== undefined);
+  const acknowledged = allMessages.filter(({ confirmed }) => confirmed !== undefined);
   const due = acknowledged.filter(({ confirmed }) => returnOf(confirmed) < (empty?.invoke.index ?? -1));
   const missing = due.filter(({ takers }) => takers.length === 0);
   const isLost = empty !== undefined && missing.length > unseen;
   const excused = isLost ? 0 : missing.length;
   return {
     anomalies: [
-      ...(isLost ? lost(missing, empty) : []),
-      ...all.map((message) => unexpected(message) ?? (atLeastOnce ? undefined : duplicated(message))),
+      ...(isLost ? explainLosses(missing, empty) : []),
+      ...allMessages.map((message) => findUnexpected(message) ?? (atLeastOnce ? undefined : findDuplicate(message))),
     ].filter((anomaly) => anomaly !== undefined),
     judged: due.length - excused,
     excused,
@@ -186,8 +175,8 @@ export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named
       fits: (answer) => isJsonObject(answer) === acks && isNumber(messageIn(answer)),
     },
     judgeKeys(calls) {
-      const blind = acks ? blindAcks(calls) : undefined;
-      return byKey(calls).map((own) => judgeKey(own, atLeastOnce, blind));
+      const ackMode: Acks = acks ? { enabled: true, blind: findBlindAcks(calls) } : { enabled: false };
+      return byKey(calls).map((keyCalls) => judgeKey(keyCalls, atLeastOnce, ackMode));
     },
   });
 }

@@ -41,12 +41,12 @@ class Request extends Element {
   }
 }
 
-/** Gives the sum of the requests whose moment comes before an index of the history. */
-function sumsBy(
+/** Returns a function that sums the requests whose `momentOf` lies before a history index. */
+function makePrefixSums(
   requests: readonly Request[],
   momentOf: (request: Request) => number,
 ): (before: number) => number {
-  const sorted = requests.filter((one) => momentOf(one) < Infinity).sort((a, b) => momentOf(a) - momentOf(b));
+  const sorted = requests.filter((request) => momentOf(request) < Infinity).sort((a, b) => momentOf(a) - momentOf(b));
   const sums = [0];
   for (const [place, { value }] of sorted.entries()) sums.push(sums[place] + Number(value));
   return (before) => sums[firstIndexWhere(0, sorted.length, (place) => momentOf(sorted[place]) >= before)];
@@ -55,7 +55,7 @@ function sumsBy(
 const totalIn = (read: Answered): number => Number(resultOf(read.completion));
 
 /** A total does not say which request it counts twice. The suspect is the largest repeated one that fits. */
-function tooMuch(read: Answered, most: number, requests: readonly Request[]): Anomaly<Kind> {
+function explainExcess(read: Answered, most: number, requests: readonly Request[]): Anomaly<Kind> {
   const total = totalIn(read);
   const isEarlier = ({ invoke }: Call): boolean => invoke.index < returnOf(read);
   const repeated = requests
@@ -67,20 +67,14 @@ function tooMuch(read: Answered, most: number, requests: readonly Request[]): An
   const common = { culprit: read, mismatch: { expected: `at most ${most}`, got: String(total) } };
   if (suspect === undefined) {
     const witnesses = requests.flatMap(({ begun, failed }) => begun ?? failed ?? []).filter(isEarlier);
-    return {
-      ...common,
-      kind: 'unexpected effect',
-      value: total,
-      did,
-      witnesses: witnesses.slice(-SHOWN_MAX),
-    };
+    return { ...common, kind: 'unexpected effect', value: total, did, witnesses: witnesses.slice(-SHOWN_MAX) };
   }
   const { value, sent } = suspect;
   const how = `${did}; request ${value} had been sent ${sent.length} times`;
   return { ...common, kind: 'repeated effect', value, did: how, witnesses: sent.slice(0, SHOWN_MAX) };
 }
 
-function tooLittle(read: Answered, least: number, requests: readonly Request[]): Anomaly<Kind> {
+function explainShortfall(read: Answered, least: number, requests: readonly Request[]): Anomaly<Kind> {
   const total = totalIn(read);
   return {
     kind: 'lost effect',
@@ -96,10 +90,10 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
   const elements = new Elements(Request);
   for (const call of callsOf(calls, 'request')) elements.of(call.invoke.value).attempt(call);
   const requests = elements.all();
-  const begun = sumsBy(requests, (request) => request.begun?.invoke.index ?? Infinity);
-  const confirmed = sumsBy(requests, (request) => returnOf(request.confirmed));
-  const most = (read: Call): number => begun(returnOf(read));
-  const least = (read: Call): number => confirmed(read.invoke.index);
+  const sumBegunBefore = makePrefixSums(requests, (request) => request.begun?.invoke.index ?? Infinity);
+  const sumConfirmedBefore = makePrefixSums(requests, (request) => returnOf(request.confirmed));
+  const most = (read: Call): number => sumBegunBefore(returnOf(read));
+  const least = (read: Call): number => sumConfirmedBefore(read.invoke.index);
   const reads = succeeded(calls, 'read');
   const high = reads.find((read) => totalIn(read) > most(read));
   const low = reads.find((read) => isFinal(read) && totalIn(read) < least(read));
@@ -108,11 +102,11 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
   const isExact = last !== undefined && least(last) === most(last);
   return {
     anomalies: [
-      high && tooMuch(high, most(high), requests),
-      low && tooLittle(low, least(low), requests),
+      high && explainExcess(high, most(high), requests),
+      low && explainShortfall(low, least(low), requests),
     ].filter((anomaly) => anomaly !== undefined),
     judged: isExact ? requests.filter(({ sent }) => sent.length > 1).length : 0,
-    isUnread: confirmed(Infinity) > (last === undefined ? 0 : least(last)),
+    isUnread: sumConfirmedBefore(Infinity) > (last === undefined ? 0 : least(last)),
   };
 }
 

@@ -2,8 +2,8 @@
  * Streams: acknowledged messages are kept, in order. `publish` appends a message to the stream of its key, and no
  * message is published twice. `scan` reads the whole stream.
  *
- * A read may be stale, as that of a replica is, but it must be a beginning of the stream. That is weaker than a
- * linearizable list, and unlike `kafka` it needs no offsets. Each read is passed over a fixed number of times.
+ * A read may be stale, as that of a replica is, but it must be a prefix of the stream. That is weaker than a
+ * linearizable list, and unlike `kafka` it needs no offsets. The check takes linear time.
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -40,7 +40,7 @@ class Message extends Element {
 const messagesIn = (read: Answered): readonly Json[] => (resultOf(read.completion) ?? []) as readonly Json[];
 
 /** The first thing that is wrong with this read alone. */
-function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
+function findFlaw(read: Answered, shown: readonly Message[]): Found | undefined {
   const before = new Set<Message>();
   /** The publish that began last, among those of the messages so far. */
   let latest: Call | undefined;
@@ -62,13 +62,10 @@ function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
     const why = message.whyAbsent(returnOf(read));
     if (why !== undefined)
       return flaw('unexpected message', `, but ${why}`, `as message ${place + 1}`, failed ?? begun);
-    if (before.has(message))
-      return flaw(
-        'duplicated message',
-        ' twice',
-        `as messages ${shown.indexOf(message) + 1} and ${place + 1}`,
-        begun,
-      );
+    if (before.has(message)) {
+      const where = `as messages ${shown.indexOf(message) + 1} and ${place + 1}`;
+      return flaw('duplicated message', ' twice', where, begun);
+    }
     if (latest !== undefined && returnOf(confirmed) < latest.invoke.index) {
       const after = `after ${show(latest.invoke.value)}`;
       return flaw('reordered message', ` ${after}, which was published later`, after, confirmed, latest);
@@ -79,7 +76,7 @@ function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
   return undefined;
 }
 
-function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): Found | undefined {
+function findLoss(final: Answered, kept: ReadonlySet<Message>, message: Message): Found | undefined {
   const { value, confirmed, seen } = message;
   const proof = [confirmed, seen].find((call) => returnOf(call) < final.invoke.index);
   if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
@@ -93,20 +90,22 @@ function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): 
   return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch, labels };
 }
 
-/** Whether a list differs from the other at this place because it repeats a message, or has skipped one. */
+/** Whether `list` is the one to blame for a difference at this place: it repeats a message, or has skipped one. */
 function isAtFault(list: readonly Json[], other: readonly Json[], place: number): boolean {
-  if (other.indexOf(other[place]) < place) return false;
-  return list.indexOf(list[place]) < place || (!list.includes(other[place]) && other.includes(list[place]));
+  const repeats = (messages: readonly Json[]): boolean => messages.indexOf(messages[place]) < place;
+  const hasSkipped = !list.includes(other[place]) && other.includes(list[place]);
+  return !repeats(other) && (repeats(list) || hasSkipped);
 }
 
-/** If each read is a beginning of the longest one, any two agree. */
-function divergence(reads: readonly Answered[]): Found | undefined {
+/** If each read is a prefix of the longest one, any two agree. */
+function findDivergence(reads: readonly Answered[]): Found | undefined {
   const lists = reads.map(messagesIn);
   const longest = lists.reduce((best, list, at) => (list.length > lists[best].length ? at : best), 0);
   for (const [at, list] of lists.entries()) {
     const place = list.findIndex((value, index) => value !== lists[longest][index]);
     if (place < 0) continue;
-    const [first, second] = [Math.min(at, longest), Math.max(at, longest)];
+    const first = Math.min(at, longest);
+    const second = Math.max(at, longest);
     const [wrong, other] = isAtFault(lists[first], lists[second], place) ? [first, second] : [second, first];
     const value = lists[wrong][place];
     const describe = (read: number): string => `${show(lists[read][place])} as message ${place + 1}`;
@@ -129,20 +128,20 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
   for (const read of reads) {
     const shown = shownBy(read);
     for (const message of shown) message.seen ??= read;
-    const flaw = flawIn(read, shown);
+    const flaw = findFlaw(read, shown);
     // Every later read shows the same flaw again.
-    if (flaw !== undefined && !flaws.has(flaw.kind)) flaws.set(flaw.kind, flaw);
+    if (flaw !== undefined) flaws.getOrInsert(flaw.kind, flaw);
   }
   const finals = reads.filter(isFinal).map((final) => ({ final, kept: new Set(shownBy(final)) }));
   const lost = messages
     .all()
-    .map((message) => finals.map(({ final, kept }) => lostIn(final, kept, message)).find(Boolean));
+    .map((message) => finals.map(({ final, kept }) => findLoss(final, kept, message)).find(Boolean));
   const acknowledged = messages.all().filter(({ confirmed }) => confirmed !== undefined);
   const judged = acknowledged.filter(
     ({ confirmed }) => returnOf(confirmed) < (finals.at(-1)?.final.invoke.index ?? -1),
   ).length;
   return {
-    anomalies: [...lost, ...flaws.values(), divergence(reads)].filter((anomaly) => anomaly !== undefined),
+    anomalies: [...lost, ...flaws.values(), findDivergence(reads)].filter((anomaly) => anomaly !== undefined),
     judged,
     isUnread: judged < acknowledged.length,
   };

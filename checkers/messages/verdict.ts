@@ -3,8 +3,9 @@
  * anomalies. This file explains them, and adds up the evidence.
  *
  * These systems may lag, so only a final call can prove a loss. The workloads mark such a call with the argument
- * `FINAL`. A key that acknowledged something and has no final answer withholds the pass.
+ * `FINAL`. If a key has acknowledged data and no final response, the verdict is `unknown`.
  */
+import { sum } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
@@ -41,8 +42,9 @@ export interface KeyResult<Kind extends string> {
   readonly judged: number;
   /** Whether something was acknowledged that no final call has looked for. */
   readonly isUnread: boolean;
-  /** Missing messages that calls with unknown outcomes may have taken, and how many such calls could excuse. */
+  /** How many messages are missing that calls with unknown outcomes may have taken. */
   readonly excused?: number;
+  /** How many messages could be missing without a violation. */
   readonly excusable?: number;
 }
 
@@ -56,7 +58,7 @@ export interface KeyRules<Name, Kind extends string> {
   readonly remedy: string;
   /** The function that reads, and the type of its results besides nil. */
   readonly answer: { readonly f: string; readonly words: string; readonly fits: (result: Json) => boolean };
-  /** Gets only answers of that type. */
+  /** Gets only responses of that type. */
   readonly judgeKeys: (calls: readonly Call[]) => KeyResult<Kind>[];
 }
 
@@ -66,8 +68,8 @@ export function checkerOf<Name extends string, Kind extends string>(
   const { name, functions, what, remedy, answer, judgeKeys } = keyRules;
   const rules = { [MALFORMED]: `The response must be ${answer.words}, or null.`, ...keyRules.rules };
   const judge = (calls: readonly Call[]): Verdict => {
-    const malformed = malformedIn(calls, answer);
-    // Such an answer tells us nothing else, so the other rules take its outcome as unknown.
+    const malformed = findMalformed(calls, answer);
+    // A malformed response says nothing else, so the other rules treat its outcome as unknown.
     const unusable = new Set(malformed.map(({ culprit }) => culprit));
     const keys = judgeKeys(
       calls.map((call) => (unusable.has(call) ? { ...call, completion: undefined } : call)),
@@ -77,12 +79,12 @@ export function checkerOf<Name extends string, Kind extends string>(
       ({ kind }): string => kind,
     );
     const findings = Object.entries<string>(rules).map(([kind, rule]) => {
-      const all = found.get(kind) ?? [];
-      return finding(all.length === 1 ? kind : `${kind}s`, all, (anomaly) => explain(anomaly, rule));
+      const sameKind = found.get(kind) ?? [];
+      return finding(sameKind.length === 1 ? kind : `${kind}s`, sameKind, (anomaly) => explain(anomaly, rule));
     });
-    const [judged, excused, excusable] = (['judged', 'excused', 'excusable'] as const).map((field) =>
-      keys.reduce((sum, key) => sum + (key[field] ?? 0), 0),
-    );
+    const judged = sum(keys.map((key) => key.judged));
+    const excused = sum(keys.map((key) => key.excused ?? 0));
+    const excusable = sum(keys.map((key) => key.excusable ?? 0));
     // The first screen of a pass shows only `examined`, and must not conceal that messages are missing.
     const note =
       excused === 0
@@ -91,21 +93,22 @@ export function checkerOf<Name extends string, Kind extends string>(
     const examined = { judged, what: what + note, remedy };
     const unread = keys.filter(({ isUnread }) => isUnread).length;
     const keyWords = plural(keys.length, 'key');
-    // A run that stops at a violation has no final answers, without which some checkers count nothing.
+    // A run that stops at a violation has no final responses, without which some checkers count nothing.
     const checked = judged === 0 ? keyWords : `${judgedWords(examined)} under ${keyWords}`;
     const verdict = verdictOn(checked, findings, { keys: keys.length, unread, excused, excusable }, examined);
-    const withheld = (title: string, why: string): Verdict => ({
+    const unknown = (title: string, why: string): Verdict => ({
       ...undecided(title, why, verdict.details),
       examined,
     });
     if (verdict.valid === false) return verdict;
     if (unread > 0)
-      return withheld(
+      return unknown(
         `The final operations did not finish ${unread} of ${plural(keys.length, 'key')}`,
         'Data loss cannot be detected without the final operations. Look at their errors and latency.',
       );
-    if (2 * excusable <= judged + excused) return verdict;
-    return withheld(
+    const isHalfAccountedFor = 2 * excusable <= judged + excused;
+    if (isHalfAccountedFor) return verdict;
+    return unknown(
       `Calls with unknown outcomes could hide the loss of ${formatCount(excusable)} of ` +
         plural(judged + excused, 'message'),
       'At least half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).',
@@ -114,8 +117,8 @@ export function checkerOf<Name extends string, Kind extends string>(
   return workloadChecker({ name, functions, prefixClosed: true, judge }) as WorkloadChecker & Named<Name>;
 }
 
-/** The run itself stops at a client that never returns the right type. So these answers are corrupt data. */
-function malformedIn(calls: readonly Call[], answer: KeyRules<string, string>['answer']): Anomaly<string>[] {
+/** A run stops early if its client never returns the right type. So a malformed response here means corrupt data. */
+function findMalformed(calls: readonly Call[], answer: KeyRules<string, string>['answer']): Anomaly<string>[] {
   return succeeded(calls, answer.f).flatMap((culprit) => {
     const value = resultOf(culprit.completion);
     if (value === null || answer.fits(value)) return [];
@@ -142,27 +145,24 @@ function explain(
   label = callWords,
 ): Problem {
   const { f, index } = culprit.invoke;
-  const calls = [...new Set(witnesses)].filter((call) => call !== undefined && call !== culprit) as Call[];
+  const others = [...new Set(witnesses)].filter((call) => call !== undefined).filter((call) => call !== culprit);
+  const calls = [...others, culprit];
+  const labelled = calls.map((call) => [call, labels?.[call.invoke.index] ?? label(call)] as const);
   return {
     title,
     explanation: `The ${f} at operation ${index} ${did}. ${rule}`,
-    operations: entriesOf([...calls, culprit]),
+    operations: entriesOf(calls),
     ...blame(kind, culprit, did),
     ...(mismatch && { mismatch }),
     ...(labels && { labels }),
-    figures: [
-      labelledCalls(
-        title,
-        ...[...calls, culprit].map((call) => [call, labels?.[call.invoke.index] ?? label(call)] as const),
-      ),
-    ],
+    figures: [labelledCalls(title, ...labelled)],
   };
 }
 
-/** The calls of this function that succeeded, also with nil, in the order of their answers. */
+/** The calls of this function that succeeded, also with nil, in the order of their responses. */
 export function succeeded(calls: readonly Call[], f: string): Answered[] {
-  const own = calls.filter((call): call is Answered => call.invoke.f === f && returnOf(call) < Infinity);
-  return own.sort((a, b) => returnOf(a) - returnOf(b));
+  const successes = calls.filter((call): call is Answered => call.invoke.f === f && returnOf(call) < Infinity);
+  return successes.sort((a, b) => returnOf(a) - returnOf(b));
 }
 
 export const isFinal = ({ invoke }: Call): boolean => invoke.value === FINAL;

@@ -12,10 +12,11 @@ export const addAndGet = defineModel<Decimal>({
   summary: 'a counter whose add returns the new sum',
   operations: { ...counter.operations, add: 'adds a number, and returns the new sum' },
   init: (value) => counter.init(value) as Decimal,
-  step: (sum, operation) =>
-    counter.step(operation.f === 'add' ? counter.step(sum, operation) : sum, { ...operation, f: 'read' }) as
-      | Decimal
-      | undefined,
+  step(sum, operation) {
+    // An `add` is an addition followed by a read of the new sum.
+    const next = operation.f === 'add' ? counter.step(sum, operation) : sum;
+    return counter.step(next, { ...operation, f: 'read' }) as Decimal | undefined;
+  },
   key: (sum) => sum,
   pure: ({ f }) => f === 'read',
 });

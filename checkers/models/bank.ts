@@ -82,10 +82,11 @@ export const bank = defineModel<Balances>({
   pure: ({ f }) => f === 'read',
   commutes(a, b) {
     if (a.f === 'read' || b.f === 'read') return false;
-    const [one, other] = [transferOf(a), transferOf(b)];
+    const first = transferOf(a);
+    const second = transferOf(b);
     // Two transfers from one account need the sum of both amounts in either order, so they commute. But a transfer into
     // an account may provide the money for a transfer out of it.
-    return one.to !== other.from && other.to !== one.from;
+    return first.to !== second.from && second.to !== first.from;
   },
   additive(operation) {
     if (operation.f === 'read') return { finds: operation.result };

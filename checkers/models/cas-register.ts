@@ -2,7 +2,7 @@
  * A register with compare-and-set. A `cas` that completed `ok` found the expected value, unless its result is
  * false: then it observed that the register held another value.
  *
- * A `cas` that completed `fail` did not happen and carries no information, because Jepsen's clients answer `fail`
+ * A `cas` that completed `fail` did not happen and carries no information, because Jepsen's clients report `fail`
  * both for a mismatch and for a refused connection.
  */
 import { equal, type Json } from '../../harness/base/json.ts';

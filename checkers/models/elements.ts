@@ -39,7 +39,7 @@ export function describeAccess({ f, argument, result }: ModelOperation, adds: st
   return `${f} → ${result === null ? 'empty' : show(result)}`;
 }
 
-/** The element that an operation added, took or saw. Empty if it found nothing or got no answer. */
+/** The element that an operation added, took or saw. Empty if it found nothing or got no response. */
 export function elementOf({ argument, result }: ModelOperation): readonly Json[] {
   return [argument ?? result ?? null].filter((element) => element !== null);
 }

@@ -1,7 +1,7 @@
 /**
- * Catches a model that rejects a result by returning `false` or `null`. Both are states to the checker, so every step
- * would be allowed, and a wrong history would pass. Both are also proper states of many models, so the type alone
- * decides only if the model's states have another type. Otherwise other results for the same step decide.
+ * Catches a model that tries to reject a result by returning `false` or `null`. The checker takes both for states, so
+ * every step would be allowed, and a wrong history would pass. But both are also proper states of many models, so this
+ * file has to guess which was meant.
  */
 import { type Json, equal } from '../../harness/base/json.ts';
 import { ModelError } from './guard.ts';
@@ -15,15 +15,20 @@ interface Step {
   readonly after: false | null;
 }
 
+function isMeantAsRejection(model: Model, step: Step): boolean {
+  const { initial, operation, after } = step;
+  // The operation may have stored its argument, as `write false` does.
+  if (operation.argument !== null && contains(operation.argument, after)) return false;
+  // False is no state of a model that starts with a number, say, unless it came from the result.
+  const hasOtherType = after === false && initial !== null && typeof initial !== 'boolean';
+  if (hasOtherType && !contains(operation.result, false)) return true;
+  return followsOnlyWrongResults(model, step);
+}
+
 /** Throws a ModelError if the step's new state stands for a rejection. */
 export function refuseFalseState(model: Model, step: Step): void {
-  const { initial, before, operation, after } = step;
-  if (contains(operation.argument, after) && operation.argument !== null) return;
-  const hasOtherType = after === false && initial !== null && typeof initial !== 'boolean';
-  const isRejection = hasOtherType
-    ? !contains(operation.result, false) || isOnlyWrongResults(model, step)
-    : isOnlyWrongResults(model, step);
-  if (!isRejection) return;
+  if (!isMeantAsRejection(model, step)) return;
+  const { before, operation, after } = step;
   throw new ModelError(
     `the model ${model.name} returned ${after} for "${describeOperation(model, operation)}" in the state ` +
       `${describeState(model, before)}, which makes ${after} its next state. To reject a result, return undefined or ` +
@@ -38,8 +43,8 @@ function contains(value: Json | undefined, part: false | null): boolean {
   );
 }
 
-/** Whether every wrong result leads to the same state, although the operation does not always lead there. */
-function isOnlyWrongResults(model: Model, { before, operation, after }: Step): boolean {
+/** Whether every wrong result leads to this state, although an unknown or a correct result leads to another. */
+function followsOnlyWrongResults(model: Model, { before, operation, after }: Step): boolean {
   const stepWith = (result: Json | undefined): unknown => {
     try {
       return model.step(before, { ...operation, result });
@@ -50,11 +55,10 @@ function isOnlyWrongResults(model: Model, { before, operation, after }: Step): b
   };
   const wrong = listOtherResults(operation.result).filter((result) => !equal(result, before as Json));
   if (wrong.length === 0 || wrong.some((result) => stepWith(result) !== after)) return false;
-  const unknown = stepWith(undefined);
-  return (
-    (unknown !== after && unknown !== undefined && !(unknown instanceof Choice)) ||
-    stepWith(before as Json) === before
-  );
+  const afterUnknown = stepWith(undefined);
+  const isOtherState = afterUnknown !== after && afterUnknown !== undefined && !(afterUnknown instanceof Choice);
+  // The correct result of a read is usually the state itself.
+  return isOtherState || stepWith(before as Json) === before;
 }
 
 /** Results of the same type, among them an empty one, because a model may ask only whether a result is empty. */

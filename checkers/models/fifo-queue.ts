@@ -12,7 +12,7 @@ import type { ModelOperation } from './operation.ts';
  * An enqueue commutes with a dequeue or peek that returned another element. In an empty queue neither order is
  * allowed, and in any other queue the two ends do not influence each other.
  */
-function passBy({ f, argument }: ModelOperation, { result }: ModelOperation): boolean {
+function commutesWithTake({ f, argument }: ModelOperation, { result }: ModelOperation): boolean {
   return f === 'enqueue' && result !== undefined && result !== null && !equal(argument, result);
 }
 
@@ -32,7 +32,7 @@ export const fifoQueue = defineModel<readonly Json[]>({
     return operation.f === 'peek' || queue.length === 0 ? queue : queue.slice(1);
   },
   pure: ({ f, result }) => f === 'peek' || (f === 'dequeue' && result === null),
-  commutes: (a, b) => a.f !== b.f && (b.f === 'enqueue' ? passBy(b, a) : passBy(a, b)),
+  commutes: (a, b) => a.f !== b.f && (b.f === 'enqueue' ? commutesWithTake(b, a) : commutesWithTake(a, b)),
   concerns: elementOf,
   monitors: [queueMonitor],
   describe: (operation) => describeAccess(operation, 'enqueue'),

@@ -1,8 +1,8 @@
 /**
  * Files that are written once, and then renamed and removed. A folder is only a common prefix of paths, and no file has
- * the path of a folder. A refusal is an answer like any other, so the model also judges whether it was deserved.
+ * the path of a folder. A refusal is a result like any other, so the model also judges whether it was justified.
  *
- * The model shares no code with the target `dfs`, so that a mistake in its rules cannot hide in both.
+ * The model shares no code with the target `dfs`, so that a bug in its rules cannot hide in both.
  */
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
@@ -19,7 +19,7 @@ const pathsAt = (files: Files, at: string): string[] =>
   Object.keys(files).filter((path) => path === at || isUnder(path, at));
 
 /** The reasons why a new file cannot have this path beside the others. */
-function clashes(path: string, others: readonly string[]): string[] {
+function listClashes(path: string, others: readonly string[]): string[] {
   return others.flatMap((other) => {
     if (other === path) return 'exists';
     return isUnder(other, path) || isUnder(path, other) ? 'conflict' : [];
@@ -27,19 +27,19 @@ function clashes(path: string, others: readonly string[]): string[] {
 }
 
 /** All reasons to refuse the operation. The file system may give any of them. */
-function objections(files: Files, f: string, { path, moves }: Argument): string[] {
+function listRefusalReasons(files: Files, f: string, { path, moves }: Argument): string[] {
   const paths = Object.keys(files);
-  if (f === 'write' || f === 'upload') return clashes(path, paths);
+  if (f === 'write' || f === 'upload') return listClashes(path, paths);
   if (f === 'read') return paths.includes(path) ? [] : ['missing'];
   if (f !== 'rename') return [];
   return moves.flatMap(([from, to], at) => {
     const earlier = moves.slice(0, at);
     const isThere = paths.includes(from) && earlier.every(([moved]) => moved !== from);
-    return [...(isThere ? [] : ['missing']), ...clashes(to, [...paths, ...earlier.map((move) => move[1])])];
+    return [...(isThere ? [] : ['missing']), ...listClashes(to, [...paths, ...earlier.map((move) => move[1])])];
   });
 }
 
-function changed(files: Files, f: string, { path, text, length, moves }: Argument): Files {
+function applyChange(files: Files, f: string, { path, text, length, moves }: Argument): Files {
   if (f === 'write' || f === 'upload') return { ...files, [path]: { text, length } };
   const entries = Object.entries(files);
   if (f === 'remove') return Object.fromEntries(entries.filter(([at]) => !pathsAt(files, path).includes(at)));
@@ -47,7 +47,7 @@ function changed(files: Files, f: string, { path, text, length, moves }: Argumen
   return Object.fromEntries(entries.map(([at, file]) => [moved.get(at) ?? at, file]));
 }
 
-function shown(files: Files, f: string, { path }: Argument): Json {
+function expectedResult(files: Files, f: string, { path }: Argument): Json {
   if (f === 'read') return files[path].text;
   return pathsAt(files, path)
     .sort()
@@ -56,15 +56,15 @@ function shown(files: Files, f: string, { path }: Argument): Json {
 
 const refusalIn = (result: Json | undefined): Json | undefined =>
   isJsonObject(result) ? result.refused : undefined;
-const looks = ({ f }: ModelOperation): boolean => f === 'read' || f === 'list';
+const isQuery = ({ f }: ModelOperation): boolean => f === 'read' || f === 'list';
 
 /** Leaves out what the model does not judge, such as the chunks that a write returns. */
 function describe(operation: ModelOperation): string {
   const { f, argument, result } = operation;
   const { path, text, moves } = argument as Partial<Argument>;
   const asked = `${f} ${path ?? show(moves)}${text === undefined ? '' : ` ${show(text)}`}`;
-  const tells = looks(operation) || result === undefined || refusalIn(result) !== undefined;
-  return tells ? `${asked} → ${show(result)}` : asked;
+  const showsResult = isQuery(operation) || result === undefined || refusalIn(result) !== undefined;
+  return showsResult ? `${asked} → ${show(result)}` : asked;
 }
 
 export const files = defineModel<Files>({
@@ -82,13 +82,14 @@ export const files = defineModel<Files>({
   step(state, operation) {
     const { f, result } = operation;
     const argument = operation.argument as Argument;
-    const [reasons, refusal] = [objections(state, f, argument), refusalIn(result)];
+    const reasons = listRefusalReasons(state, f, argument);
+    const refusal = refusalIn(result);
     if (refusal !== undefined) return reasons.some((reason) => reason === refusal) ? state : undefined;
     if (reasons.length > 0) return result === undefined ? state : undefined;
-    if (!looks(operation)) return changed(state, f, argument);
-    return result === undefined || equal(result, shown(state, f, argument)) ? state : undefined;
+    if (!isQuery(operation)) return applyChange(state, f, argument);
+    return result === undefined || equal(result, expectedResult(state, f, argument)) ? state : undefined;
   },
-  pure: (operation) => looks(operation) || refusalIn(operation.result) !== undefined,
+  pure: (operation) => isQuery(operation) || refusalIn(operation.result) !== undefined,
   describe,
   describeState: (state) =>
     `{${Object.entries(state)

@@ -8,7 +8,6 @@
  * - A value that is a prefix of no value that was ever read will not be read until an operation overwrites it,
  *   however it grows. All such values are equivalent, so one stands for all.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import type { Foresight } from './model.ts';
@@ -21,19 +20,19 @@ const isGrowing = (value: Json): value is Growing => typeof value === 'string' |
 class Texts {
   readonly #sorted: readonly string[];
   /** A string that is a prefix of none of the strings. */
-  readonly unfound: string;
+  readonly neverRead: string;
 
   constructor(texts: Iterable<string>) {
     this.#sorted = [...new Set(texts)].sort();
-    let unfound = '?';
-    while (this.haveOneThatBegins(unfound)) unfound += '?';
-    this.unfound = unfound;
+    let neverRead = '?';
+    while (this.hasPrefix(neverRead)) neverRead += '?';
+    this.neverRead = neverRead;
   }
 
-  haveOneThatBegins(beginning: string): boolean {
+  hasPrefix(prefix: string): boolean {
     const sorted = this.#sorted;
-    const first = firstIndexWhere(0, sorted.length, (at) => sorted[at] >= beginning);
-    return sorted.at(first)?.startsWith(beginning) === true;
+    const first = firstIndexWhere(0, sorted.length, (at) => sorted[at] >= prefix);
+    return sorted.at(first)?.startsWith(prefix) === true;
   }
 }
 
@@ -48,22 +47,22 @@ class Lists {
   /** Undefined without lists, where even the empty list is not a prefix. */
   readonly #root: Trie | undefined;
   /** A list that is a prefix of none of the lists. */
-  readonly unfound: readonly Json[];
+  readonly neverRead: readonly Json[];
 
   constructor(lists: readonly (readonly Json[])[]) {
     for (const list of lists) {
       let node: Trie = (this.#root ??= new Map());
-      for (const element of list) node = getOrInsert(node, nameElement(element), (): Trie => new Map());
+      for (const element of list) node = node.getOrInsertComputed(nameElement(element), () => new Map());
     }
-    let unfound: readonly Json[] = ['?'];
-    while (this.haveOneThatBegins(unfound)) unfound = [...unfound, '?'];
-    this.unfound = unfound;
+    let neverRead: readonly Json[] = ['?'];
+    while (this.hasPrefix(neverRead)) neverRead = [...neverRead, '?'];
+    this.neverRead = neverRead;
   }
 
-  haveOneThatBegins(beginning: readonly Json[]): boolean {
+  hasPrefix(prefix: readonly Json[]): boolean {
     let node = this.#root;
-    for (let at = 0; node !== undefined && at < beginning.length; at++)
-      node = node.get(nameElement(beginning[at]));
+    for (let at = 0; node !== undefined && at < prefix.length; at++)
+      node = node.get(nameElement(prefix[at]));
     return node !== undefined;
   }
 }
@@ -90,22 +89,22 @@ export function foreseeGrowth(found: readonly Json[], onlyGrows: boolean): Fores
   const longest = found
     .filter(isGrowing)
     .reduce<Growing>((best, value) => (value.length > best.length ? value : best), '');
-  const isUnfound = (value: Growing): boolean =>
-    typeof value === 'string' ? !texts.haveOneThatBegins(value) : !lists.haveOneThatBegins(value);
+  const isNeverRead = (value: Growing): boolean =>
+    typeof value === 'string' ? !texts.hasPrefix(value) : !lists.hasPrefix(value);
   return {
     admits(value) {
       if (!onlyGrows || !isGrowing(value) || longest.length === 0) return true;
-      return areCompatible(value, longest) || continuesUnfound(value);
+      return areCompatible(value, longest) || extendsStandIn(value);
     },
     standIn(value) {
-      if (!isGrowing(value) || !isUnfound(value)) return value;
-      return typeof value === 'string' ? texts.unfound : lists.unfound;
+      if (!isGrowing(value) || !isNeverRead(value)) return value;
+      return typeof value === 'string' ? texts.neverRead : lists.neverRead;
     },
   };
 
   /** Whether the value extends the stand-in for all values that are never read. */
-  function continuesUnfound(value: Growing): boolean {
-    if (typeof value === 'string') return value.startsWith(texts.unfound);
-    return value.length >= lists.unfound.length && areCompatible(value, lists.unfound);
+  function extendsStandIn(value: Growing): boolean {
+    if (typeof value === 'string') return value.startsWith(texts.neverRead);
+    return value.length >= lists.neverRead.length && areCompatible(value, lists.neverRead);
   }
 }

@@ -9,7 +9,7 @@ import { describeThrown } from '../../harness/base/mistake.ts';
 import type { Model } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
-/** The model made a mistake. The message names the model, the operation, and what the model did. */
+/** The model has a bug. The message names the model, the operation, and what the model did. */
 export class ModelError extends Error {
   override readonly name = 'ModelError';
 }
@@ -24,10 +24,7 @@ export class UnknownFunctionError extends UsageError {
   }
 }
 
-/**
- * Returns the result of `run`. If `run` throws, throws a ModelError or a UsageError. `what` is the model's function
- * that `run` calls.
- */
+/** Runs `run`, which calls the model's function `what`. Turns what it throws into a ModelError or a UsageError. */
 export function guarded<T>(
   model: Model,
   what: keyof Model,
@@ -82,7 +79,7 @@ export function withPlace(
   for (const operation of operations) {
     try {
       model.step(state, operation);
-      // An explanation also tries operations without their answers.
+      // An explanation also tries operations without their results.
       model.step(state, { ...operation, result: undefined });
     } catch (refusal) {
       if (!(refusal instanceof UsageError && error.message.startsWith(refusal.message))) continue;

@@ -1,6 +1,3 @@
-/**
- * The built-in models by name, one line each.
- */
 import { addAndGet } from './add-and-get.ts';
 import { bank } from './bank.ts';
 import { casRegister } from './cas-register.ts';

@@ -69,10 +69,8 @@ function foreseeKey(operations: readonly ModelOperation[]): Foresight<Json> {
     if (operation.f === 'cas') return [pairOf(operation)[0]];
     return reads(operation.f) && operation.result !== undefined ? [operation.result] : [];
   });
-  return foreseeGrowth(
-    found,
-    operations.every(({ f }) => f === 'append' || reads(f)),
-  );
+  const onlyGrows = operations.every(({ f }) => f === 'append' || reads(f));
+  return foreseeGrowth(found, onlyGrows);
 }
 
 /** Common to the model of a store and the model of one key. */

@@ -1,23 +1,9 @@
 /**
- * The contract of a model: it defines the effect of operations that come one at a time. A linearizability checker
- * asks whether the operations of a concurrent history can be put in an order that the model allows.
+ * The contract of a model: it defines the effect of operations that come one at a time. A linearizability checker asks
+ * whether the operations of a concurrent history can be put in an order that the model allows.
  *
- * A model is a small object of pure functions, which a user can write in fifteen lines:
- *
- *     export const register = defineModel<Json>({
- *       name: 'register',
- *       summary: 'a single value with read and write',
- *       operations: { read: 'returns the value', write: 'sets the value' },
- *       init: (value = null) => value,
- *       step: (state, { f, argument, result }) => {
- *         if (f === 'write') return argument;
- *         return result === undefined || equal(result, state) ? state : undefined;
- *       },
- *       pure: ({ f }) => f === 'read',
- *     });
- *
- * States are interned by `key` and steps are remembered, so a step may take microseconds. But it must be a
- * function: it gives the same answer for the same state and operation, and does not change the state.
+ * States are interned by `key` and steps are remembered, so a step may take microseconds. But it must be pure: it gives
+ * the same result for the same state and operation, and does not change the state.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { operationWords, show } from '../../harness/history/words.ts';

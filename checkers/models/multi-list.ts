@@ -35,23 +35,17 @@ function foresee(operations: readonly ModelOperation[]): Foresight<JsonObject> {
   const reads = operations
     .filter(({ result }) => result !== undefined)
     .flatMap((operation) => transaction(operation).filter(({ kind }) => kind === 'r'));
-  const byList = new Map<string, Foresight<Json>>(
-    [...Map.groupBy(reads, ({ list }) => list)].map(([list, own]) => [
-      list,
-      foreseeGrowth(
-        own.map(({ value }) => value ?? []),
-        true,
-      ),
-    ]),
-  );
-  const nothing = foreseeGrowth([], true);
-  const of = (list: string): Foresight<Json> => byList.get(list) ?? nothing;
+  const byList = new Map<string, Foresight<Json>>();
+  for (const [list, listReads] of Map.groupBy(reads, (read) => read.list)) {
+    const found = listReads.map(({ value }) => value ?? []);
+    byList.set(list, foreseeGrowth(found, true));
+  }
+  const forUnreadList = foreseeGrowth([], true);
+  const foresightOf = (list: string): Foresight<Json> => byList.get(list) ?? forUnreadList;
   return {
-    admits: (lists) => Object.entries(lists).every(([list, held]) => of(list).admits(held)),
+    admits: (lists) => Object.entries(lists).every(([list, held]) => foresightOf(list).admits(held)),
     standIn: (lists) =>
-      Object.fromEntries(
-        Object.entries(lists).map(([list, held]) => [list, of(list).standIn?.(held) ?? held]),
-      ),
+      Object.fromEntries(Object.entries(lists).map(([list, held]) => [list, foresightOf(list).standIn?.(held) ?? held])),
   };
 }
 

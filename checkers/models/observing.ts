@@ -3,7 +3,7 @@
  * alone has an order whatever the system did. A read, a compare-and-set, a dequeue or an acquire can be refused.
  *
  * A user's model need not say which operations can be refused, so this file finds out by trial. An operation observes
- * if the model refuses it in one of a few states, or refuses it with another answer. Operations that the model declares
+ * if the model refuses it in one of a few states, or refuses it with another result. Operations that the model declares
  * `pure` or `blind` need no more trials. A trial costs more than a monitor spends on an operation, so the trials of a
  * function `f` stop if the first ones all agree. The count of a long history is therefore an estimate.
  */
@@ -24,13 +24,14 @@ interface Operations {
 const WALKED_MAX = 64;
 /** After this many trials that agree, a function needs no more. */
 const AGREED_MIN = 32;
-/** An answer that no object gives. It is a list, because models of collections accept nothing else. */
-const STRANGE: Json = ['never written'];
+/** A result that no object gives. It is a list, because models of collections accept nothing else. */
+const WRONG_RESULT: Json = ['never written'];
 
 /** What trials have shown so far. The parts of one history can share it. */
 export class Sample {
-  /** For each function, the outcome of its first trial and how many trials agreed. -Infinity after one disagreed. */
-  readonly trials = new Map<string, { readonly observes: boolean; agreed: number }>();
+  /** For each function, the outcome of its first trial, how many trials there were, and whether all agreed. */
+  readonly trials = new Map<string, { readonly observes: boolean; count: number; allAgree: boolean }>();
+  /** The observing operations so far. */
   count = 0;
 }
 
@@ -42,26 +43,23 @@ export function countObserving(
   sample = new Sample(),
 ): number {
   let states: readonly unknown[] | undefined;
+  const getStates = (): readonly unknown[] => (states ??= listTrialStates(model, init, operations));
   const { trials, count: before } = sample;
   for (let place = 0; place < operations.length; place++) {
     const operation = operations.operation(place);
     if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
     if (isDeclared(model, 'pure', operation)) {
       // A model that rejects nothing may declare its reads pure all the same, so the first read needs a trial.
-      const isUnchecked =
-        sample.count === 0 &&
-        allowsAnyResult(model, (states ??= statesFor(model, init, operations)), operation);
-      if (!isUnchecked) sample.count++;
+      if (sample.count > 0 || !allowsAnyResult(model, getStates(), operation)) sample.count++;
       continue;
     }
     const known = trials.get(operation.f);
     // A count of zero makes the verdict `unknown`, so it must never rest on a sample.
-    const isSure = known !== undefined && known.agreed >= AGREED_MIN && sample.count > 0;
-    const observes = isSure
-      ? known.observes
-      : canBeRefused(model, (states ??= statesFor(model, init, operations)), operation);
-    if (known === undefined) trials.set(operation.f, { observes, agreed: 1 });
-    else known.agreed += observes === known.observes ? 1 : -Infinity;
+    const canSkipTrial = known !== undefined && known.allAgree && known.count >= AGREED_MIN && sample.count > 0;
+    const observes = canSkipTrial ? known.observes : canBeRefused(model, getStates(), operation);
+    if (known === undefined) trials.set(operation.f, { observes, count: 1, allAgree: true });
+    else if (observes === known.observes) known.count++;
+    else known.allAgree = false;
     if (observes) sample.count++;
   }
   return sample.count - before;
@@ -86,13 +84,13 @@ function isDeclared(model: Model, property: 'blind' | 'pure', operation: ModelOp
 }
 
 /** The initial state, and one more for each function that can change it. */
-function statesFor(model: Model, init: Json | undefined, operations: Operations): readonly unknown[] {
+function listTrialStates(model: Model, init: Json | undefined, operations: Operations): readonly unknown[] {
   const states = [model.init(init)];
   const used = new Set<string>();
   for (let place = 0; place < Math.min(operations.length, WALKED_MAX); place++) {
     const operation = operations.operation(place);
     if (used.has(operation.f)) continue;
-    const next = after(model, states.at(-1), operation);
+    const next = tryStep(model, states.at(-1), operation);
     if (next === undefined || next === states.at(-1)) continue;
     used.add(operation.f);
     states.push(next);
@@ -101,8 +99,8 @@ function statesFor(model: Model, init: Json | undefined, operations: Operations)
 }
 
 function canBeRefused(model: Model, states: readonly unknown[], operation: ModelOperation): boolean {
-  for (const state of states) if (after(model, state, operation) === undefined) return true;
-  return after(model, states[0], { ...operation, result: another(operation) }) === undefined;
+  for (const state of states) if (tryStep(model, state, operation) === undefined) return true;
+  return tryStep(model, states[0], { ...operation, result: makeWrongResult(operation) }) === undefined;
 }
 
 /** False unless the result is a number or a string. Only for those types is a wrong result easy to make. */
@@ -113,16 +111,16 @@ function allowsAnyResult(model: Model, states: readonly unknown[], operation: Mo
   return !canBeRefused(model, states, operation) && !canBeRefused(model, states, wrong);
 }
 
-/** A wrong answer for a trial. In a transaction's answer, only nil and empty lists are replaced, to keep the steps. */
-function another({ result }: ModelOperation): Json {
+/** A wrong result for a trial. In a transaction's result, only nil and empty lists are replaced, to keep the steps. */
+function makeWrongResult({ result }: ModelOperation): Json {
   const isSteps = Array.isArray(result) && result.length > 0 && result.every((step) => Array.isArray(step));
-  if (!isSteps) return STRANGE;
+  if (!isSteps) return WRONG_RESULT;
   const isEmpty = (value: Json): boolean => value === null || (Array.isArray(value) && value.length === 0);
-  return (result as Json[][]).map((step) => step.map((value) => (isEmpty(value) ? STRANGE : value)));
+  return (result as Json[][]).map((step) => step.map((value) => (isEmpty(value) ? WRONG_RESULT : value)));
 }
 
 /** A state after the operation, or undefined if the model refuses it. */
-function after(model: Model, state: unknown, operation: ModelOperation): unknown {
+function tryStep(model: Model, state: unknown, operation: ModelOperation): unknown {
   try {
     const next = model.step(state, operation);
     if (next instanceof Rejection) return undefined;

@@ -1,7 +1,4 @@
-/**
- * An operation as a model sees it, without times. It has a file of its own because models, their monitors and the
- * calls of a history all use it.
- */
+/** An operation as a model sees it, without times. */
 import type { Json } from '../../harness/base/json.ts';
 
 /** The request and the response of an operation. */

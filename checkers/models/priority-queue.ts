@@ -16,7 +16,6 @@ function number(element: Json): Decimal {
   throw new UsageError(`a priority queue holds numbers, not ${showNonNumber(element)}`);
 }
 
-/** Inserts an element into ascending ones. */
 function inserted(ascending: readonly Decimal[], element: Decimal): readonly Decimal[] {
   const place = ascending.findLastIndex((other) => compare(other, element) <= 0) + 1;
   return ascending.toSpliced(place, 0, element);

@@ -1,6 +1,4 @@
-/**
- * A lock for many readers or one writer. Like the mutex, the model does not record the holders.
- */
+/** A lock for many readers or one writer. Like the mutex, the model does not record the holders. */
 import { UsageError } from '../../harness/base/errors.ts';
 import { readWriteLockMonitor, nextHolders, WRITER } from '../linearizable/monitors/lock/read-write.ts';
 import { show } from '../../harness/history/words.ts';

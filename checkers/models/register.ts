@@ -36,7 +36,7 @@ export function changesNothing(operation: ModelOperation): boolean {
   return operation.f === 'cas' && (missed(operation) || equal(...pairOf(operation)));
 }
 
-/** A read needs the value that it returned. A read without an answer needs nothing. */
+/** A read needs the value that it returned. A read without a response needs nothing. */
 export function readAccess({ result }: ModelOperation): CellAccess {
   return result === undefined ? {} : { needs: result };
 }

@@ -15,7 +15,7 @@ import { defineModel } from './model.ts';
 type Elements = readonly string[];
 
 const elementsOf = (list: readonly Json[]): Elements => [...new Set(list.map(canonical))].sort();
-const same = (a: Elements, b: Elements): boolean =>
+const areEqual = (a: Elements, b: Elements): boolean =>
   a.length === b.length && a.every((item, at) => item === b[at]);
 
 /**
@@ -28,7 +28,7 @@ function elementsIn(value: Json): readonly Json[] | undefined {
   return isJsonObject(value) ? setElements(value) : undefined;
 }
 
-function whole(value: Json): readonly Json[] {
+function requireElements(value: Json): readonly Json[] {
   const elements = elementsIn(value);
   if (elements !== undefined) return elements;
   throw new UsageError(
@@ -67,10 +67,10 @@ export const set = defineModel<Elements>({
     contains: 'returns true or false for an element',
     read: 'returns all elements, as a set or a list',
   },
-  init: (value = null) => elementsOf(whole(value)),
+  init: (value = null) => elementsOf(requireElements(value)),
   step(elements, { f, argument, result }) {
     if (f === 'read') {
-      return result === undefined || same(elements, elementsOf(whole(result))) ? elements : undefined;
+      return result === undefined || areEqual(elements, elementsOf(requireElements(result))) ? elements : undefined;
     }
     const element = canonical(argument);
     const present = elements.includes(element);

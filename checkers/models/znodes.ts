@@ -56,19 +56,24 @@ function requestOf({ f, argument }: ModelOperation): Request {
   throw new UsageError(`${f} takes { name, … } as in "splitbrain list", not ${show(argument)}`);
 }
 
-/** The answer of an operation. Undefined if it is unknown. */
+/** The result of an operation. Undefined if it is unknown. */
 function fieldsOf({ f, result }: ModelOperation): Readonly<Record<string, Json>> | undefined {
   if (result === undefined || isJsonObject(result)) return result;
   if (f === 'get' && result === null) return {};
   throw new UsageError(`${f} must return an object, not ${show(result)}`);
 }
 
-/** The zxid of the change. Null if it is unknown, undefined if it cannot follow the earlier changes. */
-function zxidOf(operation: ModelOperation, last: number): number | null | undefined {
-  const told = fieldsOf(operation);
-  if (told === undefined) return null;
-  const { zxid } = told;
-  return typeof zxid === 'number' && zxid > last ? zxid : undefined;
+/** The zxid that the change returned, or null if its outcome is unknown. */
+function zxidOf(operation: ModelOperation): number | null {
+  const zxid = fieldsOf(operation)?.['zxid'];
+  return typeof zxid === 'number' ? zxid : null;
+}
+
+/** A change with a known outcome must have a greater zxid than all changes before it. */
+function canComeNext({ last }: Parent, operation: ModelOperation): boolean {
+  if (operation.result === undefined) return true;
+  const zxid = zxidOf(operation);
+  return zxid !== null && zxid > last;
 }
 
 const nodeOf = ({ nodes }: Parent, name: string): Node | undefined =>
@@ -78,9 +83,9 @@ function create(parent: Parent, operation: ModelOperation, request: Request): Pa
   const { data, sequential } = request;
   const number = String(parent.numbered).padStart(DIGITS, '0');
   const name = sequential ? `${request.name}${number}` : request.name;
-  const zxid = zxidOf(operation, parent.last);
-  const told = fieldsOf(operation)?.['name'] ?? name;
-  if (zxid === undefined || told !== name || nodeOf(parent, name) !== undefined) return undefined;
+  const zxid = zxidOf(operation);
+  const returnedName = fieldsOf(operation)?.['name'] ?? name;
+  if (!canComeNext(parent, operation) || returnedName !== name || nodeOf(parent, name) !== undefined) return undefined;
   return {
     numbered: parent.numbered + (sequential ? 1 : 0),
     last: zxid ?? parent.last,
@@ -88,10 +93,10 @@ function create(parent: Parent, operation: ModelOperation, request: Request): Pa
   };
 }
 
-function change(parent: Parent, operation: ModelOperation, request: Request): Parent | undefined {
+function setOrDelete(parent: Parent, operation: ModelOperation, request: Request): Parent | undefined {
   const node = nodeOf(parent, request.name);
-  const zxid = zxidOf(operation, parent.last);
-  if (zxid === undefined || node === undefined) return undefined;
+  const zxid = zxidOf(operation);
+  if (!canComeNext(parent, operation) || node === undefined) return undefined;
   if (request.version !== null && request.version !== node.version) return undefined;
   const { [request.name]: _changed, ...others } = parent.nodes;
   const after = { numbered: parent.numbered, last: zxid ?? parent.last };
@@ -101,8 +106,8 @@ function change(parent: Parent, operation: ModelOperation, request: Request): Pa
   return { ...after, nodes: { ...others, [request.name]: { data: request.data, version, zxid } } };
 }
 
-/** Whether a read may have returned this. */
-function isFound(node: Node | undefined, result: Json): boolean {
+/** Whether a `get` of this node may have this result. */
+function mayReturn(node: Node | undefined, result: Json): boolean {
   if (node === undefined || !isJsonObject(result)) return node === undefined && result === null;
   const { data = null, version, zxid } = result;
   return equal(data, node.data) && version === node.version && (node.zxid === null || zxid === node.zxid);
@@ -110,13 +115,11 @@ function isFound(node: Node | undefined, result: Json): boolean {
 
 const reads = ({ f }: ModelOperation): boolean => f === 'get' || f === 'children';
 
-/** Whether the two operations may concern the same node. */
-function meet(a: ModelOperation, b: ModelOperation): boolean {
-  const [one, other] = [requestOf(a), requestOf(b)];
-  if (one.sequential && other.sequential) return true;
-  if (one.sequential) return other.name.startsWith(one.name);
-  if (other.sequential) return one.name.startsWith(other.name);
-  return one.name === other.name;
+function mayShareNode(a: Request, b: Request): boolean {
+  if (a.sequential && b.sequential) return true;
+  if (a.sequential) return b.name.startsWith(a.name);
+  if (b.sequential) return a.name.startsWith(b.name);
+  return a.name === b.name;
 }
 
 function commutes(a: ModelOperation, b: ModelOperation): boolean {
@@ -126,7 +129,7 @@ function commutes(a: ModelOperation, b: ModelOperation): boolean {
   if (b.f === 'children') return a.f === 'set';
   // If both zxids are known, so is the order of the two changes.
   const ordered = !reads(a) && !reads(b) && a.result !== undefined && b.result !== undefined;
-  return !ordered && !meet(a, b);
+  return !ordered && !mayShareNode(requestOf(a), requestOf(b));
 }
 
 /** Returns a function from a zxid to the smallest node number that a later `create` is known to have received. */
@@ -139,12 +142,10 @@ function numbersToCome(operations: readonly ModelOperation[]): (last: number) =>
       return typeof zxid === 'number' && number >= 0 ? [{ zxid, number }] : [];
     })
     .sort((a, b) => a.zxid - b.zxid);
-  let least = Infinity;
-  const leastFrom = known.toReversed().map(({ number }) => (least = Math.min(least, number)));
-  return (last) => {
-    const after = known.findLastIndex(({ zxid }) => zxid <= last) + 1;
-    return after === known.length ? Infinity : leastFrom[known.length - 1 - after];
-  };
+  /** For each position in `known`, the least number from there on. */
+  const leastFrom = [...known.map(({ number }) => number), Infinity];
+  for (let at = known.length - 1; at >= 0; at--) leastFrom[at] = Math.min(leastFrom[at], leastFrom[at + 1]);
+  return (last) => leastFrom[known.findLastIndex(({ zxid }) => zxid <= last) + 1];
 }
 
 /**
@@ -158,16 +159,16 @@ function foresee(operations: readonly ModelOperation[]): Foresight<Parent> {
       return data === undefined ? [] : [canonical(data)];
     }),
   );
-  let unfound = '?';
-  while (found.has(canonical(unfound))) unfound += '?';
+  let neverRead = '?';
+  while (found.has(canonical(neverRead))) neverRead += '?';
   const toCome = numbersToCome(operations);
   return {
     admits: ({ numbered, last }) => numbered <= toCome(last),
     standIn(parent) {
-      const isUnread = ({ data }: Node): boolean => data !== unfound && !found.has(canonical(data));
+      const isUnread = ({ data }: Node): boolean => data !== neverRead && !found.has(canonical(data));
       const unread = Object.entries(parent.nodes).filter(([, node]) => isUnread(node));
       if (unread.length === 0) return parent;
-      const alike = unread.map(([name, node]) => [name, { ...node, data: unfound, zxid: null }] as const);
+      const alike = unread.map(([name, node]) => [name, { ...node, data: neverRead, zxid: null }] as const);
       return { ...parent, nodes: { ...parent.nodes, ...Object.fromEntries(alike) } };
     },
   };
@@ -193,11 +194,11 @@ export const znodes = defineModel<Parent>({
     const { f, result } = operation;
     const request = requestOf(operation);
     if (f === 'create') return create(parent, operation, request);
-    if (!reads(operation)) return change(parent, operation, request);
+    if (!reads(operation)) return setOrDelete(parent, operation, request);
     if (result === undefined) return parent;
     const allowed =
       f === 'get'
-        ? isFound(nodeOf(parent, request.name), result)
+        ? mayReturn(nodeOf(parent, request.name), result)
         : equal(Object.keys(parent.nodes).sort(), result);
     return allowed ? parent : undefined;
   },

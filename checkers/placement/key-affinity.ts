@@ -27,8 +27,8 @@ interface Options {
   readonly ringOf: (backends: readonly string[]) => Ring;
 }
 
-/** A request that must go to the owner of its key, which is `value`. */
-interface Bound {
+/** A request that must go to the owner of its key. `value` is that key. */
+interface PinnedRequest {
   readonly value: string;
   readonly balancer: string;
   readonly owner: string;
@@ -38,29 +38,26 @@ interface Bound {
 }
 
 /** The requests of one balancer whose preferred backend had capacity, and was not the only backend. */
-function boundRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf }: Options): Bound[] {
+function listPinnedRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf }: Options): PinnedRequest[] {
   const balancer = new Balancer(name, epsilon);
-  const bound: Bound[] = [];
+  const pinned: PinnedRequest[] = [];
   let ring: Ring | undefined;
   for (const entry of log) {
     const { event, ['key']: key, ['backend']: backend } = entry;
     if (event === 'backends') ring = undefined;
-    if (
-      event === 'assigned' &&
-      typeof key === 'string' &&
-      typeof backend === 'string' &&
-      balancer.up.length > 1
-    ) {
-      const owner = (ring ??= ringOf(balancer.up)).ownerOf(key);
+    const isAssignment = event === 'assigned' && typeof key === 'string' && typeof backend === 'string';
+    if (isAssignment && balancer.up.length > 1) {
+      ring ??= ringOf(balancer.up);
+      const owner = ring.ownerOf(key);
       if (balancer.hasRoom(owner))
-        bound.push({ value: key, balancer: name, owner, backend, time: entry.time });
+        pinned.push({ value: key, balancer: name, owner, backend, time: entry.time });
     }
     balancer.follow(entry);
   }
-  return bound;
+  return pinned;
 }
 
-function misplaced({ value: key, balancer, owner, backend, time }: Bound): Problem {
+function explainMisplaced({ value: key, balancer, owner, backend, time }: PinnedRequest): Problem {
   const from = { logged: time };
   const lanes: Lane[] = [
     { name: owner, node: owner, marks: [{ from, label: 'owns the key, and has capacity', look: 'state' }] },
@@ -77,8 +74,8 @@ function misplaced({ value: key, balancer, owner, backend, time }: Bound): Probl
   };
 }
 
-/** The answers whose key and backend are not in the log of their balancer. */
-function unlogged(history: History, logs: CheckContext['logs']): (Problem & { readonly value: string })[] {
+/** The responses whose key and backend are not in the log of their balancer. */
+function findUnlogged(history: History, logs: CheckContext['logs']): (Problem & { readonly value: string })[] {
   const assigned = Object.entries(logs).flatMap(([node, log]) =>
     log
       .filter(({ event }) => event === 'assigned')
@@ -109,25 +106,19 @@ export function keyAffinity(options: Options): Checker {
   return {
     name: 'key-affinity',
     check(history, { logs }) {
-      const bound = Object.entries(logs).flatMap(([node, log]) => boundRequests(node, log, options));
-      const wrong = bound.filter(({ owner, backend }) => owner !== backend);
+      const pinned = Object.entries(logs).flatMap(([node, log]) => listPinnedRequests(node, log, options));
+      const wrong = pinned.filter(({ owner, backend }) => owner !== backend);
       const findings = [
-        finding('sent elsewhere', wrong, misplaced),
-        finding('not logged', unlogged(history, logs), ({ value: _, ...problem }) => problem),
+        finding('sent elsewhere', wrong, explainMisplaced),
+        finding('not logged', findUnlogged(history, logs), ({ value: _, ...problem }) => problem),
       ];
       const examined = {
-        judged: bound.length,
+        judged: pinned.length,
         what: 'requests whose preferred backend had capacity',
         remedy: 'A balancer must log "assigned" with the key of a request, and have at least two backends.',
       };
-      return requireEvidence(
-        verdictOn(
-          `${plural(bound.length, 'request')} whose preferred backend had capacity`,
-          findings,
-          {},
-          examined,
-        ),
-      );
+      const checked = `${plural(pinned.length, 'request')} whose preferred backend had capacity`;
+      return requireEvidence(verdictOn(checked, findings, {}, examined));
     },
   };
 }

@@ -20,7 +20,7 @@ const RANGES_SHOWN = 8;
 /** The columns of the table. A problem counts in the first column whose name occurs in its kind. */
 const DAMAGES = ['lost', 'stale', 'duplicated'];
 
-/** What one owner of a key logged during a move. `time` is that of its log entry. */
+/** What one owner of a key logged during a move. */
 export interface MoveStep extends Pick<Mark, 'label' | 'look'> {
   /** The name of the owner that logged the step. */
   readonly owner: string;
@@ -60,12 +60,15 @@ type Sources = CheckContext & { readonly history: History; readonly locate: Loca
 export function addKeyMoves(verdict: Verdict, damages: readonly Damage[], sources: Sources): Verdict {
   if (verdict.valid !== false) return verdict;
   const places = sources.locate?.(sources.logs);
-  const problems = verdict.problems.map((problem, place) => {
-    const drawn =
-      places === undefined || place >= TIMELINES_MAX ? problem : withMoves(problem, places, sources);
-    if (place > 0 || drawn.key === undefined || drawn.figures === undefined) return drawn;
-    return { ...drawn, figures: [...drawn.figures, damageTable(rangesIn(sources.history, places), damages)] };
-  });
+  const problems = verdict.problems.map((problem, place) =>
+    places !== undefined && place < TIMELINES_MAX ? withMoves(problem, places, sources) : problem,
+  );
+  // The table covers all keys, so only the first problem gets it.
+  const first = problems.at(0);
+  if (first?.key !== undefined && first.figures !== undefined) {
+    const table = damageTable(rangesIn(sources.history, places), damages);
+    problems[0] = { ...first, figures: [...first.figures, table] };
+  }
   return { ...verdict, problems };
 }
 
@@ -88,16 +91,18 @@ function withMoves(problem: Problem, places: KeyPlaces, { startedMs }: Sources):
 }
 
 /**
- * The moves during these calls, sorted by their distance from the last correct answer. The nearest move is included
+ * The moves during these calls, sorted by their distance from the last correct response. The nearest move is included
  * even if it was before all calls, because a write can still reach the old owner.
  */
 function movesAround(moves: readonly Move[], marks: readonly Mark[], startedMs: number): Move[] {
-  const timesOf = (some: readonly Mark[]): number[] =>
-    some
+  const timesOf = (selected: readonly Mark[]): number[] =>
+    selected
       .flatMap(({ from, to }) => [from, to])
       .flatMap((moment) => (typeof moment === 'number' ? [startedMs + moment / NANOS_PER_MS] : []));
   const times = timesOf(marks.filter(({ look }) => look !== 'state'));
-  const [first, last] = [Math.min(...times), Math.max(...times)];
+  const first = Math.min(...times);
+  const last = Math.max(...times);
+  // A mark without a look is a call that succeeded and is not blamed.
   const lastRight = Math.max(first, ...timesOf(marks.filter(({ look }) => look === undefined)));
   const distance = (move: Move): number => Math.min(...move.map(({ time }) => Math.abs(time - lastRight)));
   return moves
@@ -118,9 +123,9 @@ function rangesIn(history: History, places: KeyPlaces | undefined): Range[] {
     return [...Map.groupBy(byName.values(), places.rangeOf)].sort(([a], [b]) => inOrder(a, b));
   const keys = [...byName].sort(([a], [b]) => inOrder(a, b)).map(([, key]) => key);
   const size = Math.ceil(keys.length / RANGES_SHOWN);
-  return [...Map.groupBy(keys, (_, place) => Math.floor(place / size)).values()].map((own) => [
-    own.length === 1 ? `key ${show(own[0])}` : `keys ${show(own[0])} to ${show(own.at(-1))}`,
-    own,
+  return [...Map.groupBy(keys, (_, place) => Math.floor(place / size)).values()].map((range) => [
+    range.length === 1 ? `key ${show(range[0])}` : `keys ${show(range[0])} to ${show(range.at(-1))}`,
+    range,
   ]);
 }
 

@@ -5,7 +5,7 @@
  * - `balancer-started` when it starts, without any request in progress,
  * - `backends` when its backends change, with all that are `members`, and those of them that are `up` and get requests,
  * - `assigned` when it sends a request to a backend, with the request's `id` and the `backend`,
- * - `ended` when it stops waiting for the answer.
+ * - `ended` when it stops waiting for the response.
  *
  * The checker counts the requests in progress again. No backend may get more than 1 + ε times the mean, rounded up.
  * Requests go only to backends that are up. And a backend may leave only when it has no request in progress. Each log
@@ -42,10 +42,10 @@ export class Balancer {
   }
 
   follow(entry: LogEntry): void {
-    const { event, time, ['id']: id, ['backend']: backend, ['members']: members, ['up']: up } = entry;
+    const { event, time, id, backend, members, up } = entry;
     this.#now = time;
     if (event === 'balancer-started') this.#open.clear();
-    if (event === 'backends') this.#change(namesIn(members), namesIn(up));
+    if (event === 'backends') this.#changeBackends(namesIn(members), namesIn(up));
     if (typeof id !== 'string' || typeof backend !== 'string') return;
     if (event === 'assigned') this.#assign(id, backend);
     if (event === 'ended') this.#open.delete(id);
@@ -92,7 +92,7 @@ export class Balancer {
     });
   }
 
-  #change(members: readonly string[], up: readonly string[]): void {
+  #changeBackends(members: readonly string[], up: readonly string[]): void {
     this.up = up;
     for (const backend of new Set([...this.#open.values()].map((request) => request.backend))) {
       if (members.includes(backend)) continue;
@@ -114,28 +114,21 @@ export class Balancer {
       this.problems.push(problem);
       return;
     }
-    const now = { logged: this.#now };
     const lanes = [...new Set([backend, ...this.up])].slice(0, LANES_MAX).map((node): Lane => {
-      const oldest = [...this.#open.values()].find((request) => request.backend === node);
-      // The clock may have jumped back since the oldest request.
-      const marks: Mark[] = [
-        oldest === undefined
-          ? { from: now, label: 'no open request', look: 'state' }
-          : {
-              from: { logged: Math.min(oldest.since, this.#now) },
-              to: 'open',
-              label: plural(this.#loadOf(node), 'open request'),
-            },
-      ];
-      if (node === backend) marks.push({ from: now, label: step, look: 'wrong' });
+      const marks = [this.#drawLoad(node)];
+      if (node === backend) marks.push({ from: { logged: this.#now }, label: step, look: 'wrong' });
       return { name: node, node, marks };
     });
     const title = `The backends of balancer ${this.#name}`;
-    this.problems.push({
-      ...problem,
-      nodes: [this.#name, backend],
-      figures: [{ shape: 'lanes', title, lanes }],
-    });
+    this.problems.push({ ...problem, nodes: [this.#name, backend], figures: [{ shape: 'lanes', title, lanes }] });
+  }
+
+  #drawLoad(backend: string): Mark {
+    const oldest = this.#open.values().find((request) => request.backend === backend);
+    if (oldest === undefined) return { from: { logged: this.#now }, label: 'no open request', look: 'state' };
+    // The clock may have jumped back since the oldest request.
+    const from = { logged: Math.min(oldest.since, this.#now) };
+    return { from, to: 'open', label: plural(this.#loadOf(backend), 'open request') };
   }
 
   #loadOf(backend: string): number {

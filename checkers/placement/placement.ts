@@ -6,9 +6,9 @@
  * - `members`: the number of virtual nodes of each member,
  * - `owners`: the owner of each of some sample keys, the same keys on every node; null for a key without an owner.
  *
- * A ring must keep four promises. Nodes agree: in one epoch, all place the keys alike. Placement is monotone: a join
- * moves keys only to the newcomer, and a leave moves only the keys of the leaver. Every key has an owner that is a
- * member, also a key past the last point of the ring. And the load is balanced, as far as random points can do that.
+ * A ring must keep four rules. In one epoch, all nodes place the keys alike. A join moves keys only to the newcomer,
+ * and a leave moves only the keys of the leaver. Every key has an owner that is a member, even a key past the last
+ * point of the ring. And the load is as balanced as random points can make it.
  *
  * Epochs may be missing between two that were logged. This does not matter, because the owner depends only on the
  * members, and not on how they came about.
@@ -25,7 +25,7 @@ const PROBLEMS_MAX = 10;
 /** Number of sample keys that a problem names. */
 const EXAMPLES = 3;
 /** A load is too high if a correct ring gives a member this load or more with at most this probability. */
-const ACCUSED_BELOW = 1e-9;
+const OVERLOAD_PROBABILITY = 1e-9;
 
 /** How a node places the sample keys in one epoch. */
 interface Placement {
@@ -41,13 +41,9 @@ interface Placement {
 function placementsIn(logs: Readonly<Record<string, readonly LogEntry[]>>): Placement[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry): Placement[] => {
-      const { event, ['epoch']: epoch, ['members']: members, ['owners']: owners } = entry;
-      if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners)) {
-        return [];
-      }
-      return [
-        { node, time: entry.time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) },
-      ];
+      const { event, time, epoch, members, owners } = entry;
+      if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners)) return [];
+      return [{ node, time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) }];
     }),
   );
 }
@@ -58,13 +54,13 @@ function mapOf<Value>(entries: JsonObject, parse: (value: Json) => Value): Map<s
   return new Map(Object.entries(entries).map(([name, value]) => [name, parse(value)]));
 }
 
-const listed = ({ members }: Placement): string => [...members.keys()].join(' ');
+const listMembers = ({ members }: Placement): string => [...members.keys()].join(' ');
 
 const shareOf = (keys: readonly string[], { owners }: Placement): string =>
   `${keys.length} of ${owners.size} sample keys`;
 
 /** Describes how many keys there are, and the owners of the first few in each placement. */
-function told(keys: readonly string[], placements: readonly Placement[]): string {
+function describeKeys(keys: readonly string[], placements: readonly Placement[]): string {
   const examples = keys.slice(0, EXAMPLES).map((key) => {
     const owners = placements.map(({ owners: known }) => known.get(key) ?? 'no owner');
     return `${key} (${owners.join(', then ')})`;
@@ -88,7 +84,7 @@ function sideBySide(
     columns: ['Placement', ...placements.map(({ node, epoch }) => `Epoch ${epoch} on ${node}`)],
     rows: [
       ['Adopted', ...placements.map(({ time }) => ({ at: { logged: time } }))],
-      ['Members', ...placements.map(listed)],
+      ['Members', ...placements.map(listMembers)],
       ...keys.slice(0, EXAMPLES).map((key) => [`Owner of ${key}`, ...ownersOf(key)]),
     ],
   };
@@ -100,19 +96,19 @@ function differences(a: Placement, b: Placement): string[] {
 }
 
 /** Compares each placement of an epoch with the first one. */
-function disagreements([first, ...others]: readonly Placement[]): Problem[] {
+function findDisagreements([first, ...others]: readonly Placement[]): Problem[] {
   return others.flatMap((other) => {
     const keys = differences(first, other);
     if (keys.length === 0) return [];
     const nodes = first.node === other.node ? `${first.node}, twice` : `${first.node} and ${other.node}`;
     const cause =
-      listed(first) === listed(other)
+      listMembers(first) === listMembers(other)
         ? 'Both know the same members, so their rings differ.'
-        : `The nodes know different members: ${listed(first)}, and ${listed(other)}.`;
+        : `The nodes know different members: ${listMembers(first)}, and ${listMembers(other)}.`;
     return [
       {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,
-        explanation: `Two placements of one epoch differ for ${told(keys, [first, other])}. ${cause}`,
+        explanation: `Two placements of one epoch differ for ${describeKeys(keys, [first, other])}. ${cause}`,
         kind: 'different owners',
         sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} differently from ${first.node}.`,
         ...sideBySide(keys, [first, other]),
@@ -122,10 +118,11 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
 }
 
 /** Finds keys that moved although their new owner did not join and their old owner did not leave. */
-function needlessMoves(before: Placement, after: Placement): Problem[] {
+function findNeedlessMoves(before: Placement, after: Placement): Problem[] {
   const keys = differences(before, after).filter((key) => {
-    const [from, to] = [before, after].map(({ owners }) => owners.get(key));
-    if (from === undefined || to === undefined || from === null || to === null) return false;
+    const from = before.owners.get(key);
+    const to = after.owners.get(key);
+    if (typeof from !== 'string' || typeof to !== 'string') return false;
     // A change of weight counts as a join or a leave of some of the member's virtual nodes.
     const added = (name: string): number => (after.members.get(name) ?? 0) - (before.members.get(name) ?? 0);
     return added(to) <= 0 && added(from) >= 0;
@@ -135,8 +132,8 @@ function needlessMoves(before: Placement, after: Placement): Problem[] {
     {
       title: `Keys moved between old members from epoch ${before.epoch} to ${after.epoch}`,
       explanation:
-        `The members changed from ${listed(before)} (by ${before.node}) to ${listed(after)} (by ${after.node}). This ` +
-        `moved ${told(keys, [before, after])}. A join may move keys only to the newcomer, and a leave only the keys ` +
+        `The members changed from ${listMembers(before)} (by ${before.node}) to ${listMembers(after)} (by ${after.node}). This ` +
+        `moved ${describeKeys(keys, [before, after])}. A join may move keys only to the newcomer, and a leave only the keys ` +
         'of the member that left.',
       kind: 'needless moves',
       sentence: `A membership change moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
@@ -145,8 +142,8 @@ function needlessMoves(before: Placement, after: Placement): Problem[] {
   ];
 }
 
-/** Finds keys without an owner, or with one that is no member. */
-function unowned(placement: Placement): Problem[] {
+/** Finds keys without an owner, or with one that is not a member. */
+function findUnowned(placement: Placement): Problem[] {
   const { node, epoch, members, owners } = placement;
   const keys = [...owners].flatMap(([key, owner]) => (owner !== null && members.has(owner) ? [] : [key]));
   if (keys.length === 0 || members.size === 0) return [];
@@ -154,7 +151,7 @@ function unowned(placement: Placement): Problem[] {
     {
       title: `Keys without an owner in epoch ${epoch}, on ${node}`,
       explanation:
-        `${node} finds no member for ${told(keys, [placement])}. Every key must belong to a member. After the last ` +
+        `${node} finds no member for ${describeKeys(keys, [placement])}. Every key must belong to a member. After the last ` +
         'point, the hash ring must wrap around.',
       kind: 'keys without an owner',
       sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
@@ -164,21 +161,21 @@ function unowned(placement: Placement): Problem[] {
 }
 
 /** Finds members with more sample keys than random points can explain. */
-function overloads(placement: Placement): Problem[] {
+function findOverloads(placement: Placement): Problem[] {
   const { node, epoch, members, owners } = placement;
-  const total = [...members.values()].reduce((sum, own) => sum + own, 0);
+  const total = [...members.values()].reduce((sum, weight) => sum + weight, 0);
   const loads = Map.groupBy(owners.keys(), (key) => owners.get(key));
-  return [...members].flatMap(([member, own]) => {
+  return [...members].flatMap(([member, weight]) => {
     const keys = loads.get(member) ?? [];
-    if (chanceOfLoad(keys.length, owners.size, own, total) >= ACCUSED_BELOW) return [];
-    const fair = ((owners.size * own) / total).toFixed(0);
+    if (chanceOfLoad(keys.length, owners.size, weight, total) >= OVERLOAD_PROBABILITY) return [];
+    const fair = ((owners.size * weight) / total).toFixed(0);
     return [
       {
         title: `${member} has too many keys in epoch ${epoch}`,
         explanation:
-          `${node} gives ${member} ${shareOf(keys, placement)}. With ${own} of ${total} virtual nodes, ` +
+          `${node} gives ${member} ${shareOf(keys, placement)}. With ${weight} of ${total} virtual nodes, ` +
           `about ${fair} are expected. A correct ring has such a load with a ` +
-          `probability below ${ACCUSED_BELOW}.`,
+          `probability below ${OVERLOAD_PROBABILITY}.`,
         kind: 'unbalanced ring',
         sentence: `${node} gave ${member} ${shareOf(keys, placement)}, but its fair share is about ${fair}.`,
         ...sideBySide(keys, [placement]),
@@ -191,18 +188,19 @@ function overloads(placement: Placement): Problem[] {
  * The probability that a member gets at least `keys` of the sample keys. Random points give it a share of the ring that
  * follows the beta distribution, so the number of its keys follows the beta-binomial distribution.
  */
-function chanceOfLoad(keys: number, samples: number, own: number, total: number): number {
-  const others = total - own;
-  if (own === 0) return keys === 0 ? 1 : 0;
+function chanceOfLoad(keys: number, samples: number, weight: number, totalWeight: number): number {
+  const others = totalWeight - weight;
+  if (weight === 0) return keys === 0 ? 1 : 0;
   if (others === 0) return 1;
   // Logarithms, because with thousands of keys the chance of getting none is too small for a floating-point number.
   let logChance = 0;
-  for (let key = 0; key < samples; key++) logChance += Math.log((others + key) / (total + key));
+  for (let key = 0; key < samples; key++) logChance += Math.log((others + key) / (totalWeight + key));
+  // Each step turns the chance of exactly `count` keys into that of `count + 1`.
   let sum = 0;
   for (let count = 0; count <= samples; count++) {
     if (count >= keys) sum += Math.exp(logChance);
     logChance += Math.log(
-      ((samples - count) * (own + count)) / ((count + 1) * (others + samples - count - 1)),
+      ((samples - count) * (weight + count)) / ((count + 1) * (others + samples - count - 1)),
     );
   }
   return sum;
@@ -216,26 +214,26 @@ function chanceOfLoad(keys: number, samples: number, own: number, total: number)
 export const placement: Checker = {
   name: 'placement',
   check(_history, { logs }) {
-    const all = placementsIn(logs).filter(({ owners }) => owners.size > 0);
-    const epochs = [...Map.groupBy(all, ({ epoch }) => epoch).values()].sort(([a], [b]) => a.epoch - b.epoch);
+    const placements = placementsIn(logs).filter(({ owners }) => owners.size > 0);
+    const epochs = [...Map.groupBy(placements, ({ epoch }) => epoch).values()].sort(([a], [b]) => a.epoch - b.epoch);
     const firsts = epochs.map(([first]) => first);
     const problems = [
-      ...epochs.flatMap(disagreements),
-      ...firsts.slice(1).flatMap((after, at) => needlessMoves(firsts[at], after)),
-      ...firsts.flatMap(unowned),
-      ...firsts.flatMap(overloads),
+      ...epochs.flatMap(findDisagreements),
+      ...firsts.slice(1).flatMap((after, at) => findNeedlessMoves(firsts[at], after)),
+      ...firsts.flatMap(findUnowned),
+      ...firsts.flatMap(findOverloads),
     ];
     const outcome = problems.length === 0 ? 'every key is where it belongs' : `${problems.length} problems`;
     return requireEvidence({
       valid: problems.length === 0,
-      summary: `${formatCount(all.length)} placements in ${epochs.length} epochs: ${outcome}.`,
+      summary: `${formatCount(placements.length)} placements in ${epochs.length} epochs: ${outcome}.`,
       problems: firstProblems(problems, PROBLEMS_MAX),
       examined: {
-        judged: all.length,
+        judged: placements.length,
         what: 'key placements',
         remedy: `Nodes must log "${EVENT}" with an epoch, the members, and the owners of some keys.`,
       },
-      details: { placements: all.length, epochs: epochs.length },
+      details: { placements: placements.length, epochs: epochs.length },
     });
   },
 };

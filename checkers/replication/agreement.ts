@@ -29,7 +29,7 @@ const PROBLEMS_MAX = 10;
 
 type Logs = Readonly<Record<string, readonly LogEntry[]>>;
 
-function notesIn(logs: Logs): AppliedEntry[] {
+function listApplied(logs: Logs): AppliedEntry[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry): AppliedEntry[] => {
       const { event, time, index, digest, service, commands } = entry;
@@ -39,11 +39,11 @@ function notesIn(logs: Logs): AppliedEntry[] {
   );
 }
 
-/** Explains different digests at one index. `all` has every `applied` entry of the same group. */
-function disagreementProblem(notes: readonly AppliedEntry[], all: readonly AppliedEntry[]): Problem {
-  const [{ index, service }] = notes;
-  const before = Math.max(0, ...all.filter((note) => note.index < index).map((note) => note.index));
-  const sides = [...Map.groupBy(notes, ({ digest }) => digest).values()]
+/** Explains different digests at one index. `group` has every `applied` entry of the same group. */
+function disagreementProblem(differing: readonly AppliedEntry[], group: readonly AppliedEntry[]): Problem {
+  const [{ index, service }] = differing;
+  const before = Math.max(0, ...group.filter((note) => note.index < index).map((note) => note.index));
+  const sides = [...Map.groupBy(differing, ({ digest }) => digest).values()]
     .map((side) => side.map(({ node }) => node).join(', '))
     .join(', and another by ');
   return {
@@ -52,7 +52,7 @@ function disagreementProblem(notes: readonly AppliedEntry[], all: readonly Appli
       `One digest of the entries up to ${index} was logged by ${sides}. ` +
       `So two different commands were chosen in some slot, after slot ${before} if earlier digests agree.`,
     kind: 'replicas disagree',
-    ...explainDigests(notes, all),
+    ...explainDigests(differing, group),
   };
 }
 
@@ -86,8 +86,8 @@ interface Step {
 function stepsOf({ f, key = null, value }: Operation): readonly Step[] {
   if (f !== 'txn' || !Array.isArray(value)) return [{ f, key, value }];
   return (value as readonly Json[]).map((step) => {
-    const [name = null, of = null, what = null] = asList(step);
-    return { f: typeof name === 'string' ? name : '', key: of, value: what };
+    const [name = null, stepKey = null, stepValue = null] = asList(step);
+    return { f: typeof name === 'string' ? name : '', key: stepKey, value: stepValue };
   });
 }
 
@@ -102,29 +102,28 @@ interface UnrequestedRead extends Step {
 
 /**
  * Finds reads of values that were never requested under their key. A value may be requested as a whole (a write) or
- * item by item (an append), and is read as a whole. A value that is not a list is checked only under keys that are
- * written to, because elsewhere it may be a sum.
+ * item by item (an append), and is read as a whole.
  */
-function unrequestedReadsIn(history: History): UnrequestedRead[] {
-  const asked = new Set<string>();
-  const inventions: UnrequestedRead[] = [];
-  const written = new Set(
-    history.filter(({ f }) => f === 'write' || f === 'cas').map(({ key = null }) => canonical(key)),
-  );
-  const wasAsked = (key: Json, value: Json): boolean => asked.has(canonical([key, value]));
+function findUnrequestedReads(history: History): UnrequestedRead[] {
+  const requested = new Set<string>();
+  const found: UnrequestedRead[] = [];
+  const writes = history.filter(({ f }) => f === 'write' || f === 'cas');
+  const registerKeys = new Set(writes.map(({ key = null }) => canonical(key)));
+  const wasRequested = (key: Json, value: Json): boolean => requested.has(canonical([key, value]));
   for (const operation of history.filter(isClient)) {
     for (const step of stepsOf(operation)) {
       const { key, value } = step;
       if (operation.type === 'invoke' && !isRead(step)) {
-        for (const each of [value, ...itemsOf(value)]) asked.add(canonical([key, each]));
+        for (const item of [value, ...itemsOf(value)]) requested.add(canonical([key, item]));
       }
-      if (operation.type !== 'ok' || !isRead(step) || value === null || wasAsked(key, value)) continue;
-      if (!Array.isArray(value) && !written.has(canonical(key))) continue;
-      const invented = itemsOf(value).find((item) => !wasAsked(key, item));
-      if (invented !== undefined) inventions.push({ ...step, value: invented, operation });
+      if (operation.type !== 'ok' || !isRead(step) || value === null || wasRequested(key, value)) continue;
+      const mayBeSum = !Array.isArray(value) && !registerKeys.has(canonical(key));
+      if (mayBeSum) continue;
+      const invented = itemsOf(value).find((item) => !wasRequested(key, item));
+      if (invented !== undefined) found.push({ ...step, value: invented, operation });
     }
   }
-  return inventions;
+  return found;
 }
 
 function unrequestedProblem({ operation, key, value }: UnrequestedRead): Problem {
@@ -151,24 +150,24 @@ export const agreement: Checker = {
   name: 'agreement',
   prefixClosed: true,
   check(history, { logs }) {
-    const notes = notesIn(logs);
-    const groups = [...Map.groupBy(notes, ({ service }) => service).values()];
+    const applied = listApplied(logs);
+    const groups = [...Map.groupBy(applied, ({ service }) => service).values()];
     const problems = [
-      ...groups.flatMap((own) => {
+      ...groups.flatMap((group) => {
         // Later differences follow from the first one.
-        const differing = firstDifference(own, ({ digest }) => digest);
-        return differing === undefined ? [] : [disagreementProblem(differing, own)];
+        const differing = firstDifference(group, ({ digest }) => digest);
+        return differing === undefined ? [] : [disagreementProblem(differing, group)];
       }),
       ...orderProblems(logs),
-      ...explainFirst(unrequestedReadsIn(history), unrequestedProblem, PROBLEMS_MAX),
+      ...explainFirst(findUnrequestedReads(history), unrequestedProblem, PROBLEMS_MAX),
     ];
     const compared = groups
-      .flatMap((own) => [...Map.groupBy(own, ({ index }) => index).values()])
+      .flatMap((group) => [...Map.groupBy(group, ({ index }) => index).values()])
       .filter((same) => same.length > 1);
     const outcome = problems.length === 0 ? 'all replicas agree' : 'violations were found';
-    const nodes = new Set(notes.map(({ node }) => node)).size;
+    const nodes = new Set(applied.map(({ node }) => node)).size;
     // A cluster of one node has no other digests. Its node can only apply slots out of order.
-    const judged = Object.keys(logs).length === 1 ? notes.length : compared.flat().length;
+    const judged = Object.keys(logs).length === 1 ? applied.length : compared.flat().length;
     const digests = `${formatCount(judged)} digests of ${nodes} nodes`;
     return requireEvidence({
       valid: problems.length === 0,
@@ -179,7 +178,7 @@ export const agreement: Checker = {
         what: 'replica state digests',
         remedy: `Nodes must log "${APPLIED}" with an index and a digest, at the same indexes. If they do, run longer.`,
       },
-      details: { notes: notes.length, compared: compared.length },
+      details: { notes: applied.length, compared: compared.length },
     });
   },
 };

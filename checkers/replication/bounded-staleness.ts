@@ -1,10 +1,9 @@
 /**
- * Bounded staleness: when a read begins, its value has been out of date for at most a given time. Caches promise that,
- * and replicas that follow a leader.
+ * Bounded staleness: when a read begins, its value has been out of date for at most a given time. Caches guarantee
+ * that, and replicas that follow a leader.
  *
- * The smallest bound that a history keeps is its Δ (weaker/staleness.ts), which is exact. A write takes effect at some
- * moment between its start and its end. A write with an unknown outcome takes effect at any time after its start, or
- * never. So a correct system is never accused. Each value must be written to its key only once.
+ * The smallest bound that a history keeps is its Δ (weaker/staleness.ts). It assumes the most favourable moment for
+ * each write, so a correct system never fails. Each value must be written to its key only once.
  *
  * A `delete` counts as the write of a value that no read returns. A read of null on such a key does not tell which
  * delete it saw, so it is judged by itself, with the delete that suits it best.
@@ -40,7 +39,7 @@ function titleOf(what: string, key: Json): string {
 }
 
 /** The read that was most stale, or the reads of values that were never written. */
-function problemsOf(
+function explainKey(
   { key, deltaNs, conflict, garbage }: KeyStaleness,
   maxNs: number,
   history: History,
@@ -49,20 +48,17 @@ function problemsOf(
     title: titleOf('Unexpected value', key),
     explanation: `Operation ${invoked} is a ${text}, but no client had begun to write that value.`,
     operations: [invoked],
-    ...blame(
-      'unexpected value',
-      callAt(invoked, history),
-      'returned a value that no client had begun to write',
-    ),
+    ...blame('unexpected value', callAt(invoked, history), 'returned a value that no client had begun to write'),
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
   assert(read !== null && seen !== null, 'a stale result must have a read and a newer write');
-  // The value that stands for a delete is not one of the history.
+  // `withoutDeletes` made up the value of a delete, so it must not be shown.
   const isDelete = callAt(seen.invoked, history).invoke.f === 'delete';
   const replacement = isDelete ? 'a delete' : show(newer);
   const change = isDelete ? replacement : `the write of ${replacement}`;
   const age = `${change} had replaced that at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
+  const did = `returned ${show(value)}, though ${age}; the limit is ${inUnits(maxNs)}`;
   return [
     {
       title: titleOf('Stale read', key),
@@ -70,11 +66,7 @@ function problemsOf(
         `The read at operation ${read.invoked} returned ${show(value)}, though ` +
         `${replacement} had replaced it at least ${inUnits(deltaNs)} before the read began.`,
       operations: [seen.invoked, read.invoked],
-      ...blame(
-        'stale read',
-        callAt(read.invoked, history),
-        `returned ${show(value)}, though ${age}; the limit is ${inUnits(maxNs)}`,
-      ),
+      ...blame('stale read', callAt(read.invoked, history), did),
       mismatch: { expected: `${isDelete ? 'nil' : replacement} or a newer value`, got: show(value) },
     },
   ];
@@ -85,25 +77,25 @@ const isNullRead = ({ invoke, completion }: Call): boolean =>
 
 /** The history with writes in place of deletes, and without the reads of null on these keys. */
 function withoutDeletes(history: History, keys: readonly (readonly Call[])[]): History {
-  const unclear = new Set(entriesOf(keys.flat().filter(isNullRead)));
+  const nullReads = new Set(entriesOf(keys.flat().filter(isNullRead)));
   return history
-    .filter(({ index }) => !unclear.has(index))
+    .filter(({ index }) => !nullReads.has(index))
     .map((entry) =>
       entry.f === 'delete' ? { ...entry, f: 'write', value: { delete: entry.index } } : entry,
     );
 }
 
-/** The reads of null on one key, although a write had followed all deletes for too long. */
-function missedWrites(calls: readonly Call[], maxNs: number): Problem[] {
+/** Finds reads of null although a write, older than the limit, had followed every delete that the read could see. */
+function findMissedWrites(calls: readonly Call[], maxNs: number): Problem[] {
   const deletes = calls.filter(
     ({ invoke, completion }) => invoke.f === 'delete' && completion?.type !== 'fail',
   );
   const writes = calls.filter((call) => WRITES.includes(call.invoke.f) && returnOf(call) < Infinity);
   return calls.filter(isNullRead).flatMap((read) => {
-    const seen = deletes.filter(({ invoke }) => invoke.index < returnOf(read));
-    const deletedBy = seen.reduce((latest, call) => Math.max(latest, returnOf(call)), -1);
+    const visibleDeletes = deletes.filter(({ invoke }) => invoke.index < returnOf(read));
+    const lastDeleteEnd = visibleDeletes.reduce((latest, call) => Math.max(latest, returnOf(call)), -1);
     const ageOf = ({ invoke, completion = invoke }: Call): number => read.invoke.time - completion.time;
-    const write = writes.find((each) => each.invoke.index > deletedBy && ageOf(each) > maxNs);
+    const write = writes.find((each) => each.invoke.index > lastDeleteEnd && ageOf(each) > maxNs);
     if (write === undefined) return [];
     const value = show(write.invoke.value);
     const age = overWords(inUnits(ageOf(write)), inUnits(maxNs));
@@ -119,10 +111,11 @@ function missedWrites(calls: readonly Call[], maxNs: number): Problem[] {
 }
 
 function check(history: History, maxNs: number, mayMiss: boolean): Verdict {
+  // On these keys, a read of null does not identify one write, so Δ cannot judge it.
   const emptiedKeys = byKey(pairCalls(history)).filter(
     (calls) => mayMiss || calls.some(({ invoke }) => invoke.f === 'delete'),
   );
-  const missed = mayMiss ? [] : emptiedKeys.flatMap((calls) => missedWrites(calls, maxNs));
+  const missed = mayMiss ? [] : emptiedKeys.flatMap((calls) => findMissedWrites(calls, maxNs));
   const result = measureStaleness(withoutDeletes(history, emptiedKeys));
   const { keys, why, deltaNs } = result;
   const valid = missed.length === 0 && freshness(result, maxNs);
@@ -135,7 +128,7 @@ function check(history: History, maxNs: number, mayMiss: boolean): Verdict {
   return requireEvidence({
     valid,
     summary,
-    problems: firstProblems([...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))]),
+    problems: firstProblems([...missed, ...bad.flatMap((key) => explainKey(key, maxNs, history))]),
     examined: mayMiss
       ? { judged: reads.filter(({ value }) => value !== null).length, what: 'cache hits', remedy: ALL_MISSED }
       : { judged: reads.length, what: 'reads' },

@@ -1,10 +1,9 @@
 /**
- * Whether a file system has put acknowledged data on several disks. Reads cannot show this, because a node that was
- * killed returns with its disk. And the master's word proves nothing. So the evidence comes from the chunk servers:
- * each logs `replica-written` with `{ id, version, length }` when a client's bytes are synced. The answer to a write
- * names its `chunks` in the same form, and the answer to an append its `chunk`.
+ * Checks that a file system has put acknowledged data on several disks. Reads cannot show this, because a killed node
+ * returns with its disk. So each chunk server logs `replica-written` with `{ id, version, length }` when a client's
+ * bytes are synced. The response to a write names its `chunks` in the same form, and that to an append its `chunk`.
  *
- * Copies that the master orders later do not count, because the replicas are promised with the acknowledgement.
+ * Copies that the master orders later do not count, because the acknowledgement already guarantees the replicas.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
@@ -28,7 +27,7 @@ interface Acknowledged {
 
 /**
  * Fails if fewer than two servers have written an acknowledged chunk. One is enough in a cluster
- * of two nodes, where the other is the master. `unknown` without logs, or if no answer names a chunk.
+ * of two nodes, where the other is the master. `unknown` without logs, or if no response names a chunk.
  */
 export const chunkReplication: Checker = {
   name: 'chunk-replication',
@@ -39,20 +38,15 @@ export const chunkReplication: Checker = {
     const written = lengthsIn(logs);
     const chunks = pairCalls(history).flatMap((call) =>
       receiptsOf(call).map(({ id, version, length }): Acknowledged => {
-        const servers = [...(written.get(`${id}/${version}`) ?? [])].filter(([, has]) => has >= length);
+        const servers = [...(written.get(`${id}/${version}`) ?? [])].filter(([, writtenLength]) => writtenLength >= length);
         return { value: id, call, servers: servers.map(([server]) => server) };
       }),
     );
     const short = chunks.filter(({ servers }) => servers.length < needed);
     const findings = [finding('on too few disks', short, (chunk) => explain(chunk, needed))];
-    return requireEvidence(
-      verdictOn(
-        plural(chunks.length, 'acknowledged chunk'),
-        findings,
-        { chunks: chunks.length },
-        { judged: chunks.length, what: 'acknowledged chunks', remedy: 'A write or an append must succeed.' },
-      ),
-    );
+    const examined = { judged: chunks.length, what: 'acknowledged chunks', remedy: 'A write or an append must succeed.' };
+    const checked = plural(chunks.length, 'acknowledged chunk');
+    return requireEvidence(verdictOn(checked, findings, { chunks: chunks.length }, examined));
   },
 };
 
@@ -62,9 +56,8 @@ function lengthsIn(logs: CheckContext['logs']): Map<string, Map<string, number>>
   for (const [server, log] of Object.entries(logs)) {
     for (const entry of log) {
       if (entry.event !== 'replica-written' || !isReceipt(entry)) continue;
-      const name = `${entry.id}/${entry.version}`;
-      const servers = lengths.get(name) ?? new Map<string, number>();
-      lengths.set(name, servers.set(server, Math.max(entry.length, servers.get(server) ?? 0)));
+      const servers = lengths.getOrInsertComputed(`${entry.id}/${entry.version}`, () => new Map());
+      servers.set(server, Math.max(entry.length, servers.get(server) ?? 0));
     }
   }
   return lengths;

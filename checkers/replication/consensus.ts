@@ -7,14 +7,14 @@
  * In the history, an instance is a linearizable object that keeps its first value. Deciding that needs no search.
  * If all clients that saw a decision saw the same one, d, then an order exists if and only if there is a moment for
  * the first proposal of d. That moment must be after some proposal of d began, after every read of null began (each
- * such read comes before the moment), and before the first client that saw d got its answer. All other operations
+ * such read comes before the moment), and before the first client that saw d got its response. All other operations
  * fit in: reads of null before the moment, the others after it.
  *
  * The nodes' logs show decisions that no client saw. Each entry `chosen`, with an `instance` and a `value`, must
  * agree with all others of its instance, on every node and after every restart. Its value must have been proposed,
  * and must be the one that clients saw.
  */
-import { addTo, getOrInsert } from '../../harness/base/collections.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
@@ -32,15 +32,11 @@ const EVENT = 'chosen';
 /** Number of values of one instance that are drawn. */
 const VALUES_SHOWN = 3;
 
-/** A client or a node that learned a value. */
-interface Sighting {
-  readonly who: string;
-  readonly value: Json;
-  /** Absent if the evidence is a client's call. */
-  readonly logged?: { readonly node: string; readonly time: number };
-  /** Absent if the evidence is a node's log. */
-  readonly call?: Call & { readonly completion: Operation };
-}
+/** A client or a node that learned a value. The evidence is the client's call, or the node's log. */
+type Sighting = { readonly who: string; readonly value: Json } & (
+  | { readonly call: Call & { readonly completion: Operation }; readonly logged?: undefined }
+  | { readonly logged: { readonly node: string; readonly time: number }; readonly call?: undefined }
+);
 
 interface Instance {
   readonly key: Json;
@@ -52,13 +48,11 @@ interface Instance {
   readonly undecided: Call[];
 }
 
-const decisionOf = ({ completion }: Call): Json => (completion?.type === 'ok' ? completion.value : null);
-
 /** All instances that clients or nodes mention, by the canonical text of their key. */
 class Instances extends Map<string, Instance> {
   at(key: Json): Instance {
     const create = (): Instance => ({ key, proposals: new Map(), sightings: new Map(), undecided: [] });
-    return getOrInsert(this, canonical(key), create);
+    return this.getOrInsertComputed(canonical(key), create);
   }
 
   addCall(call: Call): void {
@@ -66,7 +60,7 @@ class Instances extends Map<string, Instance> {
     const instance = this.at(invoke.key ?? null);
     if (invoke.f === 'propose') addTo(instance.proposals, canonical(invoke.value), call);
     if (completion?.type !== 'ok') return;
-    const decision = decisionOf(call);
+    const decision = completion.value;
     const who = `process ${invoke.process} (${invoke.f}, operation ${completion.index})`;
     if (decision !== null)
       addTo(instance.sightings, canonical(decision), { who, value: decision, call: { invoke, completion } });
@@ -74,14 +68,10 @@ class Instances extends Map<string, Instance> {
   }
 
   addEntry(node: string, entry: LogEntry): void {
-    const fields: Partial<LogEntry> = entry;
-    const { event, ['instance']: key, ['value']: value } = fields;
+    const { event, instance: key, value }: Partial<LogEntry> = entry;
     if (event !== EVENT || key === undefined || value === undefined) return;
-    addTo(this.at(key).sightings, canonical(value), {
-      who: `${node} (its log)`,
-      value,
-      logged: { node, time: entry.time },
-    });
+    const logged = { node, time: entry.time };
+    addTo(this.at(key).sightings, canonical(value), { who: `${node} (its log)`, value, logged });
   }
 }
 
@@ -97,12 +87,15 @@ function instancesOf(history: History, logs: Readonly<Record<string, readonly Lo
 const indicesOf = (calls: readonly (Call | undefined)[]): number[] =>
   entriesOf(calls.filter((call) => call !== undefined));
 
+/** The first call by which a client learned a value. */
+const findFirstCall = (sightings: readonly Sighting[] = []): Sighting['call'] =>
+  sightings.find(({ call }) => call !== undefined)?.call;
+
 /** The first node and the first client that learned a value. */
-function witnesses(all: readonly Sighting[]): Sighting[] {
-  const logs = all
-    .filter(({ logged }) => logged)
-    .sort((a, b) => Number(a.logged?.time) - Number(b.logged?.time));
-  return [...logs.slice(0, 1), ...all.filter(({ call }) => call).slice(0, 1)];
+function pickWitnesses(sightings: readonly Sighting[]): Sighting[] {
+  const nodes = sightings.filter((sighting) => sighting.logged !== undefined);
+  const clients = sightings.filter((sighting) => sighting.call !== undefined);
+  return [...nodes.sort((a, b) => a.logged.time - b.logged.time).slice(0, 1), ...clients.slice(0, 1)];
 }
 
 const learnerOf = ({ logged, call }: Sighting): string => logged?.node ?? `process ${call?.invoke.process}`;
@@ -110,91 +103,90 @@ const nodesOf = (shown: readonly Sighting[]): string[] => [
   ...new Set(shown.flatMap(({ logged, call }) => logged?.node ?? call?.completion.node ?? [])),
 ];
 
-function learning(key: Json, shown: readonly Sighting[], proposals: readonly Call[] = []): Figure {
-  const lanes = [...Map.groupBy(shown, learnerOf)].map(([name, own]): Lane => ({
-    name,
-    ...(own[0].logged === undefined ? {} : { node: name }),
-    marks: own.flatMap(({ value, logged, call }): Mark[] => {
-      if (call !== undefined) return [callMark(call, true, `${call.invoke.f} → ${show(value)}`)];
-      return logged === undefined
-        ? []
-        : [{ from: { logged: logged.time }, label: `learns ${show(value)}`, look: 'wrong' }];
-    }),
-  }));
+function drawSightings(key: Json, shown: readonly Sighting[], proposals: readonly Call[] = []): Figure {
+  const toMark = ({ value, logged, call }: Sighting): Mark =>
+    call === undefined
+      ? { from: { logged: logged.time }, label: `learns ${show(value)}`, look: 'wrong' }
+      : callMark(call, true, `${call.invoke.f} → ${show(value)}`);
+  const lanes = [...Map.groupBy(shown, learnerOf)].map(([name, sightings]): Lane => {
+    const marks = sightings.map(toMark);
+    return sightings[0].logged === undefined ? { name, marks } : { name, node: name, marks };
+  });
   if (proposals.length > 0) lanes.push({ name: 'proposals', marks: proposals.map((call) => callMark(call)) });
   return { shape: 'lanes', title: `Who learned what in instance ${show(key)}`, lanes };
 }
 
-/** Leaves out what began after two values had been learned, because the figure tells reports when that was. */
+/** Leaves out what began after two values had been learned. Reports take the figure's end as the violation's time. */
 function upToConflict(sides: readonly Sighting[][], startedMs: number | undefined): Sighting[] {
   if (startedMs === undefined) return sides.flat();
   const timeOf = ({ call, logged }: Sighting): number =>
-    call?.invoke.time ?? (Number(logged?.time) - startedMs) * NANOS_PER_MS;
+    call === undefined ? (logged.time - startedMs) * NANOS_PER_MS : call.invoke.time;
   const end = Math.max(timeOf(sides[0][0]), timeOf(sides[1][0]));
   return sides.flat().filter((sighting) => timeOf(sighting) <= end);
 }
 
 /** Agreement: all clients and nodes learned the same value. */
-function disagreement({ key, proposals, sightings }: Instance, startedMs: number | undefined): Sketch[] {
+function findDisagreement({ key, proposals, sightings }: Instance, startedMs: number | undefined): Sketch[] {
   if (sightings.size < 2) return [];
-  const told = [...sightings].map(([value, [first, ...others]]) => {
+  const accounts = [...sightings].map(([value, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return `${value} was learned by ${first.who}${more}`;
   });
-  const sides = [...sightings.values()].slice(0, VALUES_SHOWN).map(witnesses);
-  const [[one], [other]] = sides;
+  const sides = [...sightings.values()].slice(0, VALUES_SHOWN).map(pickWitnesses);
+  const [[earlier], [later]] = sides;
   const proposed = [...sightings.keys()].map((value) => proposals.get(value)?.at(0));
-  const learned = [...sightings.values()].map((all) => all.find(({ call }) => call)?.call);
-  const second = learnerOf(one) === learnerOf(other) ? 'also' : `${learnerOf(other)} learned`;
+  const learned = [...sightings.values()].map(findFirstCall);
+  const second = learnerOf(earlier) === learnerOf(later) ? 'also' : `${learnerOf(later)} learned`;
   return [
     {
       title: `Instance ${canonical(key)} decided ${sightings.size} values`,
-      explanation: `In instance ${canonical(key)}, ${told.join('; ')}. An instance must decide a single value.`,
+      explanation: `In instance ${canonical(key)}, ${accounts.join('; ')}. An instance must decide a single value.`,
       operations: [...new Set(indicesOf([...proposed, ...learned]))],
       kind: 'several values decided',
       sentence:
         `Instance ${show(key)} may decide only one value, ` +
-        `but ${learnerOf(one)} learned ${show(one.value)} and ${second} ${show(other.value)}.`,
+        `but ${learnerOf(earlier)} learned ${show(earlier.value)} and ${second} ${show(later.value)}.`,
       key,
       nodes: nodesOf(sides.flat()),
-      draw: () => learning(key, upToConflict(sides, startedMs)),
+      draw: () => drawSightings(key, upToConflict(sides, startedMs)),
     },
   ];
 }
 
+function explainInvalid(proposals: readonly Call[]): string {
+  if (proposals.length === 0) return 'it was never proposed';
+  const haveAllFailed = proposals.every(({ completion }) => completion?.type === 'fail');
+  return haveAllFailed ? 'its proposal failed, so it certainly did not take part' : 'its proposal began later';
+}
+
 /** Validity: a value that was learned had been proposed before, by a proposal that did not fail. */
-function invalidity({ key, proposals, sightings }: Instance, value: string): Sketch[] {
-  const seen = sightings.get(value)?.find(({ call }) => call !== undefined)?.call;
-  const all = proposals.get(value) ?? [];
-  const open = all.filter(({ completion }) => completion?.type !== 'fail');
-  const begun = open.some(({ invoke }) => seen === undefined || invoke.index < seen.completion.index);
-  if (begun) return [];
+function findUnproposed({ key, proposals, sightings }: Instance, value: string): Sketch[] {
   const learners = sightings.get(value) ?? [];
+  const seen = findFirstCall(learners);
+  const attempts = proposals.get(value) ?? [];
+  const canBeSource = ({ invoke, completion }: Call): boolean =>
+    completion?.type !== 'fail' && invoke.index < (seen?.completion.index ?? Infinity);
+  if (attempts.some(canBeSource)) return [];
   const [first] = learners;
-  const shown = witnesses(learners);
-  const why =
-    all.length === 0
-      ? 'it was never proposed'
-      : open.length === 0
-        ? 'its proposal failed, so it certainly did not take part'
-        : 'its proposal began later';
+  const shown = pickWitnesses(learners);
+  const why = explainInvalid(attempts);
   return [
     {
       title: `Instance ${canonical(key)} decided ${value}, which was not proposed`,
       explanation: `In instance ${canonical(key)}, ${first.who} learned ${value}, but ${why}.`,
-      operations: indicesOf([seen, ...firstAndLast(all)]),
+      operations: indicesOf([seen, ...firstAndLast(attempts)]),
       kind: 'decided value not proposed',
       sentence: `In instance ${show(key)}, ${learnerOf(first)} learned ${show(first.value)}, but ${why}.`,
       key,
       nodes: nodesOf(shown),
-      draw: () => learning(key, shown, firstAndLast(all)),
+      draw: () => drawSightings(key, shown, firstAndLast(attempts)),
     },
   ];
 }
 
 /** Finds lost decisions: a read that begins after a client learned the decision must find it. */
-function forgetting({ key, undecided, sightings }: Instance, value: string): Sketch[] {
-  const seen = sightings.get(value)?.find(({ call }) => call !== undefined)?.call;
+function findLostDecision({ key, undecided, sightings }: Instance, value: string): Sketch[] {
+  const seen = findFirstCall(sightings.get(value));
   const late = undecided.find(({ invoke }) => seen !== undefined && invoke.index > seen.completion.index);
   if (seen === undefined || late === undefined) return [];
   const decision = show(seen.completion.value);
@@ -223,10 +215,10 @@ function forgetting({ key, undecided, sightings }: Instance, value: string): Ske
 
 function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[] {
   return [
-    ...disagreement(instance, startedMs),
+    ...findDisagreement(instance, startedMs),
     ...[...instance.sightings.keys()].flatMap((value) => [
-      ...invalidity(instance, value),
-      ...forgetting(instance, value),
+      ...findUnproposed(instance, value),
+      ...findLostDecision(instance, value),
     ]),
   ];
 }

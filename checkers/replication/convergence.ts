@@ -1,12 +1,11 @@
 /**
- * Convergence: once clients and faults have come to rest, all replicas of a key hold the same. The operation `copies`
- * shows it. It waits until the nodes' own copies of a key are equal, and returns them by node: `{ n1: copy, … }`. If
- * they still differ when its time is over, it fails with the error `{ copies }`. End the test with this operation
- * for each key.
+ * Convergence: once clients and faults have stopped, all replicas of a key hold the same. The operation `copies` waits
+ * until the nodes' own copies of a key are equal, and returns them by node: `{ n1: copy, … }`. If they still differ
+ * when its time is over, it fails with the error `{ copies }`. End the test with this operation for each key.
  *
  * A copy can be any JSON. If it is a list of siblings that carry their version vectors, they must obey these rules too:
  * none of them replaces another one, none is there twice, and a version has the same value on every node. This file
- * reads the vectors with code of its own, so that it does not repeat a mistake of the system.
+ * reads the vectors with code of its own, so that it does not repeat a bug of the system.
  */
 import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
@@ -33,12 +32,12 @@ interface Sibling {
 }
 
 /** The copies that an operation shows, by node. */
-interface Shown {
+interface Snapshot {
   readonly call: Call;
   readonly copies: JsonObject;
 }
 
-/** A violation. `value` is its key. */
+/** A violation. `value` is its key, or the value of the sibling. */
 interface Flaw {
   readonly value: Json;
   readonly title: string;
@@ -50,7 +49,7 @@ interface Flaw {
   readonly call: Call;
 }
 
-function shownBy(call: Call): Shown[] {
+function readSnapshot(call: Call): Snapshot[] {
   const { completion } = call;
   const error = isJsonObject(completion?.error) ? completion.error['copies'] : undefined;
   const copies = completion?.type === 'ok' ? completion.value : error;
@@ -67,42 +66,44 @@ function lastDisturbance(calls: readonly Call[], lastFault: number): number {
 }
 
 function judge(calls: readonly Call[], lastFault: number): Verdict {
-  const unrest = lastDisturbance(calls, lastFault);
-  const all = calls.filter(({ invoke }) => invoke.f === 'copies');
-  const asked = all.filter(({ invoke }) => invoke.index > unrest);
-  const siblings = all.flatMap(shownBy).flatMap(siblingsIn);
-  const replicas = Object.keys(asked.flatMap(shownBy).at(-1)?.copies ?? {}).length;
+  const lastDisturbed = lastDisturbance(calls, lastFault);
+  const comparisons = calls.filter(({ invoke }) => invoke.f === 'copies');
+  const finalComparisons = comparisons.filter(({ invoke }) => invoke.index > lastDisturbed);
+  const siblings = comparisons.flatMap(readSnapshot).flatMap(siblingsIn);
+  const replicas = Object.keys(finalComparisons.flatMap(readSnapshot).at(-1)?.copies ?? {}).length;
   const found = verdictOn(
     plural(replicas, 'replica'),
     [
-      finding('different', differenceIn(asked), explain('replicas differ')),
-      finding('superseded', siblings.flatMap(supersededIn), explain('replaced version kept')),
-      finding('repeated', siblings.flatMap(repeatedIn), explain('duplicated version')),
-      finding('ambiguous', ambiguousIn(siblings), explain('version with two values')),
+      finding('different', findDifference(finalComparisons), explain('replicas differ')),
+      finding('superseded', siblings.flatMap(findSuperseded), explain('replaced version kept')),
+      finding('repeated', siblings.flatMap(findRepeated), explain('duplicated version')),
+      finding('ambiguous', findAmbiguous(siblings), explain('version with two values')),
     ],
     { replicas },
   );
   const verdict = { ...found, examined: { judged: replicas, what: 'replica states' } };
-  if (verdict.valid === false || (asked.at(-1)?.completion?.type === 'ok' && replicas > 0)) return verdict;
+  const wereCompared = finalComparisons.at(-1)?.completion?.type === 'ok' && replicas > 0;
+  if (verdict.valid === false || wereCompared) return verdict;
   const explanation =
     'After the last write and the last fault, no operation "copies" succeeded, and the replicas did not have enough ' +
     'time to converge, so convergence was not tested.';
   return undecided('The replicas were not compared', explanation);
 }
 
-/** The difference that remains in the end, provided that all nodes answered and had enough time. */
-function differenceIn(asked: readonly Call[]): Flaw[] {
-  const shown = asked.flatMap(shownBy);
+/** The difference that remains in the end, provided that all nodes responded and had enough time. */
+function findDifference(comparisons: readonly Call[]): Flaw[] {
+  const shown = comparisons.flatMap(readSnapshot);
   const last = shown.at(-1);
   if (last === undefined) return [];
   const { call, copies } = last;
   const [first, ...others] = Object.entries(copies);
   const other = others.find(([, copy]) => !equal(copy, first[1]));
-  const waitedNs = (call.completion?.time ?? 0) - asked[0].invoke.time;
-  const isDue = call.completion?.type === 'ok' || (waitedNs >= LIMIT_NS && shown.length === asked.length);
+  const waitedNs = (call.completion?.time ?? 0) - comparisons[0].invoke.time;
+  const didAllRespond = shown.length === comparisons.length;
+  const isDue = call.completion?.type === 'ok' || (waitedNs >= LIMIT_NS && didAllRespond);
   if (other === undefined || !isDue) return [];
   const { key = null } = call.invoke;
-  const nodes = [first[0], other[0]];
+  const nodes = [first[0], other[0]] as const;
   const text = differenceWords(last, nodes);
   const sentence =
     `${formatList(nodes)} still held different values${key === null ? '' : ` of key ${show(key)}`} ` +
@@ -111,16 +112,16 @@ function differenceIn(asked: readonly Call[]): Flaw[] {
 }
 
 /** Names the siblings that only one of two nodes has, or else both copies. */
-function differenceWords(shown: Shown, nodes: readonly string[]): string {
-  const copies = siblingsIn(shown);
-  const names = nodes.map((node) => copies.find((copy) => copy.node === node)?.siblings.map(named) ?? []);
-  const sentences = nodes.flatMap((node, side) => {
-    const own = names[side].filter((name) => !names[1 - side].includes(name));
-    return own.length === 0 ? [] : `${node} has ${formatList(own)}, which ${nodes[1 - side]} lacks.`;
-  });
-  return (
-    sentences.join(' ') || `${nodes.map((node) => `${node} has ${show(shown.copies[node])}`).join(', and ')}.`
-  );
+function differenceWords(snapshot: Snapshot, [a, b]: readonly [string, string]): string {
+  const copies = siblingsIn(snapshot);
+  const namesOn = (node: string): string[] => copies.find((copy) => copy.node === node)?.siblings.map(named) ?? [];
+  const describeExtra = (node: string, other: string): string[] => {
+    const extra = namesOn(node).filter((name) => !namesOn(other).includes(name));
+    return extra.length === 0 ? [] : [`${node} has ${formatList(extra)}, which ${other} lacks.`];
+  };
+  const sentences = [...describeExtra(a, b), ...describeExtra(b, a)];
+  if (sentences.length > 0) return sentences.join(' ');
+  return `${a} has ${show(snapshot.copies[a])}, and ${b} has ${show(snapshot.copies[b])}.`;
 }
 
 interface Copy {
@@ -129,15 +130,15 @@ interface Copy {
   readonly siblings: readonly Sibling[];
 }
 
-function siblingsIn({ call, copies }: Shown): Copy[] {
+function siblingsIn({ call, copies }: Snapshot): Copy[] {
   return Object.entries(copies).map(([node, copy]) => {
-    const all = Array.isArray(copy) ? (copy as readonly Json[]) : [];
-    const siblings = all.filter((one) => isJsonObject(one) && 'dot' in one && 'past' in one);
+    const items = Array.isArray(copy) ? (copy as readonly Json[]) : [];
+    const siblings = items.filter((item) => isJsonObject(item) && 'dot' in item && 'past' in item);
     return { call, node, siblings: siblings as unknown as readonly Sibling[] };
   });
 }
 
-function supersededIn({ call, node, siblings }: Copy): Flaw[] {
+function findSuperseded({ call, node, siblings }: Copy): Flaw[] {
   return siblings.flatMap((old) => {
     const newer = siblings.find(({ past }) => covers(past, old.dot));
     if (newer === undefined) return [];
@@ -149,11 +150,11 @@ function supersededIn({ call, node, siblings }: Copy): Flaw[] {
 }
 
 function covers(past: Sibling['past'], [source, number]: Sibling['dot']): boolean {
-  const ranges = Object.entries(past).flatMap(([name, own]) => (name === source ? own : []));
+  const ranges = Object.entries(past).flatMap(([name, sourceRanges]) => (name === source ? sourceRanges : []));
   return ranges.some(([first, last]) => number >= first && number <= last);
 }
 
-function repeatedIn({ call, node, siblings }: Copy): Flaw[] {
+function findRepeated({ call, node, siblings }: Copy): Flaw[] {
   const names = siblings.map(({ dot }) => canonical(dot));
   const twice = siblings.filter(({ dot }, at) => names.indexOf(canonical(dot)) < at);
   return twice.map((sibling) => ({
@@ -166,14 +167,13 @@ function repeatedIn({ call, node, siblings }: Copy): Flaw[] {
 }
 
 /** Versions that have several values. */
-function ambiguousIn(copies: readonly Copy[]): Flaw[] {
+function findAmbiguous(copies: readonly Copy[]): Flaw[] {
   const known = new Map<string, Sibling>();
   const flaws = new Map<string, Flaw>();
   for (const { call, node, siblings } of copies) {
     for (const sibling of siblings) {
       const name = canonical(sibling.dot);
-      const first = known.get(name) ?? sibling;
-      known.set(name, first);
+      const first = known.getOrInsert(name, sibling);
       if (equal(first.value, sibling.value)) continue;
       const title = `Version ${sibling.dot.join('/')} has two values`;
       const text = `${node} has the value ${show(sibling.value)} for it, and another replica has ${show(first.value)}.`;
@@ -188,7 +188,7 @@ function named({ dot, value }: Sibling): string {
 }
 
 /** A table of the copies, starting with those of `nodes`. */
-function copiesTable(shown: Shown, nodes: readonly string[]): TableFigure {
+function copiesTable(shown: Snapshot, nodes: readonly string[]): TableFigure {
   const rows = siblingsIn(shown)
     .sort((a, b) => Number(nodes.includes(b.node)) - Number(nodes.includes(a.node)))
     .map(({ node, siblings }) => {
@@ -201,7 +201,7 @@ function copiesTable(shown: Shown, nodes: readonly string[]): TableFigure {
 
 function explain(kind: string): (flaw: Flaw) => Problem {
   return ({ title, text, sentence = text, nodes, call }) => {
-    const figures = shownBy(call).map((shown) => copiesTable(shown, nodes));
+    const figures = readSnapshot(call).map((shown) => copiesTable(shown, nodes));
     return { title, explanation: text, operations: entriesOf([call]), kind, sentence, nodes, figures };
   };
 }

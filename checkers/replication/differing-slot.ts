@@ -3,8 +3,8 @@
  * was applied. An `applied` entry can have `commands`, the ones of the last slots up to its `index`. Each is a pair:
  * how many milliseconds before the entry it was applied, and its text.
  *
- * Commands only explain, and digests decide. Logs can lack commands, so a slot that is shown is the first one that is
- * known to differ. If none is, the digests are shown.
+ * The digests decide the verdict, and the commands only explain it. Logs can lack commands, so the slot that is shown
+ * is the first one known to differ. If none is, the digests are shown.
  */
 import { tryParseJson } from '../../harness/base/attempt.ts';
 import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
@@ -50,7 +50,7 @@ export function firstDifference<T extends { readonly index: number }>(
   textOf: (item: T) => string,
 ): readonly T[] | undefined {
   const differing = [...Map.groupBy(items, ({ index }) => index).values()].filter(
-    (own) => new Set(own.map(textOf)).size > 1,
+    (atIndex) => new Set(atIndex.map(textOf)).size > 1,
   );
   return differing.sort(([a], [b]) => a.index - b.index).at(0);
 }
@@ -75,7 +75,7 @@ function fieldsOf(text: string): Partial<JsonObject> {
   return isJsonObject(command) ? command : {};
 }
 
-/** `write 5 on key 1`, or the beginning of the text. */
+/** Such as `write 5 on key 1`, or else the beginning of the text. */
 function commandWords(text: string): string {
   if (text === 'null') return 'a no-op';
   const { f, key = null, value = null } = fieldsOf(text);
@@ -97,8 +97,8 @@ function commandRows(texts: readonly string[]): Cell[][] {
   if (commands.some((fields) => Object.keys(fields).length === 0))
     return [['command', ...texts.map((text) => ({ wrong: text === 'null' ? 'no-op' : text }))]];
   return [...new Set(commands.flatMap((fields) => Object.keys(fields)))].slice(0, FIELDS_MAX).map((name) => {
-    const [one, other] = commands.map((fields) => fieldWords(fields[name]));
-    return one === other ? [name, one, other] : [name, { wrong: one }, { wrong: other }];
+    const [left, right] = commands.map((fields) => fieldWords(fields[name]));
+    return left === right ? [name, left, right] : [name, { wrong: left }, { wrong: right }];
   });
 }
 
@@ -115,17 +115,17 @@ function sideBySide(title: string, sides: readonly Side[], rows: readonly Cell[]
 }
 
 /** A node applies a slot again after each restart. Only its first application on each side is drawn. */
-function overTime(title: string, sides: readonly Side[], wordsOf: (text: string) => string): Figure {
+function drawTimeline(title: string, sides: readonly Side[], wordsOf: (text: string) => string): Figure {
   const firsts = sides.flatMap((side) =>
     [...Map.groupBy(side, ({ node }) => node).values()].map(([first]) => first),
   );
-  const lanes = [...Map.groupBy(firsts, ({ node }) => node)].map(([node, own]): Lane => ({
+  const lanes = [...Map.groupBy(firsts, ({ node }) => node)].map(([node, contents]): Lane => ({
     name: node,
     node,
-    marks: own.map(({ time, text }) => ({
+    marks: contents.map(({ time, text }) => ({
       from: { logged: time },
       label: wordsOf(text),
-      ...(text === sides[0][0].text ? {} : { look: 'wrong' }),
+      ...(text !== sides[0][0].text && { look: 'wrong' }),
     })),
   }));
   return { shape: 'lanes', title, lanes };
@@ -133,38 +133,39 @@ function overTime(title: string, sides: readonly Side[], wordsOf: (text: string)
 
 /**
  * @param differing the entries of the first index with different digests
- * @param all every `applied` entry of the same group
+ * @param group every `applied` entry of the same group
  */
 export function explainDigests(
   differing: readonly AppliedEntry[],
-  all: readonly AppliedEntry[],
+  group: readonly AppliedEntry[],
 ): Pick<Problem, 'sentence' | 'nodes' | 'figures'> {
   const [{ index, service }] = differing;
   const commands = firstDifference(
-    all.flatMap(commandsIn).filter((command) => command.index <= index),
+    group.flatMap(commandsIn).filter((command) => command.index <= index),
     ({ text }) => text,
   );
   const sides = sidesOf(commands ?? differing.map((note) => ({ ...note, text: note.digest })));
-  const [[one], [other]] = sides;
-  const slot = `slot ${one.index}${ofService(service)}`;
-  const nodes = [...new Set([one.node, other.node])];
+  const [[earlier], [later]] = sides;
+  const slot = `slot ${earlier.index}${ofService(service)}`;
+  const nodes = [...new Set([earlier.node, later.node])];
   if (commands === undefined) {
-    const who = nodes.length === 1 ? `Before and after a restart, ${one.node}` : formatList(nodes);
+    const who = nodes.length === 1 ? `Before and after a restart, ${earlier.node}` : formatList(nodes);
     return {
       sentence: `${who} applied different commands in ${slot} or before it.`,
       nodes,
-      figures: [overTime(`Digests of the commands up to ${slot}`, sides, (text) => `digest ${text}`)],
+      figures: [drawTimeline(`Digests of the commands up to ${slot}`, sides, (text) => `digest ${text}`)],
     };
   }
-  const [first, second] = [commandWords(one.text), commandWords(other.text)];
+  const first = commandWords(earlier.text);
+  const second = commandWords(later.text);
   return {
     sentence:
-      `In ${slot}, ${one.node} applied ${first}, but ${nodes.length === 1 ? 'it also' : other.node} applied ` +
+      `In ${slot}, ${earlier.node} applied ${first}, but ${nodes.length === 1 ? 'it also' : later.node} applied ` +
       `${first === second ? 'another ' : ''}${second}.`,
     nodes,
     figures: [
-      sideBySide(`The commands in ${slot}`, sides, commandRows([one.text, other.text])),
-      overTime(`When the nodes applied ${slot}`, sides, commandWords),
+      sideBySide(`The commands in ${slot}`, sides, commandRows([earlier.text, later.text])),
+      drawTimeline(`When the nodes applied ${slot}`, sides, commandWords),
     ],
   };
 }

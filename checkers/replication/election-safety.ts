@@ -38,76 +38,66 @@ interface TermEvent {
 function termEventsIn(logs: Readonly<Record<string, readonly LogEntry[]>>, event: string): TermEvent[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry, position) => {
-      const fields: Partial<LogEntry> = entry;
-      const { term, service = null } = fields;
-      return entry.event === event && term !== undefined
-        ? [{ node, service, term, time: entry.time, log, position }]
-        : [];
+      const { term, service = null }: Partial<LogEntry> = entry;
+      if (entry.event !== event || term === undefined) return [];
+      return { node, service, term, time: entry.time, log, position };
     }),
   );
 }
 
+type NodeMark = { readonly node: string; readonly mark: Mark };
+
 const termOf = ({ service, term }: TermEvent): string => canonical([service, term]);
 
 /** A leader's bar ends when it steps down, or with its last entry before a restart or another role. */
-function tenure({ log, position, service, term, time }: TermEvent): Mark {
+function drawTenure({ log, position, service, term, time }: TermEvent): Mark {
   let end = time;
   for (let next = position + 1; next < log.length; next++) {
     const entry = log[next];
     if ((entry['service'] ?? null) !== service) continue;
     const stepsDown = STEPS_DOWN.includes(entry.event);
-    const isOver = stepsDown || /^(became-.*|recovered|started)$/.test(entry.event);
-    if (stepsDown || !isOver) end = entry.time;
-    if (isOver) break;
+    if (!stepsDown && /^(became-.*|recovered|started)$/.test(entry.event)) break;
+    end = entry.time;
+    if (stepsDown) break;
   }
   const mark: Mark = { from: { logged: time }, label: `leads term ${canonical(term)}`, look: 'wrong' };
   return end > time ? { ...mark, to: { logged: end } } : mark;
 }
 
-/** For each node that voted for several candidates, its first vote for each. */
-function doubleVotes(votes: readonly TermEvent[]): (readonly [node: string, Mark])[] {
-  const candidateOf = ({ log, position }: TermEvent): Json => log[position]['for'];
-  return [...Map.groupBy(votes, ({ node }) => node).values()]
-    .map((own) =>
-      [...Map.groupBy(own, candidateOf)].flatMap(([candidate, [{ node, time }]]) =>
-        typeof candidate === 'string'
-          ? [[node, { from: { logged: time }, label: `votes for ${candidate}` }] as const]
-          : [],
-      ),
-    )
-    .filter(({ length }) => length > 1)
-    .slice(0, VOTERS_SHOWN)
-    .flat();
+/** A mark for each candidate that one node voted for, at its first vote for that candidate. */
+function drawVotes(votes: readonly TermEvent[]): NodeMark[] {
+  const byCandidate = Map.groupBy(votes, ({ log, position }) => log[position]['for']);
+  return [...byCandidate].flatMap(([candidate, [{ node, time }]]) => {
+    if (typeof candidate !== 'string') return [];
+    return { node, mark: { from: { logged: time }, label: `votes for ${candidate}` } };
+  });
 }
 
 function lanesOf(leaders: readonly TermEvent[], votes: readonly TermEvent[]): Lane[] {
-  const marks = [...leaders.map((leader) => [leader.node, tenure(leader)] as const), ...doubleVotes(votes)];
-  return [...Map.groupBy(marks, ([node]) => node)].map(([node, own]) => ({
-    name: node,
-    node,
-    marks: own.map(([, mark]) => mark),
-  }));
+  const byVoter = [...Map.groupBy(votes, ({ node }) => node).values()].map(drawVotes);
+  const doubleVotes = byVoter.filter(({ length }) => length > 1).slice(0, VOTERS_SHOWN);
+  const marks = [...leaders.map((leader) => ({ node: leader.node, mark: drawTenure(leader) })), ...doubleVotes.flat()];
+  return [...Map.groupBy(marks, ({ node }) => node)].map(([node, onNode]) => {
+    return { name: node, node, marks: onNode.map(({ mark }) => mark) };
+  });
 }
 
-function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = []): Problem {
+function explainContestedTerm(leaders: readonly TermEvent[], votes: readonly TermEvent[] = []): Problem {
   const [{ term, service }] = leaders;
   const which = `term ${canonical(term)}${typeof service === 'string' ? ` of ${service}` : ''}`;
   const inOrder = leaders.toSorted((a, b) => a.time - b.time);
-  const told = inOrder.map(({ node }) => node).join(', then ');
+  const succession = inOrder.map(({ node }) => node).join(', then ');
   const nodes = [...new Set(leaders.map(({ node }) => node))].sort();
   const title =
     nodes.length === 1
       ? `${nodes[0]} was elected ${leaders.length} times in ${which}`
       : `${nodes.length} leaders in ${which}: ${formatList(nodes)}`;
-  const pair = inOrder
-    .slice(0, 2)
-    .map(({ node }) => node)
-    .sort();
+  const pair = [inOrder[0].node, inOrder[1].node].sort();
   const lanes = lanesOf(leaders, votes);
   return {
     title,
     explanation:
-      `Leaders in ${which}: ${told}, by their own clocks. Each election needs the ` +
+      `Leaders in ${which}: ${succession}, by their own clocks. Each election needs the ` +
       'votes of a majority, and a node has one vote in a term. So some node voted twice, or forgot its term and vote.',
     kind: 'two elections in one term',
     sentence:
@@ -127,7 +117,7 @@ export const electionSafety: Checker = {
     const terms = Map.groupBy(termEventsIn(logs, EVENT), termOf);
     const wonTwice = [...terms].filter(([, leaders]) => leaders.length > 1);
     const votes = Map.groupBy(wonTwice.length === 0 ? [] : termEventsIn(logs, 'voted'), termOf);
-    const problems = wonTwice.map(([term, leaders]) => contested(leaders, votes.get(term)));
+    const problems = wonTwice.map(([term, leaders]) => explainContestedTerm(leaders, votes.get(term)));
     const outcome =
       problems.length === 0
         ? 'one leader in each'

@@ -4,8 +4,7 @@
  * compare-and-set or a dequeue. The history has all the evidence: the nodes of the majority, the time they had, the
  * operations that clients tried, and the final status of each node (harness/history/progress.ts).
  *
- * True liveness has no time limit, so no finite history could violate it. The limit makes it a promise that a test
- * can find broken.
+ * True liveness has no time limit, so no finite history could violate it. The limit makes it testable.
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
@@ -27,69 +26,61 @@ import { firstAndLast } from '../common/sketch.ts';
 const seconds = (ns: number): string => `${(ns / NANOS_PER_SECOND).toFixed(2)} s`;
 const isDone = ({ completion }: Call): boolean => completion?.type === 'ok';
 
-/** For example `n1 and n2 were taken away (kill)`. */
-function taken({ away, kind }: ProgressStart): string {
+function describeRemoval({ away, kind }: ProgressStart): string {
   if (kind === null) return 'no node was made unavailable';
   return `${formatList(away)} ${away.length === 1 ? 'was' : 'were'} made unavailable (${kind})`;
 }
 
 /** For example `n3 said role "leader", epoch 12; n4 …; n1 did not respond`. The majority comes first. */
-function statuses({ start, stop }: ProgressPhase): string {
-  const told = (node: string): string => {
+function describeStatuses({ start, stop }: ProgressPhase): string {
+  const describeNode = (node: string): string => {
     const status: Json = stop?.nodes[node] ?? null;
     if (status === null) return `${node} did not respond`;
     if (!isJsonObject(status)) return `${node} said ${JSON.stringify(status)}`;
     const fields = Object.entries(status).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
     return `${node} said ${fields.join(', ')}`;
   };
-  return [...start.alone, ...start.away].map(told).join('; ');
+  return [...start.alone, ...start.away].map(describeNode).join('; ');
 }
 
 /** Draws which nodes were connected while the attempts failed. */
-function standstill({ start, window: [from, to] }: ProgressPhase, attempts: number): Figure {
+function drawStandstill({ start, window: [from, to] }: ProgressPhase, attempts: number): Figure {
   const lane = (name: string, label: string, look: NonNullable<Mark['look']>): Lane => ({
     name,
     marks: [{ from, to, label, look }],
   });
-  return {
-    shape: 'lanes',
-    title: 'Which nodes were connected',
-    lanes: [
-      lane(start.alone.join(', '), 'running and connected', 'state'),
-      ...(start.kind === null
-        ? []
-        : [lane(start.away.join(', '), `made unavailable (${start.kind})`, 'refused')]),
-      lane('clients', `${plural(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'),
-    ],
-  };
+  const lanes = [lane(start.alone.join(', '), 'running and connected', 'state')];
+  if (start.kind !== null) lanes.push(lane(start.away.join(', '), `made unavailable (${start.kind})`, 'refused'));
+  lanes.push(lane('clients', `${plural(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'));
+  return { shape: 'lanes', title: 'Which nodes were connected', lanes };
 }
 
 function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const { start, window } = phase;
   const [from, to] = window;
-  const alone = formatList(start.alone);
+  const majority = formatList(start.alone);
   const failed = phase.calls.filter(({ invoke }) => stuck.includes(invoke.f));
-  const told = `${alone}, a healthy majority, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
+  const headline = `${majority}, a healthy majority, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const errors = errorWords(failed.map(({ completion }) => completion));
   const explanation =
-    `At ${seconds(from)} no fault was active and all nodes were healthy. Then ${taken(start)}. The majority that ` +
-    `was left, ${alone}, was running and connected, ` +
+    `At ${seconds(from)} no fault was active and all nodes were healthy. Then ${describeRemoval(start)}. The majority that ` +
+    `was left, ${majority}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
     `Clients tried ${formatList(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
-    `At ${seconds(to)} ${statuses(phase)}.`;
+    `At ${seconds(to)} ${describeStatuses(phase)}.`;
   const problem = {
-    title: `No progress: ${told}`,
+    title: `No progress: ${headline}`,
     explanation,
     operations: firstAndLast(failed).map(({ invoke }) => invoke.index),
     window,
     kind: 'no progress',
     sentence:
       `No ${stuck.join(' and no ')} succeeded for ${spanWords(to - from)}, ` +
-      `though a majority (${alone}) was running and connected.`,
+      `though a majority (${majority}) was running and connected.`,
     nodes: start.alone,
-    figures: [standstill(phase, failed.length)],
+    figures: [drawStandstill(phase, failed.length)],
   };
-  return { valid: false, summary: `${told}.`, problems: [problem] };
+  return { valid: false, summary: `${headline}.`, problems: [problem] };
 }
 
 function madeProgress({ start, calls, window }: ProgressPhase, tried: readonly string[]): Verdict {
@@ -123,29 +114,29 @@ function hasMissedMajority({ start, calls }: ProgressPhase, stuck: readonly stri
 
 function judge(phase: ProgressPhase): Verdict {
   const { start, stop, calls } = phase;
-  const alone = formatList(start.alone);
+  const majority = formatList(start.alone);
   const tried = [...new Set(calls.map(({ invoke }) => invoke.f))];
   const stuck = tried.filter((f) => !calls.some((call) => call.invoke.f === f && isDone(call)));
   if (stop === undefined)
-    return unknown('Interrupted', `The test ended before ${alone}, a healthy majority, could make progress.`);
+    return unknown('Interrupted', `The test ended before ${majority}, a healthy majority, could make progress.`);
   if (tried.length === 0)
     return unknown(
       'Nothing tried',
-      `No client tried any operation while the progress of ${alone} was being checked.`,
+      `No client tried any operation while the progress of ${majority} was being checked.`,
     );
   if (stuck.length > 0 && hasMissedMajority(phase, stuck))
     return unknown(
       'The majority was not asked',
-      `Each ${stuck.join(' and each ')} went to a node that was unavailable, and none to ${alone}. ` +
+      `Each ${stuck.join(' and each ')} went to a node that was unavailable, and none to ${majority}. ` +
         'Raise --progress-limit.',
     );
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);
-  const missed = `${alone} made progress, but no probe confirmed that ${formatList(start.away)} were unavailable.`;
+  const missed = `${majority} made progress, but no probe confirmed that ${formatList(start.away)} were unavailable.`;
   return unknown('Isolation not confirmed', missed);
 }
 
-/** The phase has only a few operations, on a new key. So its pass needs the audit to find the old keys working too. */
+/** The phase uses only a new key. So a pass also needs the recovery audit to have found the old keys working. */
 function requireOldKeys(verdict: Verdict, history: History): Verdict {
   const hasOutage =
     waitsIn(history).some(({ value }) => value.stuck !== undefined) ||

@@ -28,7 +28,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.ts';
 import { examinedBy, withUnreadable, type Vocabulary } from '../common/vocabulary.ts';
 
-/** Any other wrong shape is an error. */
+/** Only nil counts as an unreadable result. Any other wrong type throws a UsageError. */
 const RESULTS = { read: (result: Json) => result !== null, append: (result: Json) => result !== null };
 const WORDS: Vocabulary = {
   what: 'reads with records',
@@ -58,7 +58,7 @@ export const recordAppend: Checker = {
   check(history) {
     const calls = pairCalls(history);
     const records = answered(calls, 'append').length;
-    const files = byKey(calls).map(follow);
+    const files = byKey(calls).map(checkFile);
     const missed = files.flatMap((file) => file.missed);
     const unread = files.flatMap((file) => file.unread);
     const checked = `${plural(records, 'acknowledged record')} in ${plural(files.length, 'file')}`;
@@ -85,26 +85,19 @@ export const recordIntegrity: Checker = {
   check(history) {
     const calls = pairCalls(history);
     const reads = answered(calls, 'read').filter(({ completion }) => completion.value !== '').length;
-    const wrong = byKey(calls).flatMap(unexpectedLines);
-    const findings = [finding('corrupt or unexpected', wrong, (line) => corrupt(line, calls))];
-    return examinedBy(
-      WORDS,
-      history,
-      reads,
-      verdictOn(`The records in ${plural(reads, 'read')}`, findings, { reads }),
-    );
+    const wrong = byKey(calls).flatMap(findUnexpectedLines);
+    const findings = [finding('corrupt or unexpected', wrong, (line) => explainCorrupt(line, calls))];
+    const verdict = verdictOn(`The records in ${plural(reads, 'read')}`, findings, { reads });
+    return examinedBy(WORDS, history, reads, verdict);
   },
 };
 
-/**
- * Checks the reads of one file. A missed record is not looked for again. Most reads begin with the whole text of the
- * read before, and then only the records since that read need a look.
- */
-function follow(calls: readonly Call[]): { missed: Missed[]; unread: Placed[] } {
+/** Looks for each acknowledged record of one file in every later read, until one read has missed it. */
+function checkFile(calls: readonly Call[]): { missed: Missed[]; unread: Placed[] } {
   const expected = new Set<Placed>();
   const missed: Missed[] = [];
   const unread: Placed[] = [];
-  let before = '';
+  let previousText = '';
   for (const { call, isReturn } of moments(calls)) {
     if (!hasAnswer(call)) continue;
     if (isReturn && call.invoke.f === 'append') unread.push(placedBy(call));
@@ -112,11 +105,12 @@ function follow(calls: readonly Call[]): { missed: Missed[]; unread: Placed[] } 
     const added = unread.splice(0);
     for (const record of added) expected.add(record);
     const text = textOf(call.completion);
+    // Most reads begin with the text of the previous read. Then only the records since that read need to be checked.
     // V8 compares two strings much faster than `startsWith` does.
-    const head = text.slice(0, before.length);
-    const doubted = head === before ? added : expected;
-    before = text;
-    for (const record of doubted) {
+    const prefix = text.slice(0, previousText.length);
+    const toCheck = prefix === previousText ? added : expected;
+    previousText = text;
+    for (const record of toCheck) {
       if (text.startsWith(record.value, record.offset)) continue;
       missed.push({ ...record, read: call });
       expected.delete(record);
@@ -132,17 +126,14 @@ function explain({ value, offset, append, read }: Missed): Problem {
       ? `has only ${plural(text.length, 'byte')}`
       : `has ${show(text.slice(offset, offset + value.length))} there`;
   const record = beginning(value);
+  const did = `missed the record ${record}, which had been acknowledged ${earlierWords(append, read)}`;
   return {
     title: `Record ${record} was lost`,
     explanation:
       `The append at operation ${append.invoke.index} put it at offset ${offset} of ` +
       `${nameOf('file', append.invoke)}. The read at operation ${read.invoke.index} began afterwards, and ${found}.`,
     operations: entriesOf([append, read]),
-    ...blame(
-      'lost record',
-      read,
-      `missed the record ${record}, which had been acknowledged ${earlierWords(append, read)}`,
-    ),
+    ...blame('lost record', read, did),
     mismatch: mismatchOf(value, offset, text),
     figures: [
       labelledCalls(
@@ -170,7 +161,7 @@ function beginning(text: string): string {
   return show(text.length > LETTERS_SHOWN ? `${text.slice(0, LETTERS_SHOWN)}…` : text);
 }
 
-function corrupt(line: Element, calls: readonly Call[]): Problem {
+function explainCorrupt(line: Element, calls: readonly Call[]): Problem {
   const { value, unexpectedIn: read } = line;
   assert(read !== undefined && typeof value === 'string', 'an unexpected line must come from a read');
   const record = beginning(value);
@@ -180,22 +171,20 @@ function corrupt(line: Element, calls: readonly Call[]): Problem {
     ({ invoke }) =>
       equal(invoke.key ?? null, read.invoke.key ?? null) && beginning(textOf(invoke)) === record,
   );
-  if (append === undefined && original !== undefined) return damaged(line, original, read);
+  if (append === undefined && original !== undefined) return explainDamaged(line, original, read);
   const appends = append === undefined ? [] : [[append, `append ${record}`] as const];
+  const words = `${append === undefined ? 'the corrupt or unexpected' : 'the'} record ${record}`;
   return {
-    ...unexpected(
-      'Record',
-      line,
-      `${append === undefined ? 'the corrupt or unexpected' : 'the'} record ${record}`,
-    ),
+    ...unexpected('Record', line, words),
     figures: [
       labelledCalls('A record that cannot be in the file', ...appends, [read, `read with ${record}`]),
     ],
   };
 }
 
-function damaged(line: Element, append: Call, read: Answered): Problem {
-  const [written, found] = [textOf(append.invoke), line.value as string];
+function explainDamaged(line: Element, append: Call, read: Answered): Problem {
+  const written = textOf(append.invoke);
+  const found = line.value as string;
   const record = beginning(written);
   const { expected, got } = mismatchOf(written, 0, found);
   return {
@@ -214,7 +203,7 @@ function damaged(line: Element, append: Call, read: Answered): Problem {
   };
 }
 
-function unexpectedLines(calls: readonly Call[]): Element[] {
+function findUnexpectedLines(calls: readonly Call[]): Element[] {
   const lines = new Elements(Element);
   for (const append of callsOf(calls, 'append')) lines.of(textOf(append.invoke)).attempt(append);
   for (const read of answered(calls, 'read')) {

@@ -16,9 +16,10 @@ import type { CheckContext, Checker, Problem } from '../../harness/history/check
 import type { History } from '../../harness/history/operation.ts';
 import { problemKind } from '../../harness/history/problem-kind.ts';
 import type { Marked } from '../../harness/history/recovery.ts';
+import { toValidity } from '../common/findings.ts';
 
-/** A name may contain values. Its kind omits them, so that shrinking takes the failures for one bug. */
-function problemOf(name: string, sentence: string, explanation: string): Problem {
+/** A name may contain values. Its kind omits them, so that shrinking treats the failures as one bug. */
+function makeProblem(name: string, sentence: string, explanation: string): Problem {
   const kind = problemKind({ title: name, explanation: '' });
   return { title: brokenTitle(name), kind, sentence, explanation };
 }
@@ -27,63 +28,59 @@ function timeOf({ time, trueTime }: AssertionEntry): number {
   return typeof trueTime === 'number' ? trueTime : time;
 }
 
-function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
+function describeTime(entry: AssertionEntry, startedMs: number | undefined): string {
+  if (startedMs === undefined) return '';
+  const ms = timeOf(entry) - startedMs;
+  return ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
+}
+
+/** Explains a failed `always` from the log of its node. */
+function explainLogged(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
   const { name } = entry;
-  const ms = startedMs === undefined ? undefined : timeOf(entry) - startedMs;
   const at = typeof entry['at'] === 'string' ? entry['at'] : undefined;
   // Reports show the code only of node programs, so the sentence about a server names the line.
   const isFromSdk = entry['isFromSdk'] === true;
-  const when = ms === undefined ? '' : ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
   const where = at === undefined ? '' : ` at ${at}`;
   const details = 'details' in entry ? `, with ${canonical(entry['details'])}` : '';
   const logged = { logged: timeOf(entry) };
   const period =
     typeof entry['since'] === 'number' ? { from: { logged: entry['since'] }, to: logged } : { from: logged };
   const marks = [{ ...period, label: `invariant violated${details}`, look: 'wrong' } as const];
+  const sentence = `${node} violated its invariant "${name}"${isFromSdk ? where : describeTime(entry, startedMs)}.`;
   return {
-    ...problemOf(
-      name,
-      `${node} violated its invariant "${name}"${isFromSdk ? where : when}.`,
-      `Its condition was false${details}.`,
-    ),
+    ...makeProblem(name, sentence, `Its condition was false${details}.`),
     ...(at !== undefined && !isFromSdk && { stack: at }),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
   };
 }
 
-function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }: Marked<Broken>): Problem {
+/** Explains a violation that the harness recorded in the history: of one node's `always`, or over all nodes. */
+function explainRecorded({ time, value: { broken, node, statuses = {}, unconfirmed } }: Marked<Broken>): Problem {
   const what = `invariant "${broken}" after ${formatDuration(time / NANOS_PER_MS)}`;
   const window = [time, time] as const;
-  if (node !== undefined)
-    return {
-      ...problemOf(
-        broken,
-        `${node} violated its ${what}.`,
-        'The log of the node has no entry with the details.',
-      ),
-      window,
-      nodes: [node],
-    };
+  if (node !== undefined) {
+    const explanation = 'The log of the node has no entry with the details.';
+    return { ...makeProblem(broken, `${node} violated its ${what}.`, explanation), window, nodes: [node] };
+  }
   const sentence =
     unconfirmed === true
       ? `The nodes may have violated the ${what}, but their status fields kept changing, so this is unconfirmed.`
       : `The nodes violated the ${what}.`;
   const seen = Object.entries(statuses).map(([id, status]) => `${id} ${canonical(status)}`);
-  const problem = problemOf(broken, sentence, `The nodes' statuses were: ${seen.join('; ')}.`);
+  const problem = makeProblem(broken, sentence, `The nodes' statuses were: ${seen.join('; ')}.`);
   return { ...problem, window, nodes: Object.keys(statuses) };
 }
 
 /** The first failure of each `always` in a client. */
-function ofClients(history: History): Problem[] {
+function findClientFailures(history: History): Problem[] {
   const problems = new Map<string, Problem>();
   for (const entry of history) {
     const name = brokenInClient(entry);
     if (name === undefined) continue;
     const sentence = `A client violated its invariant "${name}".`;
-    const problem = problemOf(name, sentence, `Its condition was false during ${entry.f}.`);
-    if (!problems.has(problemKind(problem)))
-      problems.set(problemKind(problem), { ...problem, culprit: entry.index });
+    const problem = makeProblem(name, sentence, `Its condition was false during ${entry.f}.`);
+    problems.getOrInsert(problemKind(problem), { ...problem, culprit: entry.index });
   }
   return [...problems.values()];
 }
@@ -111,28 +108,32 @@ export const assertions: Checker = {
   name: ASSERTIONS,
   prefixClosed: true,
   applies: (history, logs = {}, watched = []) =>
-    [assertionsIn(logs, 'always'), watched, brokenIn(history), ofClients(history), findUnreadable(logs)].some(
-      ({ length }) => length > 0,
-    ),
+    watched.length > 0 ||
+    assertionsIn(logs, 'always').length > 0 ||
+    brokenIn(history).length > 0 ||
+    findClientFailures(history).length > 0 ||
+    findUnreadable(logs).length > 0,
   check(history, { logs, startedMs, watched = [] }) {
     const logged = assertionsIn(logs, 'always');
     const failed = logged
       .filter(({ entry }) => !entry.held)
       .sort((a, b) => timeOf(a.entry) - timeOf(b.entry));
     // The log tells more about a failed `always`, but it can be lost.
-    const seen = brokenIn(history).filter(({ value }) => !failed.some(({ node }) => node === value.node));
-    const doubted = seen.filter(({ value }) => value.unconfirmed === true);
+    const recorded = brokenIn(history).filter(({ value }) => !failed.some(({ node }) => node === value.node));
+    const { unconfirmed = [], confirmed = [] } = Object.groupBy(recorded, ({ value }) =>
+      value.unconfirmed === true ? 'unconfirmed' : 'confirmed',
+    );
     const broken = [
       // The harness usually stops looking at the first violation, so an invariant over all nodes broke first.
-      ...seen.filter((mark) => !doubted.includes(mark)).map(ofHistory),
-      ...failed.map(({ node, entry }) => ofLog(node, entry, startedMs)),
-      ...ofClients(history),
+      ...confirmed.map(explainRecorded),
+      ...failed.map(({ node, entry }) => explainLogged(node, entry, startedMs)),
+      ...findClientFailures(history),
     ];
-    const problems = broken.length > 0 ? broken : [...doubted.map(ofHistory), ...findUnreadable(logs)];
-    const names = [...logged.map(({ entry }) => entry.name), ...seen.map(({ value }) => value.broken)];
+    const problems = broken.length > 0 ? broken : [...unconfirmed.map(explainRecorded), ...findUnreadable(logs)];
+    const names = [...logged.map(({ entry }) => entry.name), ...recorded.map(({ value }) => value.broken)];
     const tested = new Set([...names, ...watched]).size;
     return {
-      valid: broken.length === 0 && (problems.length === 0 || 'unknown'),
+      valid: toValidity(broken, problems),
       summary: summaryOf(problems.at(0)) ?? `${plural(tested, 'invariant')} held.`,
       problems,
       examined: {

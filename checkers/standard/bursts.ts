@@ -23,28 +23,32 @@ export interface Burst {
   readonly hasEnded: boolean;
 }
 
+/** A burst while it is being collected. `endNs` is when the node of its first error served again. */
+interface OpenBurst {
+  readonly first: Operation;
+  readonly errors: Set<Operation>;
+  endNs?: number;
+}
+
+function belongsTo({ first, endNs = Infinity }: OpenBurst, { invoke, completion }: EndedCall): boolean {
+  return invoke.time < endNs && completion.time - first.time < BURST_NS;
+}
+
 /** @param calls those of one function, of which `errors` has the completions that count */
 export function findLargestBurst(calls: readonly EndedCall[], errors: ReadonlySet<Operation>): Burst {
-  let largest: Burst = { errors: new Set(), hasEnded: true };
-  let current: { readonly first: Operation; readonly errors: Set<Operation>; endNs?: number } | undefined;
-  const finish = (): void => {
-    if (current !== undefined && current.errors.size > largest.errors.size)
-      largest = { errors: current.errors, hasEnded: current.endNs !== undefined };
-  };
-  for (const { invoke, completion } of calls.toSorted((a, b) => a.completion.index - b.completion.index)) {
+  const bursts: OpenBurst[] = [];
+  for (const call of calls.toSorted((a, b) => a.completion.index - b.completion.index)) {
+    const { invoke, completion } = call;
+    const current = bursts.at(-1);
     if (errors.has(completion)) {
-      const isLater = (first: Operation, endNs = Infinity): boolean =>
-        invoke.time >= endNs || completion.time - first.time >= BURST_NS;
-      if (current === undefined || isLater(current.first, current.endNs)) {
-        finish();
-        current = { first: completion, errors: new Set() };
-      }
-      current.errors.add(completion);
+      if (current !== undefined && belongsTo(current, call)) current.errors.add(completion);
+      else bursts.push({ first: completion, errors: new Set([completion]) });
     } else if (completion.type === 'ok' && current !== undefined) {
       const { first } = current;
       if (invoke.index > first.index && completion.node === first.node) current.endNs ??= completion.time;
     }
   }
-  finish();
-  return largest;
+  const largest = bursts.sort((a, b) => b.errors.size - a.errors.size).at(0);
+  if (largest === undefined) return { errors: new Set(), hasEnded: true };
+  return { errors: largest.errors, hasEnded: largest.endNs !== undefined };
 }

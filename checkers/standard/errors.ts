@@ -1,12 +1,11 @@
 /**
  * Groups and counts the errors of failed and indeterminate operations. Faults are meant to cause errors, so most errors
- * are no violation. Two kinds are no pass:
+ * are not a violation. Two kinds prevent a pass:
  *
- * - A client that threw, or that has certainly misreported an outcome, is a bug of the test. The effect of its
- *   operations is unknown.
- * - A function with more errors than the target allows while no fault is in force. That fails the run if the nodes
- *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
- *   run without a verdict. Fewer such errors get a note, and so does one burst of them (bursts.ts).
+ * - A client that threw, or that certainly misreported an outcome, has a bug. The effect of its operations is unknown.
+ * - A function has more errors than the target allows in *calm* times, which no fault explains. That fails the run if
+ *   they are *system errors*, which the nodes report themselves. Timeouts and the errors of a driver may be the
+ *   client's fault, so they make the run unknown. Fewer errors get a note, and so does one burst of them (bursts.ts).
  */
 import { withRoundedMs } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -41,7 +40,6 @@ import {
   isTimeout,
 } from '../../harness/history/errors.ts';
 import { formatCount } from '../../harness/base/words.ts';
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { explainMisreport } from '../../harness/history/external/misreports.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
@@ -51,8 +49,8 @@ import { BURST_NS, type Burst, type EndedCall, findLargestBurst } from './bursts
 const KINDS_SHOWN = 3;
 /** A fault explains errors for this long after its end, and then until the function has succeeded once. */
 const AFTERMATH_NS = 5e9;
-/** Fewer errors than this, or timeouts within a shorter time, may be a brief stall of the machine. */
-const LEAST = { errors: 10, ns: BURST_NS };
+/** Fewer errors than this may come from a brief stall of the machine. */
+const ERRORS_MIN = 10;
 
 interface ErrorGroup {
   readonly error: string;
@@ -66,7 +64,7 @@ function kindOf(error: Json): string {
 }
 
 /**
- * These completions' errors with their counts, the most frequent first. Each kind is told by its most frequent text,
+ * These completions' errors with their counts, the most frequent first. Each kind is shown by its most frequent text,
  * because its numbers may be what matters, such as a status code.
  */
 export function errorWords(completions: readonly (Operation | undefined)[]): string {
@@ -103,13 +101,13 @@ function groupErrors(history: History): ErrorGroup[] {
     const { type, error } = operation;
     if (!isClient(operation) || error === undefined || (type !== 'fail' && type !== 'info')) continue;
     const kind = kindOf(error);
-    const group = getOrInsert(groups, `${type} ${kind}`, () => ({ error: kind, type, operations: [] }));
+    const group = groups.getOrInsertComputed(`${type} ${kind}`, () => ({ error: kind, type, operations: [] }));
     group.operations.push(operation);
   }
   return [...groups.values()].sort((a, b) => b.operations.length - a.operations.length);
 }
 
-function clientBug({ error, operations }: ErrorGroup): Problem {
+function explainClientBug({ error, operations }: ErrorGroup): Problem {
   const [first] = operations;
   const thrown = typeof first.error === 'string' ? first.error : error;
   return {
@@ -127,7 +125,8 @@ function clientBug({ error, operations }: ErrorGroup): Problem {
 function calmParts(history: History): History[] {
   const parts: Operation[][] = [[]];
   const faults = faultSpans(history);
-  let [next, calmFrom] = [0, 0];
+  let next = 0;
+  let calmFrom = 0;
   for (const entry of history) {
     for (; next < faults.length && faults[next].start <= entry.time; next++) {
       calmFrom = Math.max(calmFrom, faults[next].end + AFTERMATH_NS);
@@ -139,27 +138,29 @@ function calmParts(history: History): History[] {
 }
 
 /**
- * The calls that no fault explains, by function.
+ * The calls that no fault explains, by function. In each calm part they count from the function's first success on,
+ * because the system may still have been starting or recovering before it.
  *
  * @param isByNode whether each node may take its own time to serve again after a fault
  */
 function groupCalmCalls(history: History, isByNode: boolean): Map<string, EndedCall[]> {
-  const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
+  const everSucceeded = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The errors of an instance that did not recover are a finding of the check `recovery`.
   const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
-  const isLag = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
-  const isCrashed = explainByCrashes(history);
+  const isUnrecovered = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
+  const isFromCrash = explainByCrashes(history);
   const calls = calmParts(history).flatMap((part, faultsBefore) => {
+    const followsFault = faultsBefore > 0;
     const served = new Set<string>();
     return pairCalls(part).flatMap(({ invoke, completion }) => {
-      if (completion === undefined || isCrashed(completion) || (faultsBefore > 0 && isLag(completion)))
-        return [];
+      if (completion === undefined || isFromCrash(completion)) return [];
+      if (followsFault && isUnrecovered(completion)) return [];
       const { f, node, type } = completion;
-      const place = isByNode && faultsBefore > 0 && node !== undefined ? `${f} ${node}` : f;
-      if (type === 'ok') served.add(f).add(place);
+      const scope = isByNode && followsFault && node !== undefined ? `${f} ${node}` : f;
+      if (type === 'ok') served.add(f).add(scope);
       // A function that never succeeds is judged from the first success of any other function.
-      const hasBegun = working.has(f) ? served.has(place) : served.size > 0;
-      return hasBegun ? [{ invoke, completion }] : [];
+      const counts = everSucceeded.has(f) ? served.has(scope) : served.size > 0;
+      return counts ? [{ invoke, completion }] : [];
     });
   });
   return Map.groupBy(calls, ({ completion }) => completion.f);
@@ -169,9 +170,9 @@ function groupCalmCalls(history: History, isByNode: boolean): Map<string, EndedC
 interface CalmCalls {
   readonly f: string;
   readonly outcomes: readonly Operation[];
-  readonly erred: readonly Operation[];
-  /** The errors that the system reports as its own. */
-  readonly own: readonly Operation[];
+  /** The outcomes that are errors, other than a client's bugs and refusals that are regular responses. */
+  readonly failures: readonly Operation[];
+  readonly systemErrors: readonly Operation[];
   readonly burst: Burst;
   readonly isApplication: boolean;
 }
@@ -179,7 +180,7 @@ interface CalmCalls {
 function listCalmCalls(history: History, answers: Answers, { logs, isExternal }: CheckContext): CalmCalls[] {
   const thrown = new Set<unknown>(listFailedRequests(logs).map(({ error }) => error));
   const isApplication = isApplicationRun(history);
-  const isOwn = (outcome: Operation): boolean => {
+  const isSystemError = (outcome: Operation): boolean => {
     const { error = '' } = outcome;
     if (isServerError(error) || thrown.has(error)) return true;
     // The drivers of an application are a part of what is tested.
@@ -187,9 +188,9 @@ function listCalmCalls(history: History, answers: Answers, { logs, isExternal }:
   };
   return [...groupCalmCalls(history, isExternal === true)].map(([f, calls]) => {
     const outcomes = calls.map(({ completion }) => completion);
-    const erred = outcomes.filter((one) => isError(one) && !isClientBug(one) && !answers.has(one));
-    const burst = findLargestBurst(calls, new Set(erred));
-    return { f, outcomes, erred, own: erred.filter(isOwn), burst, isApplication };
+    const failures = outcomes.filter((outcome) => isError(outcome) && !isClientBug(outcome) && !answers.has(outcome));
+    const burst = findLargestBurst(calls, new Set(failures));
+    return { f, outcomes, failures, systemErrors: failures.filter(isSystemError), burst, isApplication };
   });
 }
 
@@ -197,57 +198,62 @@ function listFailedRequests(logs: CheckContext['logs']): LogEntry[] {
   return Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'request-failed'));
 }
 
+/** Like `judgeShare`, but excuses the largest burst if the errors without it are within the limit. */
 function judgeErrors(calls: CalmCalls, context: CheckContext): Validity {
-  const { f, outcomes, erred, own, burst } = calls;
+  const { f, outcomes, failures, systemErrors, burst } = calls;
   const valid = judgeShare(calls, context);
   const hasEverWorked = outcomes.some(({ type }) => type === 'ok');
   if (valid === true || !hasEverWorked || findAllowedShare(context.allowedErrors, f) === 0) return valid;
-  const withoutBurst = (list: readonly Operation[]): Operation[] =>
-    list.filter((one) => !burst.errors.has(one));
-  const rest = { outcomes: withoutBurst(outcomes), erred: withoutBurst(erred), own: withoutBurst(own) };
-  if (judgeShare({ ...calls, ...rest }, context) !== true) return valid;
-  // Errors that go on until the end of the run may be the start of a long outage.
-  return burst.hasEnded || 'unknown';
+  const isOutsideBurst = (outcome: Operation): boolean => !burst.errors.has(outcome);
+  const withoutBurst = {
+    ...calls,
+    outcomes: outcomes.filter(isOutsideBurst),
+    failures: failures.filter(isOutsideBurst),
+    systemErrors: systemErrors.filter(isOutsideBurst),
+  };
+  if (judgeShare(withoutBurst, context) !== true) return valid;
+  // Errors that continue until the end of the run may be the start of a long outage.
+  return burst.hasEnded ? true : 'unknown';
 }
 
+/** Compares the share of errors with the target's `allowedErrors`, or else with the defaults. */
 function judgeShare(calls: CalmCalls, { allowedErrors, isExternal }: CheckContext): Validity {
-  const { f, outcomes, erred, own, isApplication } = calls;
-  const given = findAllowedShare(allowedErrors, f);
-  const exceeds = ({ length }: readonly Operation[], share: number): boolean =>
-    length > share * outcomes.length && length >= (given === 0 ? 1 : LEAST.errors);
-  const isLasting = given === 0 || (erred.at(-1)?.time ?? 0) - (erred.at(0)?.time ?? 0) >= LEAST.ns;
-  if (isExternal === true && exceeds(own, given ?? USUAL_ERRORS.own)) return false;
-  const unrefused = isApplication ? erred.filter((error) => !isRefusal(error)) : [];
-  // The driver of a server throws for conflicts too, so by default only a majority of such errors counts.
-  const isTooMany =
-    exceeds(erred, given ?? USUAL_ERRORS.doubtful) || exceeds(unrefused, given ?? USUAL_ERRORS.own);
-  if (!isLasting || !isTooMany) return true;
-  return 2 * own.length > erred.length ? false : 'unknown';
+  const { f, outcomes, failures, systemErrors, isApplication } = calls;
+  const allowedShare = findAllowedShare(allowedErrors, f);
+  const allowsNone = allowedShare === 0;
+  const exceeds = ({ length }: readonly Operation[], defaultShare: number): boolean =>
+    length > (allowedShare ?? defaultShare) * outcomes.length && (allowsNone || length >= ERRORS_MIN);
+  if (isExternal === true && exceeds(systemErrors, USUAL_ERRORS.own)) return false;
+
+  const spanNs = (failures.at(-1)?.time ?? 0) - (failures.at(0)?.time ?? 0);
+  if (!allowsNone && spanNs < BURST_NS) return true;
+  // The driver of a server throws for conflicts too, so errors in general have the higher default limit.
+  const unrefused = isApplication ? failures.filter((error) => !isRefusal(error)) : [];
+  if (!exceeds(failures, USUAL_ERRORS.doubtful) && !exceeds(unrefused, USUAL_ERRORS.own)) return true;
+  const areMostlySystemErrors = 2 * systemErrors.length > failures.length;
+  return areMostlySystemErrors ? false : 'unknown';
 }
 
-function explainErrors(
-  { f, outcomes, erred, own }: CalmCalls,
-  valid: Validity,
-  logs: CheckContext['logs'],
-): Problem {
-  const [first, last] = [erred[0], erred[erred.length - 1]];
-  const doubt =
-    own.length > 0 && last.time - first.time < BURST_NS
+function explainErrors(calls: CalmCalls, valid: Validity, logs: CheckContext['logs']): Problem {
+  const { f, outcomes, failures, systemErrors } = calls;
+  const first = failures[0];
+  const last = failures[failures.length - 1];
+  const whyUnknown =
+    systemErrors.length > 0 && last.time - first.time < BURST_NS
       ? 'They may be one brief outage, but its end was not seen: raise --time-limit.'
       : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
-  const remedy = valid === false ? "The nodes report these errors themselves: see the nodes' logs." : doubt;
-  const kinds = new Set(own.map(({ error = '' }) => kindOf(error)));
-  const stack = listFailedRequests(logs).find(
-    (entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])),
-  )?.['stack'];
+  const remedy = valid === false ? "The nodes report these errors themselves: see the nodes' logs." : whyUnknown;
+  const kinds = new Set(systemErrors.map(({ error = '' }) => kindOf(error)));
+  const logged = listFailedRequests(logs).find((entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])));
+  const stack = logged?.['stack'];
   return {
     ...(typeof stack === 'string' && { stack }),
-    title: `${f} ${2 * erred.length > outcomes.length ? 'usually ' : ''}fails even without a fault`,
+    title: `${f} ${2 * failures.length > outcomes.length ? 'usually ' : ''}fails even without a fault`,
     kind: 'errors without a fault',
-    origin: `${f}: ${messageTemplate(kindsIn(erred)[0][0])}`,
-    sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was active.`,
+    origin: `${f}: ${messageTemplate(kindsIn(failures)[0][0])}`,
+    sentence: `${failures.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was active.`,
     explanation:
-      `The errors were ${errorWords(erred)}. No fault explains them. ${remedy} ` +
+      `The errors were ${errorWords(failures)}. No fault explains them. ${remedy} ` +
       "If they are expected, raise the target's `allowedErrors`.",
     operations: [...new Set([first.index, last.index])],
     culprit: first.index,
@@ -255,26 +261,24 @@ function explainErrors(
 }
 
 /** The simulator loses the messages of node programs without any fault, which explains their timeouts. */
-function noteErrors({ f, outcomes, erred, own }: CalmCalls, { isExternal }: CheckContext): string[] {
-  const told = isExternal === true ? erred : own;
-  if (told.length === 0) return [];
-  const share = `${formatCount(told.length)} of ${formatCount(outcomes.length)}`;
-  return [`Without a fault, ${share} operations "${f}" ended in an error: ${commonestError(told)}.`];
+function noteErrors({ f, outcomes, failures, systemErrors }: CalmCalls, { isExternal }: CheckContext): string[] {
+  const notable = isExternal === true ? failures : systemErrors;
+  if (notable.length === 0) return [];
+  const share = `${formatCount(notable.length)} of ${formatCount(outcomes.length)}`;
+  return [`Without a fault, ${share} operations "${f}" ended in an error: ${commonestError(notable)}.`];
 }
 
-/** An application that mostly refuses has had few writes to get wrong. */
+/** If an application refuses most operations, few writes were tested. */
 function noteRefusals(history: History, answers: Answers): string[] {
   const refused = Map.groupBy(
     history.filter((entry) => answers.has(entry)),
     ({ f }) => f,
   );
   const counts = refused.size === 0 ? {} : countOutcomes(history);
-  return [...refused].flatMap(([f, own]) => {
+  return [...refused].flatMap(([f, refusals]) => {
     const { ok } = counts[f];
-    const error = commonestError(own);
-    return own.length > ok
-      ? `Most operations "${f}" were refused, and ${formatCount(ok)} succeeded: ${error}.`
-      : [];
+    if (refusals.length <= ok) return [];
+    return `Most operations "${f}" were refused, and ${formatCount(ok)} succeeded: ${commonestError(refusals)}.`;
   });
 }
 
@@ -294,36 +298,37 @@ function summaryOf(groups: readonly ErrorGroup[], hasAuditErrors: boolean): stri
  */
 export const errors: Checker = {
   name: 'errors',
-  check(whole, context) {
+  check(fullHistory, context) {
     // The check `recovery` judges the failures in the audit.
-    const history = beforeAudit(whole);
-    const hasAuditErrors = whole.slice(history.length).some((entry) => entry.error !== undefined);
+    const history = beforeAudit(fullHistory);
+    const hasAuditErrors = fullHistory.slice(history.length).some((entry) => entry.error !== undefined);
     const groups = groupErrors(history);
     const { misreports = [] } = context;
     const misreported = misreports
       .filter(({ isCertain }) => isCertain)
       .map((certain) =>
-        explainMisreport(certain, undefined, callsAt(certain.operations.slice(0, 1), whole).at(0)),
+        explainMisreport(certain, undefined, callsAt(certain.operations.slice(0, 1), fullHistory).at(0)),
       );
-    const bugs = [...misreported, ...groups.filter(isClientBug).map(clientBug)];
+    const bugs = [...misreported, ...groups.filter(isClientBug).map(explainClientBug)];
     const answers = new Answers();
     for (const entry of history) answers.add(entry);
     const calm = groups.length === 0 ? [] : listCalmCalls(history, answers, context);
     const judged = calm.map((calls) => ({ calls, valid: judgeErrors(calls, context) }));
-    const found = [false, 'unknown']
-      .flatMap((wanted) => judged.filter(({ valid }) => valid === wanted))
-      .map(({ calls, valid }) => ({ valid, problem: explainErrors(calls, valid, context.logs) }));
+    const found = [
+      ...judged.filter(({ valid }) => valid === false),
+      ...judged.filter(({ valid }) => valid === 'unknown'),
+    ].map(({ calls, valid }) => ({ valid, problem: explainErrors(calls, valid, context.logs) }));
     const notes = [
       ...judged.flatMap(({ calls, valid }) => (valid === true ? noteErrors(calls, context) : [])),
       ...noteRefusals(history, answers),
     ];
     return {
-      valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 || 'unknown']),
+      valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 ? true : 'unknown']),
       summary:
         found.at(0)?.problem.sentence ?? misreported.at(0)?.sentence ?? summaryOf(groups, hasAuditErrors),
       problems: [...found.map(({ problem }) => problem), ...bugs],
       examined: {
-        judged: history.reduce((sum, entry) => sum + Number(isClient(entry) && entry.type !== 'invoke'), 0),
+        judged: history.filter((entry) => isClient(entry) && entry.type !== 'invoke').length,
         what: 'operation outcomes',
       },
       ...(notes.length > 0 && { notes }),

@@ -1,6 +1,4 @@
-/**
- * The checkers that run with every workload, one line each.
- */
+/** The checkers that run with every workload. */
 import type { Checker } from '../../harness/history/checker.ts';
 import { assertions } from './assertions.ts';
 import { errors } from './errors.ts';

@@ -17,27 +17,27 @@ import {
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { type Call, type History, pairCalls } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
+import { toValidity } from '../common/findings.ts';
 
 const SUSPECTS_MAX = 4;
+/** Only this many of the slowest suspects are compared with all others, which takes quadratic time. */
+const SLOWEST_COMPARED = 100;
 
 const endOf = ({ completion }: Call): number => completion?.time ?? Infinity;
 
-/** The number of values that the call shares with the row. A small number counts only under a similar name. */
-function countShared({ invoke, completion }: Call, row: Json): number {
-  const own = listScalars({
-    key: invoke.key ?? null,
-    value: invoke.value,
-    result: completion?.value ?? null,
-  });
+/** A small number or a boolean occurs everywhere, so it is evidence only under a similar name. */
+const isCommonValue = (text: string): boolean => /^(?:-?\d{1,3}|true|false)$/.test(text);
+
+function areSimilarNames(a: string, b: string): boolean {
   const plain = (name: string): string => name.toLowerCase().replaceAll('_', '');
+  return plain(a).includes(plain(b)) || plain(b).includes(plain(a));
+}
+
+/** The number of values that the call shares with the row. */
+function countShared({ invoke, completion }: Call, row: Json): number {
+  const scalars = listScalars({ key: invoke.key ?? null, value: invoke.value, result: completion?.value ?? null });
   return listScalars(row).filter(([column, text]) =>
-    own.some(([name, value]) => {
-      const isTelling = !/^(?:-?\d{1,3}|true|false)$/.test(text);
-      return (
-        value === text &&
-        (isTelling || plain(column).includes(plain(name)) || plain(name).includes(plain(column)))
-      );
-    }),
+    scalars.some(([name, value]) => value === text && (!isCommonValue(text) || areSimilarNames(column, name))),
   ).length;
 }
 
@@ -53,10 +53,10 @@ function findSuspects(history: History, row: Json, [from, to]: readonly [number,
   const suspects = recent.length > 0 ? recent : likely;
   if (suspects.length <= 2) return suspects;
   // A race needs a request that others overtake, so the slowest one is the best guess.
-  const lasts = (call: Call): number => Math.min(to, endOf(call)) - call.invoke.time;
+  const durationOf = (call: Call): number => Math.min(to, endOf(call)) - call.invoke.time;
   const overlap = (a: Call, b: Call): boolean =>
     a !== b && a.invoke.time <= endOf(b) && b.invoke.time <= endOf(a);
-  const slowest = suspects.toSorted((a, b) => lasts(b) - lasts(a)).slice(0, 100);
+  const slowest = suspects.toSorted((a, b) => durationOf(b) - durationOf(a)).slice(0, SLOWEST_COMPARED);
   const anchor = slowest.find((call) => suspects.some((other) => overlap(call, other)));
   if (anchor === undefined) return suspects.slice(-SUSPECTS_MAX);
   return [anchor, ...suspects.filter((call) => overlap(anchor, call)).slice(0, SUSPECTS_MAX - 1)];
@@ -70,10 +70,9 @@ function explainViolation(
 ): Problem {
   const { rows, count, heldNs } = broken;
   const window = [heldNs, time] as const;
-  const by =
-    rows[0] === false
-      ? ''
-      : ` by ${canonical(rows[0])}${count > 1 ? ` and ${plural(count - 1, 'more row')}` : ''}`;
+  const moreRows = count > 1 ? ` and ${plural(count - 1, 'more row')}` : '';
+  // An invariant that returned false has no row to show.
+  const by = rows[0] === false ? '' : ` by ${canonical(rows[0])}${moreRows}`;
   const suspects = findSuspects(history, rows[0], window);
   const listed = rows.length > 1 ? `The first violations are ${rows.map(canonical).join(', ')}. ` : '';
   return {
@@ -88,7 +87,7 @@ function explainViolation(
 }
 
 /** Why the invariant counts as not tested, and the remedy. Undefined if it counts. */
-function findDoubt(outcome: InvariantOutcome): Record<'why' | 'remedy', string> | undefined {
+function whyUntested(outcome: InvariantOutcome): Record<'why' | 'remedy', string> | undefined {
   const { broken, error, unclear, isSilent, hasChanged, emptyTables = [] } = outcome;
   if (broken !== undefined) return undefined;
   if (unclear !== undefined)
@@ -121,17 +120,17 @@ function nameTables(tables: readonly string[]): string {
   return `the ${tables.length === 1 ? 'table' : 'tables'} ${formatList(tables)}`;
 }
 
-function explainDoubt(outcome: InvariantOutcome): Problem[] {
-  const doubt = findDoubt(outcome);
-  if (doubt === undefined) return [];
-  const { why, remedy } = doubt;
+function explainUntested(outcome: InvariantOutcome): Problem[] {
+  const untested = whyUntested(outcome);
+  if (untested === undefined) return [];
+  const { why, remedy } = untested;
   const sentence = `The invariant "${outcome.name}" was not tested, because ${why}.`;
   return [
     { title: `Invariant "${outcome.name}" not tested`, sentence, explanation: `${sentence} ${remedy}` },
   ];
 }
 
-/** Such a check has read a moment that never was, or has had an error, so it is no violation. */
+/** A check that held on a second try had read an inconsistent snapshot, or had an error. That is not a violation. */
 function noteRetries({ name, refuted }: InvariantOutcome): string[] {
   if (refuted === undefined) return [];
   return [
@@ -139,12 +138,12 @@ function noteRetries({ name, refuted }: InvariantOutcome): string[] {
   ];
 }
 
-/** An outage keeps all invariants from the database. The last check must reach it. */
+/** Mentions the checks that could not reach the database during an outage. */
 function describeSkipped(outcomes: readonly InvariantOutcome[]): string {
-  const all = outcomes.flatMap(({ skipped }) => skipped ?? []);
-  if (all.length === 0) return '';
-  const count = all.reduce((sum, skipped) => sum + skipped.count, 0);
-  return ` ${plural(count, 'more check')} could not read the data: ${all[0].why.replace(/\.$/, '')}.`;
+  const skips = outcomes.flatMap(({ skipped }) => skipped ?? []);
+  if (skips.length === 0) return '';
+  const count = skips.reduce((sum, skipped) => sum + skipped.count, 0);
+  return ` ${plural(count, 'more check')} could not read the data: ${skips[0].why.replace(/\.$/, '')}.`;
 }
 
 /** Fails if an invariant on the data of an application was violated. `unknown` if one was not tested. */
@@ -158,12 +157,12 @@ export const invariants: Checker & Named<'invariants'> = {
       broken === undefined ? [] : explainViolation(name, broken, time, history),
     );
     const outcomes = entries.map(({ value }) => value);
-    const problems = violations.length > 0 ? violations : outcomes.flatMap(explainDoubt);
+    const problems = violations.length > 0 ? violations : outcomes.flatMap(explainUntested);
     const checks = outcomes.reduce((sum, outcome) => sum + outcome.checks, 0);
-    const evidence = outcomes.map((outcome) => [outcome.name, findDoubt(outcome)?.why ?? true] as const);
+    const evidence = outcomes.map((outcome) => [outcome.name, whyUntested(outcome)?.why ?? true] as const);
     const notes = problems.length === 0 ? outcomes.flatMap(noteRetries) : [];
     return {
-      valid: violations.length === 0 && (problems.length === 0 || 'unknown'),
+      valid: toValidity(violations, problems),
       summary:
         problems.at(0)?.sentence ??
         `${plural(entries.length, 'invariant')} held in ${plural(checks, 'check')}.${describeSkipped(outcomes)}`,

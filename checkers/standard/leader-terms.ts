@@ -72,10 +72,12 @@ export const leaderTerms: Checker = {
       const problem = explain(conflict);
       const excuse = hasClaim ? undefined : findExcuse(conflict, events);
       if (excuse === undefined) problems.getOrInsert(problem.title, problem);
-      else
-        notes[0] ??=
+      else if (notes.length === 0) {
+        notes.push(
           `The terms from \`leads\` contradict each other: ${problem.sentence} ${ADVICE[excuse]} add a claim ` +
-          `with the checker "${LEADER_TERMS}", which makes this a failure.`;
+            `with the checker "${LEADER_TERMS}", which makes this a failure.`,
+        );
+      }
     }
     const terms = countTerms(entries);
     const judged = countTerms(entries.filter(({ value }) => value.write !== undefined));

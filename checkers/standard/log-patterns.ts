@@ -61,18 +61,18 @@ const IN_STACK: ReadonlySet<string> = new Set(['stack', 'message', 'error', 'at'
 function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   if (level !== undefined && entry.level !== level) return false;
   if (event !== undefined && entry.event !== event) return false;
-  // A fault, such as a failing disk, entitles this node to abort.
-  if (text === ASSERTION && entry['mayAbort'] === true) return false;
-  const own = ownPartOf(entry);
-  // Making the text would take most of this checker's time, and the search for assertions does not need it.
-  return text === undefined || (text === ASSERTION ? hasFailedAssertion(own) : text.test(canonical(own)));
+  if (text === undefined) return true;
+  if (text !== ASSERTION) return text.test(canonical(withoutQuotedText(entry)));
+  // A fault, such as a failing disk, may entitle a node to abort. The fields are searched one by one, because turning
+  // each entry into JSON would take most of this checker's time.
+  return entry['mayAbort'] !== true && hasFailedAssertion(withoutQuotedText(entry));
 }
 
 /**
  * The entry without text that must not match: the clients' commands that a replica applied (agreement.ts), and the
  * names of files and functions in the stack of a request that may have failed on purpose.
  */
-function ownPartOf(entry: LogEntry): LogEntry {
+function withoutQuotedText(entry: LogEntry): LogEntry {
   if (entry.event === 'applied' && 'commands' in entry) return { ...entry, commands: null };
   return entry.event === 'request-failed' && 'stack' in entry ? { ...entry, stack: null } : entry;
 }
@@ -94,7 +94,7 @@ function firstLine({ message, error, text, stack }: Partial<LogEntry>): string {
 }
 
 /** The event and the beginning of its message. */
-function gist(entry: LogEntry): string {
+function describeEvent(entry: LogEntry): string {
   const { event } = entry;
   const line = firstLine(entry);
   if (line === '') return `"${event}"`;
@@ -118,10 +118,10 @@ function entryWords({ line, entry }: Match): string {
     return `line ${line}: ${[message, 'Its last output:', ...output.map(String), canonical(ending)].join('\n')}`;
   const stack = stackIn(entry);
   if (stack === undefined) return `line ${line}: ${canonical(entry)}`;
-  const untold = Object.entries(entry).filter(
+  const otherFields = Object.entries(entry).filter(
     ([name, value]) => !(IN_STACK.has(name) && typeof value === 'string' && stack.includes(value)),
   );
-  return `line ${line}: ${stack}\n${canonical(Object.fromEntries(untold))}`;
+  return `line ${line}: ${stack}\n${canonical(Object.fromEntries(otherFields))}`;
 }
 
 /** The first matches, without those that only repeat an earlier one. */
@@ -130,21 +130,17 @@ function distinct(found: readonly Match[]): Match[] {
   return [...alike.values()].slice(0, SHOWN).map(([first]) => first);
 }
 
-const markOf = ({ entry }: Match): Mark => ({
-  from: { logged: entry.time },
-  label: entry.event,
-  look: 'wrong',
-});
-
 interface Match {
   readonly line: number;
   readonly pattern: LogPattern;
   readonly entry: LogEntry;
 }
 
-function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
+const markOf = ({ entry }: Match): Mark => ({ from: { logged: entry.time }, label: entry.event, look: 'wrong' });
+
+function findMatches(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
   const found = log.flatMap((entry, position): Match[] => {
-    // These have a checker of their own, which decides under other faults.
+    // The checker `assertions` judges these entries.
     if (isAssertion(entry) || isDeclaration(entry)) return [];
     const pattern = patterns.find((candidate) => matches(candidate, entry));
     return pattern === undefined ? [] : [{ line: position + 1, pattern, entry }];
@@ -152,37 +148,32 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
   // One problem for each message, so that a known error does not hide a later one.
   const origin = ({ entry }: Match): string => messageTemplate(firstLine(entry));
   const groups = patterns.flatMap((pattern) => {
-    const own = found.filter((match) => match.pattern === pattern);
-    const alike = [...Map.groupBy(own, (match) => `${match.entry.event} ${origin(match)}`).values()];
+    const ofPattern = found.filter((match) => match.pattern === pattern);
+    const alike = [...Map.groupBy(ofPattern, (match) => `${match.entry.event} ${origin(match)}`).values()];
     return alike.slice(0, MESSAGES_MAX);
   });
-  return groups.map((own): Problem => {
-    const [{ pattern }] = own;
-    const shown = distinct(own).map(entryWords);
-    const more = own.length > shown.length ? `, and ${own.length - shown.length} more` : '';
-    const stack = stackIn(own[0].entry);
+  return groups.map((group): Problem => {
+    const [{ pattern, entry }] = group;
+    const shown = distinct(group).map(entryWords);
+    const more = group.length > shown.length ? `, and ${group.length - shown.length} more` : '';
+    const stack = stackIn(entry);
+    const lanes = [{ name: node, node, marks: group.slice(0, SHOWN).map(markOf) }];
     return {
       title: `${node} logged ${pattern.what}`,
       explanation: `In the log of ${node}, ${shown.join('; ')}${more}.`,
-      kind: `${pattern.what} in a log: ${own[0].entry.event}`,
-      origin: origin(own[0]),
-      sentence: `${node} logged ${pattern.what}: ${gist(own[0].entry)}.`,
+      kind: `${pattern.what} in a log: ${entry.event}`,
+      origin: origin(group[0]),
+      sentence: `${node} logged ${pattern.what}: ${describeEvent(entry)}.`,
       ...(stack !== undefined && { stack }),
       nodes: [node],
-      figures: [
-        {
-          shape: 'lanes',
-          title: `The log of ${node}`,
-          lanes: [{ name: node, node, marks: own.slice(0, SHOWN).map(markOf) }],
-        },
-      ],
+      figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes }],
     };
   });
 }
 
 /** One problem for each place in the code, so that a known race does not hide another. */
 function listReportedBugs(node: string, log: readonly LogEntry[]): Problem[] {
-  // A template keeps nothing of a word with a digit, such as a file with its line.
+  // `messageTemplate` drops every word with a digit. So directories and line numbers go first, to keep the file's name.
   const byOrigin = Map.groupBy(findBugReports(log), ({ summary }) =>
     messageTemplate(summary.replaceAll(/\S*\/(?=\S)|(?::\d+)+\b/g, '')),
   );
@@ -217,19 +208,15 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
       const nodes = Object.entries(logs);
       const lines = nodes.reduce((sum, [, log]) => sum + log.length, 0);
       // A run has the standard checker beside a user's own, which must not report the same again.
-      const readsRuntimes = patterns === DEFAULT_PATTERNS;
+      const isStandard = patterns === DEFAULT_PATTERNS;
       const problems = [
-        ...(readsRuntimes ? nodes.flatMap(([node, log]) => listReportedBugs(node, log)) : []),
-        ...nodes.flatMap(([node, log]) => problemsOfNode(node, log, patterns)),
+        ...(isStandard ? nodes.flatMap(([node, log]) => listReportedBugs(node, log)) : []),
+        ...nodes.flatMap(([node, log]) => findMatches(node, log, patterns)),
       ];
-      const notes = readsRuntimes && problems.length === 0 ? describeTraces(nodes) : [];
+      const notes = isStandard && problems.length === 0 ? describeTraces(nodes) : [];
       if (lines === 0) {
         const explanation = "The nodes' logs are empty or were not collected, so there is nothing to check.";
-        return {
-          valid: 'unknown',
-          summary: 'There are no logs.',
-          problems: [{ title: 'No logs', explanation }],
-        };
+        return { valid: 'unknown', summary: 'There are no logs.', problems: [{ title: 'No logs', explanation }] };
       }
       const found =
         problems.length === 0

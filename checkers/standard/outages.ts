@@ -1,4 +1,4 @@
-/** Tells what the recovery audit has found: the nodes or keys, their error, and the fault after which it began. */
+/** Explains what the recovery audit found: the nodes or keys, their error, and the fault after which it began. */
 import { canonical } from '../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { capitalized, formatCount, formatList, spanWords } from '../../harness/base/words.ts';
@@ -12,7 +12,7 @@ import { showKey } from '../../harness/history/words.ts';
 const KEYS_NAMED_MAX = 5;
 /** The headline has only a few lines, and must still get to the fault after which the outage began. */
 const ERROR_MAX = 100;
-/** With fewer successes, a node may have been a leader without the run noticing that the system has one. */
+/** A node with fewer successes may only have been a short-lived leader, which need not serve again. */
 const SERVED_BEFORE_MIN = 10;
 
 export type Finding = {
@@ -43,22 +43,24 @@ function explainOutages(
   const outages = byNode.flat();
   const [first] = outages;
   const nodes = [...new Set(outages.flatMap(({ node }) => node ?? []))].sort();
-  const functions = [...new Set(outages.map(({ f }) => f))].sort().join(' and no ');
+  const functions = [...new Set(outages.map(({ f }) => f))].sort();
   const keys = listKeys(outages, stuckKeyCount);
-  const who = nodes.length === 0 ? 'No node served' : `${formatList(nodes)} served no`;
-  const what = nodes.length === 0 ? functions.replaceAll(' and no ', ' or ') : functions;
+  const unserved =
+    nodes.length === 0
+      ? `No node served ${functions.join(' or ')}`
+      : `${formatList(nodes)} served no ${functions.join(' and no ')}`;
   const error = shorten(first.error);
   const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
   const firstOfEach = byNode.map(([earliest]) => earliest);
   const onset = first.away === undefined ? describeOnsets(firstOfEach, faults) : '';
-  const outage = `${who} ${what}${keys && ` on ${keys}`} for at least ${spanWords(limitMs * NANOS_PER_MS)}`;
+  const outage = `${unserved}${keys && ` on ${keys}`} for at least ${spanWords(limitMs * NANOS_PER_MS)}`;
   const others =
     otherKeyCount === undefined
       ? ''
       : ` At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`;
   const lanes = firstOfEach
-    .map(({ node, f, error: own, failedNs }): Lane => {
-      const marks = [{ from: failedNs, to: time, label: `${f}: ${shorten(own)}`, look: 'wrong' } as const];
+    .map(({ node, f, error: nodeError, failedNs }): Lane => {
+      const marks = [{ from: failedNs, to: time, label: `${f}: ${shorten(nodeError)}`, look: 'wrong' } as const];
       return node === undefined ? { name: 'clients', marks } : { name: node, node, marks };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -143,7 +145,7 @@ function listKeys(outages: readonly Pick<Outage, 'key'>[], count?: number): stri
     : `the key${total === 1 ? '' : 's'} ${named}`;
 }
 
-/** The faults between the last success and the first failure. One of them has caused the outage, if any fault has. */
+/** Names the fault that most likely caused an outage: the last that hit its node, or else the last before it began. */
 export function describeOnset(
   { servedNs = 0, failedNs, hitNs }: Pick<Outage, 'servedNs' | 'failedNs' | 'hitNs'>,
   faults: readonly FaultSpan[],

@@ -43,14 +43,23 @@ const TRACE_HEADINGS = [
 const BEFORE_ERROR = /\bthread '.*'(?: \(\d+\))? panicked at \S+:$|Traceback \(most recent call last\):$/;
 /** In Java, Node.js and Go, the error comes before the first of these lines. */
 const FRAME = /^\s+at (?:\S+\(.*\)|.*[./]\S*:\d+(?::\d+)?\)?(?: \{)?$)|^goroutine \d+ \[running\]:$/;
+const TRACE_CONTINUATION = /^\s|^Caused by: |^stack backtrace:/;
 
 function readOutput(entry: LogEntry | undefined): string | undefined {
   const text = entry?.event === 'output' ? entry['text'] : undefined;
   return typeof text === 'string' ? text : undefined;
 }
 
-function readLines(log: readonly LogEntry[], position: number): string[] {
-  return log.slice(position, position + REPORT_LINES_MAX).flatMap((entry) => readOutput(entry) ?? []);
+/** The lines of the report that begins at this position. */
+function readReport(log: readonly LogEntry[], position: number): string[] {
+  const lines = log.slice(position, position + REPORT_LINES_MAX).flatMap((entry) => readOutput(entry) ?? []);
+  const last = lines.findIndex((line) => REPORT_END.test(line));
+  return last < 0 ? lines : lines.slice(0, last + 1);
+}
+
+function summarizeGoRace(lines: readonly string[]): string {
+  const goFunction = lines.map((line) => GO_FUNCTION.exec(line)?.[1]).find(Boolean);
+  return goFunction === undefined ? 'DATA RACE' : `DATA RACE in ${goFunction}`;
 }
 
 /** The reports of race detectors and sanitizers in a node's log. */
@@ -66,42 +75,32 @@ export function* findBugReports(log: readonly LogEntry[]): Generator<BugReport> 
     }
     const heading = (GO_RACE.exec(text) ?? SANITIZER.exec(text))?.[0];
     if (heading === undefined || (entry['mayAbort'] === true && ABORT.test(heading))) continue;
-    const rest = readLines(log, position);
-    const lines = rest.slice(0, rest.findIndex((line) => REPORT_END.test(line)) + 1 || undefined);
-    const goFunction = lines.map((line) => GO_FUNCTION.exec(line)?.[1]).find(Boolean);
-    const summary = GO_RACE.test(text)
-      ? `DATA RACE${goFunction === undefined ? '' : ` in ${goFunction}`}`
-      : (SUMMARY.exec(lines.at(-1) ?? '')?.[1] ?? heading);
-    yield {
-      position,
-      what: /data race/i.test(heading) ? 'a data race' : 'a sanitizer report',
-      summary,
-      lines,
-    };
+    const lines = readReport(log, position);
+    const summary = GO_RACE.test(text) ? summarizeGoRace(lines) : (SUMMARY.exec(lines.at(-1) ?? '')?.[1] ?? heading);
+    const what = /data race/i.test(heading) ? 'a data race' : 'a sanitizer report';
+    yield { position, what, summary, lines };
   }
 }
 
 /** The error of each stack trace or recovered panic in a node's log, unless a fault entitles the node to abort. */
 export function* findTraces(log: readonly LogEntry[]): Generator<string> {
-  /** The latest line that is not part of a trace, and whether it was yielded. */
-  let latest: { readonly text: string; isFound: boolean } | undefined;
+  /** The latest line outside a trace, unless it was yielded. If a frame follows, it was that trace's error. */
+  let candidate: string | undefined;
   /** The heading of a trace whose error has not come yet. */
   let heading: string | undefined;
   for (const entry of log) {
     const text = readOutput(entry);
     if (text === undefined || entry['mayAbort'] === true) continue;
     if (FRAME.test(text)) {
-      if (latest?.isFound === false) yield latest.text;
-      if (latest !== undefined) latest.isFound = true;
+      if (candidate !== undefined) yield candidate;
+      candidate = undefined;
     } else if (BEFORE_ERROR.test(text)) {
       heading = text;
-    } else if (!/^\s|^Caused by: |^stack backtrace:/.test(text)) {
-      latest = {
-        text,
-        isFound: heading !== undefined || TRACE_HEADINGS.some((pattern) => pattern.test(text)),
-      };
+    } else if (!TRACE_CONTINUATION.test(text)) {
+      const isError = heading !== undefined || TRACE_HEADINGS.some((pattern) => pattern.test(text));
+      if (isError) yield text;
+      candidate = isError ? undefined : text;
       heading = undefined;
-      if (latest.isFound) yield text;
     }
   }
   if (heading !== undefined) yield heading;

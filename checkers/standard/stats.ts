@@ -3,7 +3,7 @@
  * not tested, whatever the other checkers say, so the verdict is `unknown`.
  */
 import { formatCount } from '../../harness/base/words.ts';
-import { worst, type Checker, type Problem } from '../../harness/history/checker.ts';
+import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { countOutcomes, type History, type OutcomeCounts } from '../../harness/history/operation.ts';
 import { commonestError } from './errors.ts';
 
@@ -46,7 +46,7 @@ export const stats: Checker = {
       });
     }
     return {
-      valid: worst(problems.map(() => 'unknown')),
+      valid: problems.length === 0 ? true : 'unknown',
       summary: `${formatCount(total.ok + total.fail + total.info)} operations: ${inWords(total)}.`,
       problems,
       examined: { judged: total.ok + total.fail + total.info },

@@ -15,7 +15,7 @@ import { describeThrow } from '../../harness/history/external/throw-site.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 
 function listErrors(history: History): (Operation & { value: Uncaught })[] {
-  // The value comes from a program's output.
+  // The value comes from a program's output, so its shape is not certain.
   return backgroundEntries<Uncaught>(history, UNCAUGHT).filter(
     ({ value }) =>
       isJsonObject(value) && [value.message, value.stack].every((text) => typeof text === 'string'),
@@ -25,7 +25,7 @@ function listErrors(history: History): (Operation & { value: Uncaught })[] {
 function explain([{ node, time, value }, ...others]: ReturnType<typeof listErrors>): Problem {
   const who = node ?? "A client's driver";
   const [line] = value.message.split('\n', 1);
-  return {
+  const problem: Problem = {
     title: `${who} threw an uncaught error`,
     kind: UNCAUGHT_KIND,
     origin: describeThrow(value),
@@ -34,17 +34,10 @@ function explain([{ node, time, value }, ...others]: ReturnType<typeof listError
     stack: value.stack,
     window: [time, time],
     ...(others.length > 0 && { unlisted: others.length }),
-    ...(node !== undefined && {
-      nodes: [node],
-      figures: [
-        {
-          shape: 'lanes',
-          title: 'The crash',
-          lanes: [{ name: node, node, marks: [{ from: time, label: 'uncaught error', look: 'wrong' }] }],
-        },
-      ],
-    }),
   };
+  if (node === undefined) return problem;
+  const lanes = [{ name: node, node, marks: [{ from: time, label: 'uncaught error', look: 'wrong' } as const] }];
+  return { ...problem, nodes: [node], figures: [{ shape: 'lanes', title: 'The crash', lanes }] };
 }
 
 /** Fails if an instance or a driver threw an error that nothing caught. It applies only to runs that have one. */

@@ -70,14 +70,8 @@ export function byKey(
 }
 
 /** The call as evidence, with words such as `write 3` or `read → 3`. */
-export function evidenceOf({
-  process,
-  f,
-  argument,
-  result,
-  invoked,
-  returned,
-}: ClientCall): OperationEvidence {
+export function evidenceOf(call: ClientCall): OperationEvidence {
+  const { process, f, argument, result, invoked, returned } = call;
   const asked = argument === null ? f : `${f} ${show(argument)}`;
   const answered = argument === null || result === undefined ? ` → ${show(result)}` : '';
   return { process, text: `${asked}${answered}`, invoked, returned: returned ?? null };

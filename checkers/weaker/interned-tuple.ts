@@ -7,8 +7,8 @@ import { grown } from '../../harness/base/collections.ts';
 
 const EMPTY = -1;
 const INITIAL_SLOTS = 1 << 10;
-const BYTES_A_SLOT = 4;
-const BYTES_A_PAIR = 8;
+const BYTES_PER_SLOT = 4;
+const BYTES_PER_PAIR = 8;
 
 /** Interns pairs of non-negative integers. Ids count from 0. */
 export class Pairs {
@@ -22,16 +22,16 @@ export class Pairs {
   }
 
   get bytes(): number {
-    return BYTES_A_SLOT * this.#slots.length + BYTES_A_PAIR * this.#left.length;
+    return BYTES_PER_SLOT * this.#slots.length + BYTES_PER_PAIR * this.#left.length;
   }
 
   /** The pair's id. A new pair gets the next free one. */
   idOf(left: number, right: number): number {
-    const last = this.#slots.length - 1;
-    let slot = hashOf(left, right) & last;
+    const mask = this.#slots.length - 1;
+    let slot = hashOf(left, right) & mask;
     for (let id = this.#slots[slot]; id !== EMPTY; id = this.#slots[slot]) {
       if (this.#left[id] === left && this.#right[id] === right) return id;
-      slot = (slot + 1) & last;
+      slot = (slot + 1) & mask;
     }
     if (2 * (this.#size + 1) > this.#slots.length) {
       this.#grow();
@@ -47,10 +47,10 @@ export class Pairs {
     this.#slots = new Int32Array(2 * this.#slots.length).fill(EMPTY);
     this.#left = grown(this.#left);
     this.#right = grown(this.#right);
-    const last = this.#slots.length - 1;
+    const mask = this.#slots.length - 1;
     for (let id = 0; id < this.#size; id++) {
-      let slot = hashOf(this.#left[id], this.#right[id]) & last;
-      while (this.#slots[slot] !== EMPTY) slot = (slot + 1) & last;
+      let slot = hashOf(this.#left[id], this.#right[id]) & mask;
+      while (this.#slots[slot] !== EMPTY) slot = (slot + 1) & mask;
       this.#slots[slot] = id;
     }
   }

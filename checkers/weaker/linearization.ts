@@ -1,9 +1,7 @@
 /**
- * The cheap proof of the weaker properties: a linearization. It keeps each client's order, and each read in it returns
- * the latest value, so it proves every property in this folder. It is far easier to find than their own witnesses,
- * because real time leaves few orders to try and keys are independent. If there is none, that tells us nothing.
- *
- * Only the order of entries counts. So the proof also holds for a history without real time, but finds less there.
+ * Looks for a linearization, which is a cheap proof of every property in this folder: it keeps each client's order, and
+ * each read in it returns the latest value. It is far easier to find than the weaker properties' own witnesses, because
+ * real time leaves few orders to try and keys are independent. If there is none, the weaker property may still hold.
  */
 import { Values } from '../common/values.ts';
 import { ABSENT, Calls, NEVER, newColumns } from '../linearizable/calls.ts';
@@ -12,12 +10,12 @@ import { searchPart } from '../linearizable/part-search.ts';
 import type { SearchLimits } from '../linearizable/search.ts';
 import { requireKnown, splitCalls, type StartedModel, withoutSilent } from '../linearizable/split.ts';
 import { ILLEGAL, StateMachine } from '../linearizable/state-machine.ts';
-import { models } from '../models/index.ts';
+import { isBuiltIn } from '../models/index.ts';
 import { bySession, type ClientCall } from './client-calls.ts';
 
-/** The search gets this many steps, and some for each call. One that needs more is no cheap proof. */
+/** The search gets this many steps, plus some for each call. Beyond that, the weaker property's own check is cheaper. */
 const STEPS_MIN = 1 << 22;
-const STEPS_A_CALL = 2000;
+const STEPS_PER_CALL = 2000;
 
 const WITNESS_ONLY = { algorithm: 'auto', witness: true, explain: false, explainMs: 0, without: [] } as const;
 
@@ -33,20 +31,15 @@ export function linearization(
   const { model, init } = started;
   const { memoryBytes, remainingMs } = limits;
   if (remainingMs() < 0 || !followIndices(calls)) return undefined;
-  const all = inColumns(calls);
-  requireKnown(all, model);
+  const encoded = inColumns(calls);
+  requireKnown(encoded, model);
   const byInvocation = new Map(calls.map((call) => [call.invoked, call]));
   const orders: ClientCall[][] = [];
-  for (const part of splitCalls(withoutSilent(all, model), model)) {
+  for (const part of splitCalls(withoutSilent(encoded, model), model)) {
     const { length, completed, columns } = part.calls;
-    const slice = { steps: STEPS_MIN + STEPS_A_CALL * length, remainingMs };
-    const { valid, order } = searchPart(
-      part,
-      model,
-      { ...WITNESS_ONLY, init, memoryBytes },
-      remainingMs,
-      slice,
-    );
+    const slice = { steps: STEPS_MIN + STEPS_PER_CALL * length, remainingMs };
+    const options = { ...WITNESS_ONLY, init, memoryBytes };
+    const { valid, order } = searchPart(part, model, options, remainingMs, slice);
     // A monitor may know that there is an order and not find one in time.
     if (valid !== true || order.length < completed) return undefined;
     orders.push(order.flatMap((call) => byInvocation.get(columns.invoked[call]) ?? []));
@@ -63,7 +56,10 @@ export function merged(orders: readonly (readonly ClientCall[])[]): readonly Cli
   if (orders.length === 1) return orders[0];
   const timed = orders.flatMap((order) => {
     let moment = -Infinity;
-    return order.map((call) => ({ call, moment: (moment = Math.max(moment, call.invoked)) }));
+    return order.map((call) => {
+      moment = Math.max(moment, call.invoked);
+      return { call, moment };
+    });
   });
   return timed.sort((a, b) => a.moment - b.moment).map(({ call }) => call);
 }
@@ -83,7 +79,7 @@ function isAllowed(
   { model, init }: StartedModel,
   limits: SearchLimits,
 ): boolean {
-  if (Object.values(models).includes(model)) return true;
+  if (isBuiltIn(model)) return true;
   const machine = new StateMachine(model, init);
   return stateAfter(inColumns(order), machine, [...order.keys()], { ...limits, steps: Infinity }) !== ILLEGAL;
 }

@@ -64,53 +64,50 @@ export const INITIAL = -1;
 /** The source of a call that is not a read. */
 export const NOTHING = -2;
 
-/**
- * Largest number of entries in the vector clocks (a quarter of a gigabyte). Larger ones cost more than they save.
- */
+/** The most entries in the vector clocks (a quarter of a gigabyte). Larger ones cost more time than they save. */
 const CLOCKS_MAX = 2 ** 26;
 
-const CALLS_BETWEEN_LOOKS = 1024;
+const CALLS_PER_TIME_CHECK = 1024;
 
 const REGISTERS: readonly Model[] = [register, casRegister, kv];
 
 const nameOf = (object: number, value: Json): string => `${object} ${canonical(value)}`;
 
-/**
- * Writes by object and value, the values that were read, and the objects for which some read does not identify its
- * write.
- */
+/** The values of all objects, by `nameOf`. */
 interface Values {
   readonly writers: ReadonlyMap<string, number>;
+  /** The values that a completed call read. */
   readonly seen: ReadonlySet<string>;
-  readonly unclear: Set<number>;
+  /** The objects on which some read does not identify its write. */
+  readonly ambiguous: Set<number>;
 }
 
-function valuesOf(problem: SequentialProblem, accesses: readonly (Access | undefined)[]): Values {
+function indexValues(problem: SequentialProblem, accesses: readonly (Access | undefined)[]): Values {
   const writers = new Map<string, number>();
-  const twice = new Set<string>();
+  const writtenTwice = new Set<string>();
   const seen = new Set<string>();
-  const unclear = new Set<number>();
+  const ambiguous = new Set<number>();
   for (const [call, access] of accesses.entries()) {
     const object = problem.object[call];
-    if (access === undefined) unclear.add(object);
+    if (access === undefined) ambiguous.add(object);
     if (access?.reads !== undefined && isCompleted(problem, call)) seen.add(nameOf(object, access.reads));
     if (access?.writes === undefined) continue;
     const name = nameOf(object, access.writes);
-    if (writers.has(name)) twice.add(name);
+    if (writers.has(name)) writtenTwice.add(name);
     writers.set(name, call);
   }
   for (const [call, access] of accesses.entries()) {
     const object = problem.object[call];
     if (access?.reads === undefined) continue;
     const name = nameOf(object, access.reads);
-    if (twice.has(name) || (writers.has(name) && isFirstValue(problem, call, access.reads)))
-      unclear.add(object);
+    if (writtenTwice.has(name) || (writers.has(name) && isInitialValue(problem, call, access.reads)))
+      ambiguous.add(object);
   }
-  return { writers, seen, unclear };
+  return { writers, seen, ambiguous };
 }
 
 /** Whether the call's object has this initial value. */
-function isFirstValue({ calls, object, machines }: SequentialProblem, call: number, value: Json): boolean {
+function isInitialValue({ calls, object, machines }: SequentialProblem, call: number, value: Json): boolean {
   const machine = machines[object[call]];
   const key = calls[call].key;
   const read = { f: 'read', argument: null, result: value, ...(key === undefined ? {} : { key }) };
@@ -118,23 +115,23 @@ function isFirstValue({ calls, object, machines }: SequentialProblem, call: numb
 }
 
 /** Matches reads with writes, as far as this is certain. `garbage` is a read of a value that no client wrote. */
-function readsFrom(problem: SequentialProblem): {
+function matchReads(problem: SequentialProblem): {
   readonly known: ReadsFrom;
   readonly garbage: number | undefined;
 } {
   const { calls, object } = problem;
   const accesses = calls.map((call) => accessOf(call, true));
-  const { writers, seen, unclear } = valuesOf(problem, accesses);
+  const { writers, seen, ambiguous } = indexValues(problem, accesses);
   const known = { source: new Int32Array(calls.length).fill(NOTHING), writes: new Uint8Array(calls.length) };
   let garbage: number | undefined;
   for (const [call, access] of accesses.entries()) {
-    if (access === undefined || unclear.has(object[call])) continue;
+    if (access === undefined || ambiguous.has(object[call])) continue;
     const { reads, writes } = access;
     if (writes !== undefined) known.writes[call] = 1;
     const wasSeen = writes !== undefined && seen.has(nameOf(object[call], writes));
     if (reads === undefined || !(isCompleted(problem, call) || wasSeen)) continue;
     const writer = writers.get(nameOf(object[call], reads));
-    if (writer === undefined && !isFirstValue(problem, call, reads)) garbage ??= call;
+    if (writer === undefined && !isInitialValue(problem, call, reads)) garbage ??= call;
     known.source[call] = writer ?? INITIAL;
   }
   return { known, garbage };
@@ -148,7 +145,7 @@ class Saturator {
   readonly #graph: ConstraintGraph<Reason>;
   /** For each object, the positions of its writes by session, ascending. */
   readonly #writes: readonly Map<number, number[]>[];
-  /** For each write, and for each initial value, its last read in each session. */
+  /** For each write, its last read in each session. The initial value of an object has the key `-1 - object`. */
   readonly #lastReads = new Map<number, Map<number, number>>();
   /** 1 for each call whose constraints were propagated to all later calls, with both rules applied. */
   readonly #settled: Uint8Array;
@@ -163,9 +160,9 @@ class Saturator {
     this.#writes = machines.map(() => new Map<number, number[]>());
     this.#settled = new Uint8Array(calls.length);
     this.before = new Int32Array(calls.length * this.#sessions);
-    for (let call = 0; call < calls.length; call++) this.#enter(call);
+    for (let call = 0; call < calls.length; call++) this.#addCall(call);
     for (const [source, reads] of this.#lastReads) {
-      if (source < 0) this.#enterFirstValue(-1 - source, reads);
+      if (source < 0) this.#orderInitialReads(-1 - source, reads);
     }
   }
 
@@ -178,7 +175,7 @@ class Saturator {
       if (order.every((call) => this.#settled[call] === 1)) return undefined;
       for (const [place, call] of order.entries()) {
         if (this.#settled[call] === 0) this.#settle(call);
-        if (place % CALLS_BETWEEN_LOOKS === 0 && remainingMs() < 0) return undefined;
+        if (place % CALLS_PER_TIME_CHECK === 0 && remainingMs() < 0) return undefined;
       }
     }
     return undefined;
@@ -187,31 +184,26 @@ class Saturator {
   #settle(call: number): void {
     while (this.#settled[call] === 0) {
       this.#settled[call] = 1;
-      this.#apply(call);
+      this.#applyRules(call);
     }
     for (const { after } of this.#graph.outgoing(call)) this.#inherit(after, call);
   }
 
-  #enter(call: number): void {
+  #addCall(call: number): void {
     const { starts, session, object } = this.#problem;
-    const own = session[call];
-    this.before[call * this.#sessions + own] = call - starts[own];
-    if (starts[own] !== call) this.#graph.add(call - 1, call, SESSION_ORDER);
-    if (this.#known.writes[call] === 1) {
-      const writes = this.#writes[object[call]];
-      addTo(writes, own, call);
-    }
+    const callSession = session[call];
+    this.before[call * this.#sessions + callSession] = call - starts[callSession];
+    if (starts[callSession] !== call) this.#graph.add(call - 1, call, SESSION_ORDER);
+    if (this.#known.writes[call] === 1) addTo(this.#writes[object[call]], callSession, call);
     const source = this.#known.source[call];
     if (source === NOTHING) return;
     if (source !== INITIAL) this.#graph.add(source, call, READS_FROM);
     const version = source === INITIAL ? -1 - object[call] : source;
-    const reads = this.#lastReads.get(version) ?? new Map<number, number>();
-    this.#lastReads.set(version, reads);
-    reads.set(own, call);
+    this.#lastReads.getOrInsertComputed(version, () => new Map()).set(callSession, call);
   }
 
   /** Reads of an object's initial value come before all writes to it. */
-  #enterFirstValue(object: number, reads: ReadonlyMap<number, number>): void {
+  #orderInitialReads(object: number, reads: ReadonlyMap<number, number>): void {
     for (const writes of this.#writes[object].values()) {
       const [first] = writes;
       if (!this.#happened(first)) continue;
@@ -229,13 +221,14 @@ class Saturator {
   /** Records that `earlier`, and all calls before it, come before `call`. */
   #inherit(call: number, earlier: number): void {
     const { session, starts } = this.#problem;
-    const [to, from] = [call * this.#sessions, earlier * this.#sessions];
-    const own = session[earlier];
-    let news = this.#raise(to + own, earlier - starts[own] + 1);
+    const to = call * this.#sessions;
+    const from = earlier * this.#sessions;
+    const earlierSession = session[earlier];
+    let hasChanged = this.#raise(to + earlierSession, earlier - starts[earlierSession] + 1);
     for (let place = 0; place < this.#sessions; place++) {
-      if (this.#raise(to + place, this.before[from + place])) news = true;
+      if (this.#raise(to + place, this.before[from + place])) hasChanged = true;
     }
-    if (news) this.#settled[call] = 0;
+    if (hasChanged) this.#settled[call] = 0;
   }
 
   #raise(place: number, value: number): boolean {
@@ -244,15 +237,16 @@ class Saturator {
     return true;
   }
 
-  /** Applies both rules to one call. */
-  #apply(call: number): void {
+  #applyRules(call: number): void {
     const source = this.#known.source[call];
     const writes = this.#known.writes[call] === 1 && this.#happened(call);
     if (source < 0 && !writes) return;
     for (const [session, places] of this.#writes[this.#problem.object[call]]) {
       const write = this.#lastBefore(call, session, places);
       if (write === undefined) continue;
+      // First rule: a write that precedes this read also precedes the write that it saw.
       if (source >= 0 && write !== source) this.#require(write, source, { why: 'version order', read: call });
+      // Second rule: the reads of a write that precedes this write also precede it.
       const reads = writes ? this.#lastReads.get(write) : undefined;
       for (const read of reads?.values() ?? []) this.#require(read, call, VERSION_ORDER);
     }
@@ -267,9 +261,9 @@ class Saturator {
   }
 
   #require(earlier: number, call: number, reason: Reason): void {
-    const own = this.#problem.session[earlier];
-    const place = earlier - this.#problem.starts[own];
-    if (earlier === call || this.before[call * this.#sessions + own] > place) return;
+    const earlierSession = this.#problem.session[earlier];
+    const place = earlier - this.#problem.starts[earlierSession];
+    if (earlier === call || this.before[call * this.#sessions + earlierSession] > place) return;
     this.#graph.add(earlier, call, reason);
     this.#inherit(call, earlier);
   }
@@ -282,7 +276,7 @@ class Saturator {
 export function saturate(problem: SequentialProblem, remainingMs: () => number): Saturation | undefined {
   if (!REGISTERS.includes(problem.model)) return undefined;
   if (problem.calls.length * sessionCount(problem) > CLOCKS_MAX) return undefined;
-  const { known, garbage } = readsFrom(problem);
+  const { known, garbage } = matchReads(problem);
   const saturator = new Saturator(problem, known);
   const cycle = garbage === undefined ? saturator.run(remainingMs) : undefined;
   return { cycle, garbage, before: saturator.before, readsFrom: known };

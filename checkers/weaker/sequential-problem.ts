@@ -44,12 +44,12 @@ function isPure(model: Model, call: ClientCall): boolean {
  * ModelError.
  */
 export function sequentialProblem(
-  all: readonly ClientCall[],
+  allCalls: readonly ClientCall[],
   model: Model,
   init: Json | undefined,
 ): SequentialProblem {
-  for (const call of all) refuseUnknown(model, call);
-  const sessions = bySession(all.filter((call) => call.returned !== undefined || !isPure(model, call)));
+  for (const call of allCalls) refuseUnknown(model, call);
+  const sessions = bySession(allCalls.filter((call) => call.returned !== undefined || !isPure(model, call)));
   const calls = sessions.flat();
   const starts = new Int32Array(sessions.length + 1);
   for (const [session, { length }] of sessions.entries()) starts[session + 1] = starts[session] + length;
@@ -58,7 +58,7 @@ export function sequentialProblem(
   const object = Int32Array.from(names, (name) => objects.get(name) ?? 0);
   const byObject: ClientCall[][] = Array.from(objects, () => []);
   for (const [at, call] of calls.entries()) byObject[object[at]].push(call);
-  const machines = byObject.map((own) => new StateMachine(model, init, own));
+  const machines = byObject.map((objectCalls) => new StateMachine(model, init, objectCalls));
   return {
     model,
     calls,

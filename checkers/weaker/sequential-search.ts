@@ -27,10 +27,8 @@ export interface SequentialOutcome {
   readonly configurations: number;
 }
 
-/**
- * Number of attempts between checks of the clock. The search also checks it after each step that the model computed.
- */
-const LOOKS_AT_CLOCK = 1024;
+/** The number of attempts between checks of the clock. It is also checked after each step that the model computed. */
+const ATTEMPTS_PER_TIME_CHECK = 1024;
 
 /** The current order: the progress of each session, the states of the objects, and what is needed to backtrack. */
 class Progress {
@@ -58,10 +56,8 @@ class Progress {
     this.#saturation = saturation;
     this.#sessions = sessionCount(problem);
     this.#positions = new InternedTuple(new Int32Array(this.#sessions), this.#pairs);
-    this.#states = new InternedTuple(
-      machines.map(({ initial }) => initial),
-      this.#pairs,
-    );
+    const initialStates = machines.map(({ initial }) => initial);
+    this.#states = new InternedTuple(initialStates, this.#pairs);
     this.#versions = Int32Array.from(machines, (_, object) => calls.length + object);
     this.#unread = new Int32Array(calls.length + machines.length);
     for (let call = 0; call < calls.length; call++) this.#countRead(call, 1);
@@ -125,16 +121,17 @@ class Progress {
 
   /** Adds the call to the order. False if the model does not allow it. */
   take(call: number): boolean {
-    const { session, object } = this.#problem;
-    const [own, on] = [session[call], object[call]];
-    const [state, next] = [this.#stateOf(call), this.#stateAfter(call)];
+    const session = this.#problem.session[call];
+    const object = this.#problem.object[call];
+    const state = this.#stateOf(call);
+    const next = this.#stateAfter(call);
     if (next === ILLEGAL) return false;
     this.#order.push(call);
     this.#formerStates.push(state);
-    this.#formerVersions.push(this.#versions[on]);
-    this.#positions.set(own, this.#positions.get(own) + 1);
-    if (next !== state) this.#states.set(on, next);
-    if (this.#saturation?.readsFrom.writes[call] === 1) this.#versions[on] = call;
+    this.#formerVersions.push(this.#versions[object]);
+    this.#positions.set(session, this.#positions.get(session) + 1);
+    if (next !== state) this.#states.set(object, next);
+    if (this.#saturation?.readsFrom.writes[call] === 1) this.#versions[object] = call;
     this.#countRead(call, -1);
     if (isCompleted(this.#problem, call)) this.#completed++;
     return true;
@@ -142,14 +139,14 @@ class Progress {
 
   /** Undoes calls until `depth` are left. */
   backTo(depth: number): void {
-    const { session, object } = this.#problem;
     while (this.#order.length > depth) {
       const call = this.#order.pop() ?? 0;
-      const [own, on] = [session[call], object[call]];
-      this.#positions.set(own, this.#positions.get(own) - 1);
+      const session = this.#problem.session[call];
+      const object = this.#problem.object[call];
+      this.#positions.set(session, this.#positions.get(session) - 1);
       const state = this.#formerStates.pop() ?? 0;
-      if (state !== this.#states.get(on)) this.#states.set(on, state);
-      this.#versions[on] = this.#formerVersions.pop() ?? 0;
+      if (state !== this.#states.get(object)) this.#states.set(object, state);
+      this.#versions[object] = this.#formerVersions.pop() ?? 0;
       this.#countRead(call, 1);
       if (isCompleted(this.#problem, call)) this.#completed--;
     }
@@ -184,9 +181,10 @@ class Progress {
       if (this.#positions.get(session) < before[call * this.#sessions + session]) return false;
     }
     if (readsFrom.writes[call] !== 1) return true;
+    // A write must wait until no other call needs the current value. A compare-and-set may itself be one that does.
     const version = this.#versions[this.#problem.object[call]];
-    const own = this.#sourceOf(call) === version ? 1 : 0;
-    return this.#unread[version] === own;
+    const readsByCall = this.#sourceOf(call) === version ? 1 : 0;
+    return this.#unread[version] === readsByCall;
   }
 
   #countRead(call: number, change: 1 | -1): void {
@@ -213,14 +211,14 @@ class Search {
   readonly #progress: Progress;
   readonly #goal: number;
   readonly #frames: Frame[] = [];
-  readonly #look: () => 'deadline' | 'memory' | undefined;
+  readonly #checkLimits: () => 'deadline' | 'memory' | undefined;
   #longest: readonly number[] = [];
   #longestCompleted = -1;
 
   constructor(problem: SequentialProblem, saturation: Saturation | undefined, limits: SequentialLimits) {
     this.#progress = new Progress(problem, saturation);
     this.#goal = problem.calls.filter(({ returned }) => returned !== undefined).length;
-    this.#look = limitCheck(problem, this.#progress, limits);
+    this.#checkLimits = limitCheck(problem, this.#progress, limits);
   }
 
   run(): SequentialOutcome {
@@ -228,7 +226,7 @@ class Search {
     while (this.#progress.completed < this.#goal) {
       const frame = this.#frames.at(-1);
       if (frame === undefined) return this.#outcome('none');
-      const end = this.#look();
+      const end = this.#checkLimits();
       if (end !== undefined) return this.#outcome(end);
       const call = frame.candidates.pop();
       const { depth } = this.#progress;
@@ -244,18 +242,18 @@ class Search {
 
   /** Tries the next calls of the current configuration, unless it was entered before. */
   #enter(depth: number): void {
-    this.#progress.takePure(() => this.#look() !== undefined);
+    this.#progress.takePure(() => this.#checkLimits() !== undefined);
     if (this.#progress.enter()) this.#frames.push({ depth, candidates: this.#progress.candidates() });
     else if (this.#progress.completed < this.#goal) this.#backTo(depth);
   }
 
   #backTo(depth: number): void {
-    this.#observe();
+    this.#rememberLongest();
     this.#progress.backTo(depth);
   }
 
   /** Remembers the current order if it has more completed calls than any before. */
-  #observe(): void {
+  #rememberLongest(): void {
     const { completed, order } = this.#progress;
     if (completed <= this.#longestCompleted) return;
     this.#longest = [...order];
@@ -263,7 +261,7 @@ class Search {
   }
 
   #outcome(end: SequentialOutcome['end']): SequentialOutcome {
-    this.#observe();
+    this.#rememberLongest();
     return { end, order: this.#longest, configurations: this.#progress.configurations };
   }
 }
@@ -283,11 +281,11 @@ function limitCheck(
   progress: Progress,
   { remainingMs, memoryBytes }: SequentialLimits,
 ): () => 'deadline' | 'memory' | undefined {
-  let looks = 0;
+  let attempts = 0;
   let asked = -1;
   let end: 'deadline' | 'memory' | undefined;
   return () => {
-    const isDue = ++looks % LOOKS_AT_CLOCK === 0;
+    const isDue = ++attempts % ATTEMPTS_PER_TIME_CHECK === 0;
     if (end !== undefined || (!isDue && progress.stepsAsked === asked)) return end;
     asked = progress.stepsAsked;
     if (remainingMs() < 0) end = 'deadline';

@@ -13,7 +13,7 @@ import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { markRefusals } from '../common/refusals.ts';
-import { firstSliceMs, Turns } from '../common/turns.ts';
+import { firstSliceMs, Turns, type Method } from '../common/turns.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { GAVE_UP, DEFAULT_MEMORY_BYTES, DEFAULT_TIMEOUT_MS } from '../linearizable/deadline.ts';
 import { guarded, ModelError, withPlace } from '../models/guard.ts';
@@ -106,7 +106,7 @@ function nextCalls(problem: SequentialProblem, order: readonly number[]): Client
   });
 }
 
-function told(problem: SequentialProblem, { end, order, configurations }: SequentialOutcome): Found {
+function describeOutcome(problem: SequentialProblem, { end, order, configurations }: SequentialOutcome): Found {
   const invocations = order.map((call) => problem.calls[call].invoked);
   const found = { ...NOTHING_FOUND, order: invocations, configurations };
   if (end === 'found') return { ...found, valid: true };
@@ -119,13 +119,13 @@ function told(problem: SequentialProblem, { end, order, configurations }: Sequen
 type Step = NonNullable<Saturation['cycle']>[number];
 
 /** The cycle, with consecutive steps along one session's order merged into one. */
-function withoutMiddles(cycle: readonly Step[]): Step[] {
-  const isOwn = ({ reason }: Step): boolean => reason.why === 'session order';
-  const begin = cycle.findIndex((step) => !isOwn(step));
+function mergeSessionSteps(cycle: readonly Step[]): Step[] {
+  const isSessionOrder = ({ reason }: Step): boolean => reason.why === 'session order';
+  const begin = cycle.findIndex((step) => !isSessionOrder(step));
   const steps: Step[] = [];
   for (const step of [...cycle.slice(begin), ...cycle.slice(0, begin)]) {
     const last = steps.at(-1);
-    if (last !== undefined && isOwn(last) && isOwn(step)) {
+    if (last !== undefined && isSessionOrder(last) && isSessionOrder(step)) {
       steps[steps.length - 1] = { ...last, after: step.after };
     } else steps.push(step);
   }
@@ -145,7 +145,7 @@ function decide(
     return { ...NOTHING_FOUND, valid: false, garbage: at(saturation.garbage) };
   }
   if (saturation?.cycle !== undefined) {
-    const cycle = withoutMiddles(saturation.cycle).map(({ before, after, reason: { why, read } }) => ({
+    const cycle = mergeSessionSteps(saturation.cycle).map(({ before, after, reason: { why, read } }) => ({
       before: at(before),
       after: at(after),
       reason: why,
@@ -153,10 +153,10 @@ function decide(
     }));
     return { ...NOTHING_FOUND, valid: false, cycle };
   }
-  return told(problem, searchSequential(problem, saturation, limits));
+  return describeOutcome(problem, searchSequential(problem, saturation, limits));
 }
 
-/** The verdict, and the key that fails by itself, if one was found. */
+/** The verdict, and the key that fails by itself, if one was found. A method returns false to get another turn. */
 function decideInTurns(
   calls: readonly ClientCall[],
   options: SequentialOptions,
@@ -164,14 +164,13 @@ function decideInTurns(
 ): { readonly key: Json; readonly found: Found } {
   const { model, init } = options;
   const keys = byKey(calls);
+  /** For each key so far, its linearization, or undefined if none was found. */
   const orders: (readonly ClientCall[] | undefined)[] = [];
-  const suspects = new Turns();
-  const turns = new Turns();
-  const sliceMs = firstSliceMs(calls.length);
   let found: Found = { ...NOTHING_FOUND, why: GAVE_UP.deadline };
   let key: Json = null;
   const isSettled = (): boolean => found.valid !== 'unknown';
-  turns.add(sliceMs, (remainingMs) => {
+
+  const linearizeKeys: Method = (remainingMs) => {
     for (const next of keys.slice(orders.length)) {
       const order = linearization(next.calls, { model, init }, { memoryBytes, remainingMs });
       if (order === undefined && remainingMs() <= 0) return false;
@@ -180,23 +179,33 @@ function decideInTurns(
     if (orders.every((order) => order !== undefined) && followIndices(calls))
       found = { ...NOTHING_FOUND, valid: true, order: merged(orders).map(({ invoked }) => invoked) };
     return true;
-  });
-  for (const [at, suspect] of keys.entries()) {
-    suspects.add(firstSliceMs(suspect.calls.length), (remainingMs) => {
+  };
+
+  const keyTurns = new Turns();
+  for (const [at, single] of keys.entries()) {
+    keyTurns.add(firstSliceMs(single.calls.length), (remainingMs) => {
+      // A linearizable key cannot fail, and an only key is the whole history.
       if (keys.length < 2 || orders[at] !== undefined) return true;
-      const own = decide(suspect.calls, options, { memoryBytes, remainingMs });
-      if (own.valid === false) [found, key] = [own, suspect.key];
-      return own.why !== GAVE_UP.deadline;
+      const onKey = decide(single.calls, options, { memoryBytes, remainingMs });
+      if (onKey.valid === false) {
+        found = onKey;
+        key = single.key;
+      }
+      return onKey.why !== GAVE_UP.deadline;
     });
   }
-  turns.add(sliceMs, (remainingMs) => {
-    suspects.run(remainingMs, isSettled);
-    return suspects.areOver;
-  });
-  turns.add(sliceMs, (remainingMs) => {
+  const refuteSingleKeys: Method = (remainingMs) => {
+    keyTurns.run(remainingMs, isSettled);
+    return keyTurns.areOver;
+  };
+
+  const searchWholeHistory: Method = (remainingMs) => {
     found = decide(calls, options, { memoryBytes, remainingMs });
     return found.why !== GAVE_UP.deadline;
-  });
+  };
+
+  const turns = new Turns();
+  for (const method of [linearizeKeys, refuteSingleKeys, searchWholeHistory]) turns.add(firstSliceMs(calls.length), method);
   turns.run(totalMs, isSettled);
   return { found, key };
 }
@@ -217,26 +226,23 @@ export function checkSequential(history: History, options: SequentialOptions): S
   const remainingMs = (): number => begun + timeoutMs - performance.now();
   const calls = clientCalls(isBuiltIn(model) ? markRefusals(history) : history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
-  const concluded = (found: Found, key: Json): SequentialResult => {
-    const examined = examinedAnswers(
-      found.valid === 'unknown' ? 0 : observingIn(calls, options),
-      options.model,
-    );
+  const toResult = (found: Found, key: Json): SequentialResult => {
+    const examined = examinedAnswers(found.valid === 'unknown' ? 0 : observingIn(calls, options), model);
     const result = { ...found, key, completed, crashed: calls.length - completed, examined };
     return { ...result, summary: summaryOf(result, model) };
   };
   try {
     guarded(model, 'init', undefined, () => model.init(init));
     const { found, key } = decideInTurns(calls, options, { memoryBytes, remainingMs });
-    return concluded(found, key);
+    return toResult(found, key);
   } catch (error) {
     if (!(error instanceof ModelError)) throw withPlace(error, options, calls);
-    return concluded({ ...NOTHING_FOUND, why: error.message }, null);
+    return toResult({ ...NOTHING_FOUND, why: error.message }, null);
   }
 }
 
-function observingIn(all: readonly ClientCall[], { model, init }: SequentialOptions): number {
-  return byKey(all).reduce((sum, { calls }) => {
+function observingIn(allCalls: readonly ClientCall[], { model, init }: SequentialOptions): number {
+  return byKey(allCalls).reduce((sum, { calls }) => {
     return sum + countObserving(model, init, { length: calls.length, operation: (place) => calls[place] });
   }, 0);
 }

@@ -12,7 +12,7 @@
  * A session consists of the operations of one client process, and ends when an operation crashes. Compare-and-set
  * counts as a read and then a write.
  *
- * The check uses only what the answers prove, so it is the weakest reading: a guarantee is broken only if no
+ * The check uses only what the responses prove, so it is the weakest reading: a guarantee is broken only if no
  * version order at all keeps it. Each guarantee makes some versions come before others, and a version order exists
  * if and only if these constraints have no cycle. Monotonic writes and writes follow reads, by themselves, put
  * writes in the order in which they began, so reads and writes alone never break them. They can only be
@@ -23,7 +23,6 @@
  * saw a write to one key need not see an earlier write to another. Real time does not count either, except that no
  * read may return a value whose write began after the read returned.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
@@ -116,6 +115,7 @@ class SessionWalk {
   readonly #readBack = new Map<number, number>();
   /** Positions of own writes that are certainly older versions than an earlier own write. */
   readonly #overtaken = new Set<number>();
+  /** Whether two own writes must each come before the other. Then no further constraint is needed for a cycle. */
   #contradicted = false;
 
   constructor(graph: ConstraintGraph<Reason>) {
@@ -136,10 +136,8 @@ class SessionWalk {
       this.#graph.add(this.#lastRead.version, version, reason);
     }
     this.#lastRead = { version, call };
-    this.#allRead = this.#gather(this.#allRead, version, {
-      guarantee: 'writes follow reads',
-      operations: [call],
-    });
+    const reason: Reason = { guarantee: 'writes follow reads', operations: [call] };
+    this.#allRead = this.#addHelper(this.#allRead, version, reason);
   }
 
   /** Puts the session's writes before position `place` in `#ownWrites` before the version that was read. */
@@ -158,8 +156,8 @@ class SessionWalk {
     this.#contradicted ||= this.#overtaken.has(place);
     const known = this.#readBack.get(place) ?? place;
     for (let later = known + 1; later < this.#ownWrites.length && !this.#contradicted; later++) {
-      const own = this.#ownWrites[later];
-      this.#graph.add(own.version, version, { guarantee: 'read your writes', operations: [own.call, call] });
+      const laterWrite = this.#ownWrites[later];
+      this.#graph.add(laterWrite.version, version, { guarantee: 'read your writes', operations: [laterWrite.call, call] });
       this.#overtaken.add(later);
       this.#contradicted = this.#readBack.has(later);
     }
@@ -176,13 +174,13 @@ class SessionWalk {
       this.#graph.add(previous.version, version, reason);
     }
     const reason: Reason = { guarantee: 'read your writes', operations: [call] };
-    this.#allWritten.push(this.#gather(this.#allWritten.at(-1), version, reason));
+    this.#allWritten.push(this.#addHelper(this.#allWritten.at(-1), version, reason));
     this.#ownPlaces.set(version, this.#ownWrites.length);
     this.#ownWrites.push({ version, call });
   }
 
   /** Adds a helper node after the version and after an earlier helper node. */
-  #gather(earlier: number | undefined, version: number, reason: Reason): number {
+  #addHelper(earlier: number | undefined, version: number, reason: Reason): number {
     const node = this.#graph.addNode();
     this.#graph.add(version, node, reason);
     if (earlier !== undefined) this.#graph.add(earlier, node, { ...reason, operations: [] });
@@ -194,14 +192,15 @@ class SessionWalk {
 function constraintsOf(versions: readonly Version[]): ConstraintGraph<Reason> {
   const graph = new ConstraintGraph<Reason>(versions.length);
   const accesses = new Map<ClientCall, Access>();
-  const accessOf = (call: ClientCall): Access => getOrInsert(accesses, call, () => ({ call }));
+  const accessOf = (call: ClientCall): Access => accesses.getOrInsert(call, { call });
   for (const [number, { write, reads }] of versions.entries()) {
     if (write !== undefined) accessOf(write).written = number;
     for (const read of reads) accessOf(read).read = number;
   }
-  const first = versions.findIndex(({ write }) => write === undefined);
-  for (let other = 0; first !== -1 && other < versions.length; other++) {
-    if (other !== first) graph.add(first, other, { guarantee: null, operations: [] });
+  const initial = versions.findIndex(({ write }) => write === undefined);
+  if (initial !== -1) {
+    for (const other of versions.keys())
+      if (other !== initial) graph.add(initial, other, { guarantee: null, operations: [] });
   }
   const calls = [...accesses.keys()].sort((a, b) => a.invoked - b.invoked);
   for (const session of bySession(calls)) {
@@ -221,8 +220,8 @@ function conflictsOf({ key, versions }: VersionedKey): SessionConflict[] {
   if (graph.cycle() === undefined) return [];
   const conflicts: SessionConflict[] = [];
   for (const guarantees of SUBSETS) {
-    const known = conflicts.some((smaller) => smaller.guarantees.every((one) => guarantees.includes(one)));
-    if (known) continue;
+    const hasConflictingSubset = conflicts.some((smaller) => smaller.guarantees.every((name) => guarantees.includes(name)));
+    if (hasConflictingSubset) continue;
     const counts = ({ guarantee }: Reason): boolean => guarantee === null || guarantees.includes(guarantee);
     const cycle = graph.cycle({ counts });
     if (cycle !== undefined) conflicts.push({ key, guarantees, cycle: withoutHelpers(cycle, versions) });
@@ -236,14 +235,14 @@ function withoutHelpers(
   versions: readonly Version[],
 ): VersionConstraint[] {
   const begin = cycle.findIndex(({ before }) => before < versions.length);
-  const told: VersionConstraint[] = [];
+  const constraints: VersionConstraint[] = [];
   let from: number | undefined;
   let operations: ClientCall[] = [];
   for (const { before, after, reason } of [...cycle.slice(begin), ...cycle.slice(0, begin)]) {
     from ??= before;
     operations.push(...reason.operations);
     if (after >= versions.length) continue;
-    told.push({
+    constraints.push({
       before: versions[from].value,
       after: versions[after].value,
       guarantee: reason.guarantee,
@@ -252,7 +251,7 @@ function withoutHelpers(
     from = undefined;
     operations = [];
   }
-  return told;
+  return constraints;
 }
 
 /**
@@ -268,12 +267,12 @@ export function checkSessions(history: History, { init }: { readonly init?: Json
   const unknown = keys.find(({ why, miss }) => why !== null || miss !== undefined);
   const conflicts = keys.filter(({ why }) => why === null).flatMap(conflictsOf);
   const garbage = keys.flatMap((key) => key.garbage.map(evidenceOf));
-  const known: Validity = unknown === undefined ? true : 'unknown';
+  const withoutConflict: Validity = unknown === undefined ? true : 'unknown';
   const verdictOn = (guarantee: Guarantee): Validity =>
     conflicts.some(({ guarantees }) => guarantees.length === 1 && guarantees[0] === guarantee)
       ? false
-      : known;
-  const valid = worst([known, conflicts.length === 0 && garbage.length === 0]);
+      : withoutConflict;
+  const valid = worst([withoutConflict, conflicts.length === 0 && garbage.length === 0]);
   const result = {
     valid,
     why: unknown === undefined ? null : `key ${show(unknown.key)}: ${explainUnknown(unknown)}`,

@@ -94,12 +94,14 @@ function findConflict(zones: readonly Zone[], deltaNs: number): Conflict | undef
   );
   // For each position, the zone with the largest reach up to there.
   const farthest: number[] = [];
-  for (const [place, own] of reach.entries()) {
-    const before = Math.min(place, own);
+  for (const [place, reachOfZone] of reach.entries()) {
+    // Two zones conflict if each lies within the other's reach. So among the earlier zones within this one's reach, it
+    // is enough to test the one that reaches farthest.
+    const before = Math.min(place, reachOfZone);
     const rival = before === 0 ? undefined : farthest[before - 1];
     if (rival !== undefined && reach[rival] > place) return [zones[rival], zones[place]];
     const best = place === 0 ? place : farthest[place - 1];
-    farthest.push(reach[best] >= own ? best : place);
+    farthest.push(reach[best] >= reachOfZone ? best : place);
   }
   return undefined;
 }
@@ -111,6 +113,7 @@ function smallestDelta(zones: readonly Zone[]): {
 } {
   let conflict = findConflict(zones, 0);
   if (conflict === undefined) return { deltaNs: 0, conflict };
+  // The answer lies between `low` and `high`. `low` is always the χ of some conflict, so it is exact once none is left.
   let low = deltaOf(conflict);
   let high = zones.reduce((latest, { lastRead }) => Math.max(latest, lastRead?.invokedAt ?? 0), low);
   for (;;) {
@@ -131,17 +134,13 @@ function smallestDelta(zones: readonly Zone[]): {
 }
 
 function measureKey({ key, why, versions, garbage }: VersionedKey): KeyStaleness {
-  const nothing = { key, why, deltaNs: null, conflict: null, garbage: garbage.map(evidenceOf) };
-  if (why !== null) return { ...nothing, valid: 'unknown' };
-  if (garbage.length > 0) return { ...nothing, valid: false };
+  const unmeasured = { key, why, deltaNs: null, conflict: null, garbage: garbage.map(evidenceOf) };
+  if (why !== null) return { ...unmeasured, valid: 'unknown' };
+  if (garbage.length > 0) return { ...unmeasured, valid: false };
   const { deltaNs, conflict } = smallestDelta(zonesOf(versions));
-  const [old, newer] = conflict === undefined ? [] : inOrder(conflict);
-  return {
-    ...nothing,
-    valid: deltaNs === 0,
-    deltaNs,
-    conflict: old === undefined || newer === undefined ? null : [zoneEvidence(old), zoneEvidence(newer)],
-  };
+  if (conflict === undefined) return { ...unmeasured, valid: true, deltaNs };
+  const [old, newer] = inOrder(conflict);
+  return { ...unmeasured, valid: deltaNs === 0, deltaNs, conflict: [zoneEvidence(old), zoneEvidence(newer)] };
 }
 
 /**
@@ -159,8 +158,8 @@ export function measureStaleness(history: History, { init }: { readonly init?: J
   const valid = worst(keys.map((key) => key.valid));
   const unknown = keys.find((key) => key.why !== null);
   const why = unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`;
-  const hopeless = keys.some(({ garbage }) => garbage.length > 0);
-  const deltaNs = hopeless ? null : keys.reduce((largest, key) => Math.max(largest, key.deltaNs ?? 0), 0);
+  const hasGarbage = keys.some(({ garbage }) => garbage.length > 0);
+  const deltaNs = hasGarbage ? null : keys.reduce((largest, key) => Math.max(largest, key.deltaNs ?? 0), 0);
   return {
     valid,
     why,

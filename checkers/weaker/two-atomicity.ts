@@ -54,8 +54,8 @@ export interface TwoAtomicityResult {
 }
 
 /**
- * The remaining zones, sorted by one of their moments, the latest first. Removed zones can be restored in reverse
- * order.
+ * The remaining zones, sorted by one of their moments, the latest first. It is a circular doubly linked list, whose
+ * head is the number after the last zone. Removed zones keep their links, so they can be restored in reverse order.
  */
 class Ranking {
   readonly #next: Int32Array;
@@ -65,18 +65,17 @@ class Ranking {
     const size = moments.length;
     this.#next = new Int32Array(size + 1);
     this.#previous = new Int32Array(size + 1);
-    const momentOf = (zone: number): number => moments[zone];
-    const later = (a: number, b: number): number =>
-      momentOf(a) > momentOf(b) ? -1 : momentOf(a) < momentOf(b) ? 1 : 0;
-    const order = Int32Array.from(moments.keys()).sort(later);
-    for (let place = 0; place <= size; place++) {
-      const [zone, following] = [place === 0 ? size : order[place - 1], place === size ? size : order[place]];
-      this.#next[zone] = following;
-      this.#previous[following] = zone;
+    // Moments may be infinite, so their difference may be NaN.
+    const latestFirst = (a: number, b: number): number => (moments[a] === moments[b] ? 0 : moments[b] - moments[a]);
+    let previous = size;
+    for (const zone of [...Int32Array.from(moments.keys()).sort(latestFirst), size]) {
+      this.#next[previous] = zone;
+      this.#previous[zone] = previous;
+      previous = zone;
     }
   }
 
-  /** The first zone. If none is left, the result is the initial number of zones, which marks the end. */
+  /** The first zone, or the head if none is left. */
   get first(): number {
     return this.after(this.#next.length - 1);
   }
@@ -86,13 +85,14 @@ class Ranking {
     return this.first === zone ? this.after(zone) : this.first;
   }
 
-  /** The zone after this one, or the mark for the end. */
+  /** The zone after this one, or the head. */
   after(zone: number): number {
     return this.#next[zone];
   }
 
   remove(zone: number): void {
-    const [previous, next] = [this.#previous[zone], this.#next[zone]];
+    const previous = this.#previous[zone];
+    const next = this.#next[zone];
     this.#next[previous] = next;
     this.#previous[next] = previous;
   }
@@ -119,7 +119,8 @@ class Order {
   #left: number;
 
   constructor(zones: readonly Zone[]) {
-    this.#size = this.#left = zones.length;
+    this.#size = zones.length;
+    this.#left = zones.length;
     this.#writeInvoked = Float64Array.from(zones, ({ writeInvoked }) => writeInvoked);
     this.#firstReturn = Float64Array.from(zones, ({ firstReturn }) => firstReturn);
     this.#lastRead = Float64Array.from(zones, ({ lastRead }) => lastRead?.invoked ?? -Infinity);
@@ -145,6 +146,7 @@ class Order {
     const found: number[] = [];
     for (let zone = this.#byReturn.first; zone < this.#size; zone = this.#byReturn.after(zone)) {
       if (this.#mayBeLast(zone)) found.push(zone);
+      // If the latest write began after this zone's return, it also began after the earlier returns that follow.
       else if (zone !== this.#byWrite.first) break;
     }
     return found;
@@ -152,17 +154,17 @@ class Order {
 
   /** Removes one epoch that begins with one of these zones. False if none of them works. */
   takeEpoch(candidates: readonly number[]): boolean {
-    let hopeful = candidates;
-    for (let steps = 1; hopeful.length > 0; steps *= 2) {
+    let remaining = candidates;
+    for (let steps = 1; remaining.length > 0; steps *= 2) {
       const undecided: number[] = [];
-      for (const candidate of hopeful) {
+      for (const candidate of remaining) {
         const taken: number[] = [];
         const next = this.#follow(candidate, steps, taken);
         if (next === ANY) return true;
         for (const zone of taken.reverse()) this.#putBack(zone);
         if (next !== IMPOSSIBLE) undecided.push(candidate);
       }
-      hopeful = undecided;
+      remaining = undecided;
     }
     return false;
   }
@@ -172,7 +174,7 @@ class Order {
     let next = zone;
     while (next >= 0 && taken.length < steps) {
       const current = next;
-      next = this.#before(current);
+      next = this.#findPredecessor(current);
       if (next === IMPOSSIBLE) break;
       this.#takeOff(current);
       taken.push(current);
@@ -181,17 +183,19 @@ class Order {
   }
 
   /** The zone that must come right before this one if this one is the last of the remaining zones. */
-  #before(zone: number): number {
+  #findPredecessor(zone: number): number {
     if (!this.#mayBeLast(zone)) return IMPOSSIBLE;
     const firstReturn = this.#firstReturn[zone];
-    const lateRead = (other: number): boolean => other < this.#size && this.#lastRead[other] > firstReturn;
+    const isReadLater = (other: number): boolean => other < this.#size && this.#lastRead[other] > firstReturn;
     const forced = this.#byRead.firstBeside(zone);
-    if (!lateRead(forced)) return ANY;
+    if (!isReadLater(forced)) return ANY;
+    // A version that is read later must be the direct predecessor, and only one version can be.
     const following = this.#byRead.after(forced);
     const second = following === zone ? this.#byRead.after(zone) : following;
-    return lateRead(second) ? IMPOSSIBLE : forced;
+    return isReadLater(second) ? IMPOSSIBLE : forced;
   }
 
+  /** Whether no other remaining write began after this zone's first return. */
   #mayBeLast(zone: number): boolean {
     const latest = this.#byWrite.firstBeside(zone);
     return latest >= this.#size || this.#writeInvoked[latest] < this.#firstReturn[zone];
@@ -229,9 +233,13 @@ const ONE_BY_ONE = 200;
  * The smallest number, at most `most`, at which the monotone condition holds. Small numbers are tried first, because
  * they cost less.
  */
-function least(most: number, holds: (number: number) => boolean): number {
-  let [low, high] = [0, Math.min(most, 1)];
-  while (high < most && !holds(high)) [low, high] = [high + 1, Math.min(most, 2 * high)];
+function findLeast(most: number, holds: (number: number) => boolean): number {
+  let low = 0;
+  let high = Math.min(most, 1);
+  while (high < most && !holds(high)) {
+    low = high + 1;
+    high = Math.min(most, 2 * high);
+  }
   return firstIndexWhere(low, high, holds);
 }
 
@@ -239,13 +247,12 @@ function least(most: number, holds: (number: number) => boolean): number {
  * A few of these zones that are not 2-atomic by themselves. Leaving out zones is safe, because any part of a
  * 2-atomic history is 2-atomic.
  */
-function core(stuck: readonly Zone[]): readonly Zone[] {
-  const length = least(stuck.length, (kept) => !isTwoAtomic(stuck.slice(stuck.length - kept)));
-  const end = stuck.slice(stuck.length - length);
-  let needed = end.slice(
-    0,
-    least(length, (kept) => !isTwoAtomic(end.slice(0, kept))),
-  );
+function minimizeConflict(stuck: readonly Zone[]): readonly Zone[] {
+  // Find the shortest suffix that fails, and then the shortest prefix of that.
+  const suffixLength = findLeast(stuck.length, (kept) => !isTwoAtomic(stuck.slice(stuck.length - kept)));
+  const suffix = stuck.slice(stuck.length - suffixLength);
+  const prefixLength = findLeast(suffixLength, (kept) => !isTwoAtomic(suffix.slice(0, kept)));
+  let needed = suffix.slice(0, prefixLength);
   if (needed.length > ONE_BY_ONE) return needed;
   for (const zone of needed) {
     const without = needed.filter((other) => other !== zone);
@@ -260,7 +267,7 @@ function checkKey({ key, why, versions, garbage }: VersionedKey): KeyTwoAtomicit
   if (garbage.length > 0) return { ...found, valid: false };
   const stuck = stuckZones(zonesOf(versions));
   if (stuck.length === 0) return { ...found, valid: true };
-  return { ...found, valid: false, conflict: core(stuck).map(zoneEvidence) };
+  return { ...found, valid: false, conflict: minimizeConflict(stuck).map(zoneEvidence) };
 }
 
 /**

@@ -9,7 +9,6 @@
  * or the write began after the read had returned. No consistency property allows such reads.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Examined } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
@@ -87,18 +86,21 @@ export function accessOf(call: ClientCall, cas: boolean): Access | undefined {
  * value.
  */
 function withoutUnobserved(accesses: readonly Access[]): Access[] {
-  const unsure = accesses.filter(
+  const crashedCas = accesses.filter(
     ({ call, reads, writes }) => call.returned === undefined && reads !== undefined && writes !== undefined,
   );
-  if (unsure.length === 0) return [...accesses];
-  const writers = new Map(unsure.map((access) => [canonical(access.writes ?? null), access]));
-  const left = new Set(unsure);
-  const sure = accesses.filter((access) => !left.has(access));
-  for (const { reads } of sure) {
+  if (crashedCas.length === 0) return [...accesses];
+  const writers = new Map(crashedCas.map((access) => [canonical(access.writes ?? null), access]));
+  const unobserved = new Set(crashedCas);
+  const happened = accesses.filter((access) => !unobserved.has(access));
+  // The loop also visits the calls that it appends, so it follows chains of compare-and-sets.
+  for (const { reads } of happened) {
     const writer = reads === undefined ? undefined : writers.get(canonical(reads));
-    if (writer !== undefined && left.delete(writer)) sure.push(writer);
+    if (writer === undefined || !unobserved.has(writer)) continue;
+    unobserved.delete(writer);
+    happened.push(writer);
   }
-  return sure.sort((a, b) => a.call.invoked - b.call.invoked);
+  return happened.sort((a, b) => a.call.invoked - b.call.invoked);
 }
 
 /** The calls that read or wrote one value. */
@@ -108,14 +110,16 @@ interface Group {
 }
 
 function addTo(groups: Map<string, Group>, value: Json, call: ClientCall): void {
-  getOrInsert(groups, canonical(value), () => ({ value, calls: [] })).calls.push(call);
+  groups.getOrInsertComputed(canonical(value), () => ({ value, calls: [] })).calls.push(call);
 }
 
+/** Whether the write began before the read returned. Between processes, entries with equal times have no order. */
 function mayFollow(read: ClientCall, { process, invoked, earliest }: ClientCall): boolean {
   return (read.returned ?? Infinity) >= (read.process === process ? invoked : earliest);
 }
 
 function versionsOf(key: Json, accesses: readonly Access[], init: Json): VersionedKey {
+  // The initial value has a group too, though no call has written it.
   const writers = new Map<string, Group>([[canonical(init), { value: init, calls: [] }]]);
   const readers = new Map<string, Group>();
   for (const { call, reads, writes } of accesses) {
@@ -126,14 +130,17 @@ function versionsOf(key: Json, accesses: readonly Access[], init: Json): Version
   const garbage: ClientCall[][] = [];
   for (const [name, { value, calls }] of readers) {
     const writes = writers.get(name)?.calls;
-    const [write, second] = [writes?.at(0), writes?.at(1)];
-    if (write !== undefined && (second !== undefined || name === canonical(init))) {
-      return { key, why: twice(value, write, second), versions: [], garbage: [] };
+    if (writes === undefined) {
+      garbage.push(calls);
+      continue;
     }
-    const began = (read: ClientCall): boolean =>
-      writes !== undefined && (write === undefined || mayFollow(read, write));
-    garbage.push(calls.filter((call) => !began(call)));
-    if (writes !== undefined) versions.push({ value, write, reads: calls.filter(began) });
+    const write = writes.at(0);
+    const isAmbiguous = writes.length > 1 || name === canonical(init);
+    if (write !== undefined && isAmbiguous)
+      return { key, why: explainAmbiguity(value, write, writes.at(1)), versions: [], garbage: [] };
+    const isPossible = (read: ClientCall): boolean => write === undefined || mayFollow(read, write);
+    garbage.push(calls.filter((call) => !isPossible(call)));
+    versions.push({ value, write, reads: calls.filter(isPossible) });
   }
   for (const [name, { value, calls }] of writers) {
     if (readers.has(name)) continue;
@@ -142,23 +149,22 @@ function versionsOf(key: Json, accesses: readonly Access[], init: Json): Version
   return { key, why: null, versions, garbage: garbage.flat() };
 }
 
-function twice(value: Json, first: ClientCall, second: ClientCall | undefined): string {
-  const where =
+function explainAmbiguity(value: Json, first: ClientCall, second: ClientCall | undefined): string {
+  const what =
     second === undefined
-      ? `at first and is written again at index ${first.invoked}`
-      : `twice, at index ${first.invoked} and ${second.invoked}`;
-  const what = second === undefined ? `holds ${show(value)}` : `is written ${show(value)}`;
-  return `it ${what} ${where}, so it is unknown which write a read of that value saw`;
+      ? `holds ${show(value)} at first and is written again at index ${first.invoked}`
+      : `is written ${show(value)} twice, at index ${first.invoked} and ${second.invoked}`;
+  return `it ${what}, so it is unknown which write a read of that value saw`;
 }
 
 /** The `examined` field for these keys: their completed reads, including compare-and-sets that matched. */
 export function examinedReads(keys: readonly VersionedKey[]): Examined {
-  const all = keys.flatMap(({ versions, garbage }) => [
+  const allReads = keys.flatMap(({ versions, garbage }) => [
     ...garbage,
     ...versions.flatMap(({ reads }) => reads),
   ]);
   return {
-    judged: all.filter(({ returned }) => returned !== undefined).length,
+    judged: allReads.filter(({ returned }) => returned !== undefined).length,
     what: 'reads',
     remedy: 'Writes alone cannot show a violation. Make sure that reads complete with `ok`.',
   };

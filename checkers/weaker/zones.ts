@@ -70,12 +70,12 @@ export function zonesOf(versions: readonly Version[]): Zone[] {
 }
 
 export function zoneEvidence({ version, firstToReturn, lastRead }: Zone): ZoneEvidence {
-  const told = (call: ClientCall | undefined): OperationEvidence | null =>
+  const toEvidence = (call: ClientCall | undefined): OperationEvidence | null =>
     call === undefined ? null : evidenceOf(call);
   return {
     value: version.value,
-    write: told(version.write),
-    firstToReturn: told(firstToReturn),
-    lastRead: told(lastRead),
+    write: toEvidence(version.write),
+    firstToReturn: toEvidence(firstToReturn),
+    lastRead: toEvidence(lastRead),
   };
 }

@@ -38,30 +38,26 @@ export interface BankOptions {
 /** A read of all balances. */
 interface Statement {
   readonly read: Answered;
-  /** Reads without any account agree with each other, and show nothing. */
   readonly isEmpty: boolean;
   readonly total: Decimal;
-  /** The error that floating point may have caused in the total. 0 unless a balance shows its traces. */
+  /** The most that floating point can have changed the total. 0 unless a balance looks like a rounded number. */
   readonly rounding: number;
   /** The first account without a balance, and the first one with a negative balance. */
   readonly blank: string | undefined;
   readonly negative: string | undefined;
 }
 
-function statementOf(read: Answered): Statement {
+function parseStatement(read: Answered): Statement {
   const { index, value } = read.completion;
-  if (
-    typeof value !== 'object' ||
-    value === null ||
-    (isJsonObject(value) && setElements(value) !== undefined)
-  ) {
+  const isSet = isJsonObject(value) && setElements(value) !== undefined;
+  if (typeof value !== 'object' || value === null || isSet) {
     throw new UsageError(
       `operation ${index}: expected a read to return balances by account, got ${show(value)}`,
     );
   }
   const entries = Object.entries<Json>(value);
   let total: Decimal = 0;
-  let size = 0;
+  let magnitude = 0;
   for (const [account, balance] of entries) {
     if (balance === null) continue;
     if (!isDecimal(balance)) {
@@ -69,7 +65,7 @@ function statementOf(read: Answered): Statement {
       throw new UsageError(`operation ${index}: expected a number as ${got}`);
     }
     total = plus(total, balance);
-    size += Math.abs(Number(balance));
+    magnitude += Math.abs(Number(balance));
   }
   const isFloating =
     entries.some(([, balance]) => looksRounded(balance)) &&
@@ -78,13 +74,13 @@ function statementOf(read: Answered): Statement {
     read,
     isEmpty: entries.length === 0,
     total,
-    rounding: isFloating ? Math.min(ROUNDING_MAX, entries.length * size * Number.EPSILON) : 0,
+    rounding: isFloating ? Math.min(ROUNDING_MAX, entries.length * magnitude * Number.EPSILON) : 0,
     blank: entries.find(([, balance]) => balance === null)?.[0],
     negative: entries.find(([, balance]) => isDecimal(balance) && compare(balance, 0) < 0)?.[0],
   };
 }
 
-interface Flaw {
+interface BadAccount {
   readonly read: Answered;
   /** The account's name. */
   readonly value: string;
@@ -149,11 +145,11 @@ function wrongTotal(
 
 type Total = Pick<Statement, 'total' | 'rounding'>;
 
-function agree(one: Total, other: Total): boolean {
-  const rounding = Math.max(one.rounding, other.rounding);
+function agree(a: Total, b: Total): boolean {
+  const rounding = Math.max(a.rounding, b.rounding);
   return (
-    one.total === other.total ||
-    (rounding > 0 && Math.abs(Number(one.total) - Number(other.total)) <= rounding)
+    a.total === b.total ||
+    (rounding > 0 && Math.abs(Number(a.total) - Number(b.total)) <= rounding)
   );
 }
 
@@ -165,18 +161,19 @@ function agree(one: Total, other: Total): boolean {
 function likelyTotal(statements: readonly Statement[], transfers: readonly Call[]): Total {
   const voters = statements.toSorted((a, b) => returnOf(a.read) - returnOf(b.read)).slice(0, VOTERS);
   if (voters.length === 0) return { total: 0, rounding: 0 };
-  if (returnOf(voters[0].read) < (transfers.at(0)?.invoke.index ?? -1)) return voters[0];
-  const isDisturbed = ({ read }: Statement): boolean =>
+  const firstTransfer = transfers.at(0)?.invoke.index ?? -1;
+  if (returnOf(voters[0].read) < firstTransfer) return voters[0];
+  const overlapsTransfer = ({ read }: Statement): boolean =>
     transfers.some((transfer) => overlaps(transfer, read));
   // In a tie, a read during a transfer is more likely the wrong one.
   const votes = voters.map(
-    (one) => voters.filter((other) => agree(other, one)).length - (isDisturbed(one) ? 0.5 : 0),
+    (voter) => voters.filter((other) => agree(other, voter)).length - (overlapsTransfer(voter) ? 0.5 : 0),
   );
   return voters[votes.indexOf(Math.max(...votes))];
 }
 
 /** An account with money that only one of two reads has. */
-interface Stray extends Flaw {
+interface Stray extends BadAccount {
   readonly other: Answered;
 }
 
@@ -189,8 +186,8 @@ function listAccounts({ invoke: { value } }: Call): string[] | undefined {
 }
 
 /**
- * Compares the accounts of each read with those of the read before, because a history does not say which accounts the
- * bank has. Only transfers that had begun count, so that no later operation can clear a violation.
+ * Finds accounts that appear or vanish from one read to the next, though no transfer has named them. (A history does
+ * not list the bank's accounts.) Only transfers that had begun count, so that no later operation can clear a violation.
  */
 function findStrayAccounts(statements: readonly Statement[], transfers: readonly Call[]): Stray[] {
   const reads = statements.map(({ read }) => read).sort((a, b) => returnOf(a) - returnOf(b));
@@ -207,6 +204,7 @@ function findStrayAccounts(statements: readonly Statement[], transfers: readonly
   for (let at = 1, next = 0; at < reads.length; at++) {
     for (; next < transfers.length && earliestIndex(transfers[next].invoke) <= returnOf(reads[at]); next++) {
       const accounts = listAccounts(transfers[next]);
+      // A transfer of an unknown form may have named any account.
       if (accounts === undefined) return strays;
       for (const account of accounts) explained.add(account);
     }
@@ -237,16 +235,16 @@ function countEvidence(statements: readonly Statement[], isTotalGiven: boolean):
 }
 
 function judge(calls: readonly Call[], { total: given, negativeBalances = false }: BankOptions): Verdict {
-  const statements = answered(calls, 'read').map(statementOf);
-  const whole = statements.filter(({ blank }) => blank === undefined);
+  const statements = answered(calls, 'read').map(parseStatement);
+  const complete = statements.filter(({ blank }) => blank === undefined);
   const transfers = callsOf(calls, 'transfer');
-  const expected = given === undefined ? likelyTotal(whole, transfers) : { total: given, rounding: 0 };
+  const expected = given === undefined ? likelyTotal(complete, transfers) : { total: given, rounding: 0 };
   const { total } = expected;
-  const { wrong = [], right = [] } = Object.groupBy(whole, (each) =>
+  const { wrong = [], right = [] } = Object.groupBy(complete, (each) =>
     agree(each, expected) ? 'right' : 'wrong',
   );
   const totals = wrong.map((statement) => ({ statement, value: statement.total }));
-  const accounts = (which: 'blank' | 'negative'): Flaw[] =>
+  const accounts = (which: 'blank' | 'negative'): BadAccount[] =>
     statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
   const source = given === undefined ? ' according to the first reads' : '';
   const rounded = right.some((each) => each.total !== total) ? ', apart from floating-point rounding' : '';

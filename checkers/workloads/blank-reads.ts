@@ -1,9 +1,9 @@
 /**
- * Reads that succeeded with nil. Some clients mean "I do not know" by that, and others "the object is not there". So
- * the checkers of sets, counters, banks and logs judge such a history in both ways, and pass it only if both agree.
+ * Handles blank reads, which succeeded with nil. Some clients mean "I do not know" by that, and others "the object is
+ * empty". A history passes only if it passes under both meanings.
  */
 import type { Json } from '../../harness/base/json.ts';
-import type { Verdict } from '../../harness/history/checker.ts';
+import type { LeftOut, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { answered, callsOf, isBlank, returnOf, firstChangeIndex } from '../common/elements.ts';
 
@@ -21,44 +21,53 @@ function formatRemedy({ invoke: { f, index } }: Call, empty: Json): string {
   );
 }
 
-/**
- * The verdict of `judge`, which skips reads of nil. They matter if they would change it as reads of an empty object, or
- * if such a read follows a change and no read with a result follows it.
- */
-export function judgeWithBlankReads(
-  calls: readonly Call[],
-  { f, empty }: Reading,
-  judge: (calls: readonly Call[]) => Verdict,
-): Verdict {
-  const verdict = judge(calls);
-  const blank = new Set(callsOf(calls, f).filter(isBlank));
-  const { valid, examined } = verdict;
-  if (blank.size === 0 || examined === undefined) return verdict;
-  const suspect = valid === false ? undefined : findSuspect();
-  const leftOut = [...(examined.leftOut ?? []), { f, count: blank.size, matters: suspect !== undefined }];
-  if (suspect === undefined) return { ...verdict, examined: { ...examined, leftOut } };
-  // The verdict may be unknown for lack of these reads. Reset it, so that `requireEvidence` names that reason.
-  return {
-    ...verdict,
-    valid: true,
-    examined: { ...examined, leftOut, remedy: formatRemedy(suspect, empty) },
-  };
+type Judge = (calls: readonly Call[]) => Verdict;
 
-  function findSuspect(): Call | undefined {
-    const changed = firstChangeIndex(calls);
-    const lastAnswered = answered(calls, f).at(-1)?.invoke.index ?? -1;
-    const late = [...blank].filter(({ invoke }) => invoke.index > changed);
-    const final = late.find((read) => returnOf(read) > lastAnswered);
-    if (final !== undefined) return final;
-    const asEmpty = judge(
-      calls.map((call) =>
-        blank.has(call)
-          ? { ...call, completion: call.completion && { ...call.completion, value: empty } }
-          : call,
-      ),
-    );
-    if (asEmpty.valid === valid) return undefined;
-    const blamed = asEmpty.problems.flatMap(({ operations = [] }) => operations);
-    return [...blank].find(({ invoke }) => blamed.includes(invoke.index)) ?? [...blank][0];
+/**
+ * A blank read at the end of the history: it began after the object was changed, and no read with a result began after
+ * it. The object may have been lost, and no later read could show that.
+ */
+function findUnrefutedRead(calls: readonly Call[], blanks: readonly Call[], f: string): Call | undefined {
+  const firstChange = firstChangeIndex(calls);
+  const lastReadWithResult = answered(calls, f).at(-1)?.invoke.index ?? -1;
+  return blanks.find((read) => read.invoke.index > firstChange && returnOf(read) > lastReadWithResult);
+}
+
+function replaceBlanks(calls: readonly Call[], { f, empty }: Reading): Call[] {
+  return calls.map((call) => {
+    if (call.invoke.f !== f || call.completion === undefined || !isBlank(call)) return call;
+    return { ...call, completion: { ...call.completion, value: empty } };
+  });
+}
+
+/** The first blank read that a problem of the verdict names, or else the first of all. */
+function findBlamedRead(blanks: readonly Call[], { problems }: Verdict): Call {
+  const blamed = problems.flatMap(({ operations = [] }) => operations);
+  return blanks.find(({ invoke }) => blamed.includes(invoke.index)) ?? blanks[0];
+}
+
+/** The verdict of `judge`, which skips blank reads. It cannot pass if one of them could hide a violation. */
+export function judgeWithBlankReads(calls: readonly Call[], reading: Reading, judge: Judge): Verdict {
+  const { f, empty } = reading;
+  const verdict = judge(calls);
+  const { valid, examined } = verdict;
+  const blanks = callsOf(calls, f).filter(isBlank);
+  if (blanks.length === 0 || examined === undefined) return verdict;
+
+  const listLeftOut = (matters: boolean): LeftOut[] => [
+    ...(examined.leftOut ?? []),
+    { f, count: blanks.length, matters },
+  ];
+  const unchanged = { ...verdict, examined: { ...examined, leftOut: listLeftOut(false) } };
+  if (valid === false) return unchanged;
+
+  let suspect = findUnrefutedRead(calls, blanks, f);
+  if (suspect === undefined) {
+    const verdictIfEmpty = judge(replaceBlanks(calls, reading));
+    if (verdictIfEmpty.valid === valid) return unchanged;
+    suspect = findBlamedRead(blanks, verdictIfEmpty);
   }
+  // The caller's `requireEvidence` turns a pass with left-out calls that matter into `unknown`, and gives the remedy.
+  const remedy = formatRemedy(suspect, empty);
+  return { ...verdict, valid: true, examined: { ...examined, leftOut: listLeftOut(true), remedy } };
 }

@@ -40,8 +40,8 @@ export interface CausalReverseOptions {
 }
 
 class Write extends Element {
-  /** The number of the last read that `take` recorded. */
-  #taken = -1;
+  /** The number of the last read that showed the value. */
+  #lastRead = -1;
 
   get begunAt(): number {
     return this.begun?.invoke.index ?? Infinity;
@@ -52,9 +52,9 @@ class Write extends Element {
   }
 
   /** Records a read that shows the value. False if the value cannot be there, or if this read has shown it before. */
-  take(read: Answered, number: number): boolean {
-    const isNew = this.#taken !== number;
-    this.#taken = number;
+  recordRead(read: Answered, number: number): boolean {
+    const isNew = this.#lastRead !== number;
+    this.#lastRead = number;
     return this.appear(read) && isNew;
   }
 }
@@ -67,7 +67,7 @@ interface Reversal {
   readonly earlier: Write;
 }
 
-class Reads {
+class ReadComparison {
   readonly #writes = new Elements(Write);
   /** The finished writes, in order of completion. */
   readonly #finished: readonly Write[];
@@ -86,11 +86,12 @@ class Reads {
     return this.#writes.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   }
 
-  take(read: Answered, isOrdered: boolean): void {
+  addRead(read: Answered, isOrdered: boolean): void {
     const number = this.#count++;
     const shown = elementsIn(read)
       .map((value) => this.#writes.of(value))
       .filter((write) => write.take(read, number));
+    // `later` is the write that began last among those seen so far in the read's list.
     let later = shown.at(0);
     if (later === undefined) return;
     let misplaced: Reversal | undefined;
@@ -99,6 +100,7 @@ class Reads {
       if (write.begunAt > later.begunAt) later = write;
     }
     if (isOrdered && misplaced !== undefined) this.misplaced.push(misplaced);
+    // The read must show every write that had finished before `later` began. Counting them is enough.
     const { begunAt } = later;
     const shownBefore = shown.reduce((sum, { finishedAt }) => sum + (finishedAt < begunAt ? 1 : 0), 0);
     if (shownBefore < this.#finishedBefore(begunAt)) this.lacking.push({ value: later.value, read, later });
@@ -115,8 +117,9 @@ class Reads {
   }
 }
 
-function reversed({ read, later, earlier }: Reversal, where: string): Problem {
-  const [first, second] = [show(earlier.value), show(later.value)];
+function explainReversal({ read, later, earlier }: Reversal, where: string): Problem {
+  const first = show(earlier.value);
+  const second = show(later.value);
   return {
     title: `Write ${second} was visible ${where} write ${first}`,
     explanation:
@@ -133,23 +136,23 @@ function reversed({ read, later, earlier }: Reversal, where: string): Problem {
 
 function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptions): Verdict {
   const writes = callsOf(calls, 'write');
-  const read = answered(calls, 'read');
-  const reads = new Reads(writes);
-  for (const one of read) reads.take(one, !unordered && Array.isArray(one.completion.value));
-  const withoutEarlier = (lacking: (typeof reads.lacking)[number]): Problem => {
-    const earlier = reads.missingIn(lacking.read);
+  const reads = answered(calls, 'read');
+  const comparison = new ReadComparison(writes);
+  for (const read of reads) comparison.addRead(read, !unordered && Array.isArray(read.completion.value));
+  const withoutEarlier = (lacking: (typeof comparison.lacking)[number]): Problem => {
+    const earlier = comparison.missingIn(lacking.read);
     assert(earlier !== undefined, 'a read that shows too few writes lacks one');
-    return reversed({ ...lacking, earlier }, 'without');
+    return explainReversal({ ...lacking, earlier }, 'without');
   };
   return verdictOn(
-    `${plural(writes.length, 'write')}, ${plural(read.length, 'read')}`,
+    `${plural(writes.length, 'write')}, ${plural(reads.length, 'read')}`,
     [
-      finding('without an earlier write', reads.lacking, withoutEarlier),
-      finding('out of order', reads.misplaced, (reversal) => reversed(reversal, 'before')),
-      finding('unexpected', reads.unexpected, (write) => unexpected('Value', write)),
+      finding('without an earlier write', comparison.lacking, withoutEarlier),
+      finding('out of order', comparison.misplaced, (reversal) => explainReversal(reversal, 'before')),
+      finding('unexpected', comparison.unexpected, (write) => unexpected('Value', write)),
     ],
-    { writes: writes.length, reads: read.length },
-    readsExamined(read.length),
+    { writes: writes.length, reads: reads.length },
+    readsExamined(reads.length),
   );
 }
 

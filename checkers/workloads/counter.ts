@@ -68,25 +68,26 @@ class Bounds {
   now = 0;
 
   constructor(init: Decimal) {
-    [this.#lower, this.#upper] = [init, init];
-    this.#keep();
+    this.#lower = init;
+    this.#upper = init;
+    this.#recordMoment();
   }
 
   /** An addition begins: it may count from now on. */
   begin(amount: Decimal): void {
     if (compare(amount, 0) > 0) this.#upper = plus(this.#upper, amount);
     else this.#lower = plus(this.#lower, amount);
-    this.#keep();
+    this.#recordMoment();
   }
 
   /** An addition has succeeded: it certainly counts. */
   confirm(amount: Decimal): void {
     if (compare(amount, 0) > 0) this.#lower = plus(this.#lower, amount);
     else this.#upper = plus(this.#upper, amount);
-    this.#keep();
+    this.#recordMoment();
   }
 
-  #keep(): void {
+  #recordMoment(): void {
     this.now += 1;
     this.#lowest.push(this.now, this.#lower);
     this.#negatedHighest.push(this.now, negate(this.#upper));
@@ -129,7 +130,7 @@ export function additionsIn(calls: readonly Call[]): Addition[] {
   });
 }
 
-function outside({ value, read, least, greatest }: WrongRead): Problem {
+function explainImpossibleRead({ value, read, least, greatest }: WrongRead): Problem {
   const expected = least === greatest ? String(least) : `between ${least} and ${greatest}`;
   return {
     title: `Read of ${value} was impossible`,
@@ -144,7 +145,7 @@ function outside({ value, read, least, greatest }: WrongRead): Problem {
 
 function judge(calls: readonly Call[], init: Decimal): Verdict {
   const bounds = new Bounds(init);
-  const begun = new Map<Call, number>();
+  const invokedAt = new Map<Call, number>();
   const wrong: WrongRead[] = [];
   let reads = 0;
   let lastRight: Answered | undefined;
@@ -156,33 +157,30 @@ function judge(calls: readonly Call[], init: Decimal): Verdict {
       else bounds.begin(amount);
     } else if (hasAnswer(call)) {
       if (!isReturn) {
-        begun.set(call, bounds.now);
+        invokedAt.set(call, bounds.now);
         continue;
       }
       reads += 1;
       const sum = numberIn(call.completion.value, call.completion.index);
-      const [least, greatest] = bounds.since(begun.get(call) ?? 0);
-      begun.delete(call);
+      const [least, greatest] = bounds.since(invokedAt.get(call) ?? 0);
+      invokedAt.delete(call);
       if (compare(sum, least) < 0 || compare(sum, greatest) > 0) {
-        // Rounding in later reads does not undo a violation.
-        if (wrong.length === 0)
-          for (const bound of [least, greatest])
-            refuseRounded(sum, bound, `operation ${call.completion.index}: `);
+        // Only the first wrong read can be put down to rounding. After a real violation, the verdict stands.
+        if (wrong.length === 0) {
+          const place = `operation ${call.completion.index}: `;
+          for (const bound of [least, greatest]) refuseRounded(sum, bound, place);
+        }
         wrong.push({ value: sum, read: call, least, greatest });
       } else if (wrong.length === 0) lastRight = call;
     }
   }
   // A tally takes a pass over all calls, and later wrong reads mostly follow from the first.
-  const explain = (one: WrongRead): Problem => ({
-    ...outside(one),
-    ...(one === wrong[0] && explainSum(tallyOf(one.read, init, additionsIn(calls)), lastRight)),
+  const explain = (wrongRead: WrongRead): Problem => ({
+    ...explainImpossibleRead(wrongRead),
+    ...(wrongRead === wrong[0] && explainSum(tallyOf(wrongRead.read, init, additionsIn(calls)), lastRight)),
   });
-  return verdictOn(
-    plural(reads, 'read'),
-    [finding('impossible', wrong, explain)],
-    { reads },
-    readsExamined(reads),
-  );
+  const findings = [finding('impossible', wrong, explain)];
+  return verdictOn(plural(reads, 'read'), findings, { reads }, readsExamined(reads));
 }
 
 /** Fails if a read returned a sum that was impossible at that time. `unknown` without a read. */

@@ -80,7 +80,7 @@ const SET = {
   empty: [],
 };
 
-/** Only frequent reads can time an element. A workload whose reads become rare says from when on, and why. */
+/** The stable latency needs frequent reads. A workload that reads rarely in long runs gives that length, and why. */
 interface Timing {
   readonly operationsMax: number;
   readonly whyNot: string;
@@ -104,12 +104,12 @@ function judgeElements(calls: readonly Call[], finals: readonly Answered[], timi
   const elements = membersOf(adds, latestFirst);
   const proved = elements.all().filter(({ proof }) => proof !== undefined);
   const lastFinal = finals.at(-1)?.completion.index ?? -1;
-  const strangers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
+  const unexpectedMembers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const verdict = verdictOn(
     `${plural(proved.length, 'element')}, ${plural(finals.length, 'final read')}`,
     [
       ...new FinalReads(elements, finals).findings(),
-      finding('unexpected', strangers, (member) => unexpected('Element', member)),
+      finding('unexpected', unexpectedMembers, (member) => unexpected('Element', member)),
     ],
     { elements: proved.length },
     {
@@ -137,6 +137,7 @@ function judgeElements(calls: readonly Call[], finals: readonly Answered[], timi
 function possibleSums(adds: readonly Addition[]): { readonly words: string; has(sum: Decimal): boolean } {
   let least: Decimal = 0;
   let greatest: Decimal = 0;
+  /** The sizes of the additions with an unknown outcome. NaN for one that a number cannot hold exactly. */
   const steps: number[] = [];
   for (const { amount, completion } of adds) {
     if (completion?.type === 'fail') continue;
@@ -146,7 +147,7 @@ function possibleSums(adds: readonly Addition[]): { readonly words: string; has(
     if (!isCertain && amount !== 0) steps.push(typeof amount === 'number' ? Math.abs(amount) : NaN);
   }
   const isExact = compare(minus(greatest, least), SUMS_MAX) <= 0 && steps.every(Number.isInteger);
-  // Bit n is set if `least + n` is a possible sum.
+  // Subset sums: bit n is set if `least + n` is possible. Each uncertain addition may shift all sums by its size.
   const bits = isExact ? steps.reduce((sums, step) => sums | (sums << BigInt(step)), 1n) : 0n;
   const hasBit = (bit: Decimal): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
   return {

@@ -1,7 +1,7 @@
 /**
  * The final reads of a set. Earlier reads may be stale, but each final read must show every element that was certainly
  * in the set before it began. An element that no final read shows is lost. One that only some show is missing on the
- * nodes of the others: the data still exists, and the mistake lies in replication.
+ * nodes of the others: the data still exists, and the bug lies in replication.
  */
 import { NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import type { Problem } from '../../harness/history/checker.ts';
@@ -27,20 +27,22 @@ const PAUSE_NS = NANOS_PER_SECOND;
 export function finalReads(adds: readonly Call[], reads: readonly Answered[]): readonly Answered[] {
   const last = reads.at(-1);
   if (last === undefined) return [];
-  const added = adds
+  const lastAddEntry = adds
     .map(({ invoke, completion }) => (completion?.type === 'ok' ? completion : invoke))
     .reduce(
       (latest, entry) => (entry.index > latest.index ? entry : latest),
       adds.at(0)?.invoke ?? last.invoke,
     );
-  const hasSettled = last.invoke.time - added.time >= PAUSE_NS;
-  const readerOf = (read: Answered): unknown =>
-    nodeOf(read) ?? (hasSettled ? caller(read.invoke) : undefined);
+  const hasSettled = last.invoke.time - lastAddEntry.time >= PAUSE_NS;
+  // Reads without a node or a process to tell them apart all count as those of one reader.
+  const readerOf = (read: Answered): unknown => nodeOf(read) ?? (hasSettled ? caller(read.invoke) : undefined);
   const lastBegun = new Map(reads.map((read) => [readerOf(read), read.invoke.index]));
-  const isFinal = (read: Answered): boolean =>
-    read.invoke.index > added.index &&
-    last.invoke.time - read.completion.time < PAUSE_NS &&
-    read.completion.index > (lastBegun.get(readerOf(read)) ?? Infinity);
+  const isFinal = (read: Answered): boolean => {
+    const followsAdds = read.invoke.index > lastAddEntry.index;
+    const isInLastPhase = last.invoke.time - read.completion.time < PAUSE_NS;
+    const isReadersLast = read.completion.index > (lastBegun.get(readerOf(read)) ?? Infinity);
+    return followsAdds && isInLastPhase && isReadersLast;
+  };
   return reads.filter((read) => read === last || isFinal(read));
 }
 
@@ -71,7 +73,7 @@ export class FinalReads {
       const { value, proof, unexpectedIn } = element;
       const read = this.#lacking(element, proof).at(-1);
       if (proof === undefined || read === undefined || unexpectedIn !== undefined) return [];
-      return [{ value, element, proof, read, showing: this.#shown.filter((one) => one.has(element)).length }];
+      return [{ value, element, proof, read, showing: this.#shown.filter((shown) => shown.has(element)).length }];
     });
   }
 
@@ -100,7 +102,7 @@ export class FinalReads {
       };
     }
     const lacking = this.#lacking(element, proof);
-    const nodes = [...new Set(lacking.flatMap((one) => nodeOf(one) ?? []))].sort();
+    const nodes = [...new Set(lacking.flatMap((lackingRead) => nodeOf(lackingRead) ?? []))].sort();
     const where = nodes.length > 0 ? `on ${formatList(nodes)}` : `in ${plural(lacking.length, 'final read')}`;
     const others = `${showing} of ${this.#reads.length} final reads ${showing === 1 ? 'shows' : 'show'} it`;
     return {
@@ -121,8 +123,9 @@ export function missedBy(
 ): Omit<Problem, 'title'> {
   const value = show(element.value);
   const { f, index } = proof.invoke;
-  const [known, label] =
-    proof === element.confirmed ? ['added', `${f} ${value}`] : ['read', `read with ${value}`];
+  const wasAdded = proof === element.confirmed;
+  const known = wasAdded ? 'added' : 'read';
+  const label = wasAdded ? `${f} ${value}` : `read with ${value}`;
   return {
     explanation:
       `The ${f} at operation ${index} proved that the element was in the set. ` +
@@ -132,7 +135,7 @@ export function missedBy(
     ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
     mismatch: { expected: `a set with ${value}`, got: 'a set without it' },
     labels: {
-      ...(proof !== element.confirmed && labelRead(proof, `has ${value}`)),
+      ...(!wasAdded && labelRead(proof, `has ${value}`)),
       ...labelRead(read, `lacks ${value}`),
     },
     figures: [labelledCalls(`Element ${value}`, [proof, label], [read, `read without ${value}`])],

@@ -3,13 +3,12 @@
  * the value of a `send` or `poll` is a list of steps: `[send, log, message]`, answered with `[offset, message]` in the
  * message's place, and `[poll]`, answered with `[poll, { log: [[offset, message], …] }]`.
  *
- * Such a poll does not say where it began. A consumer goes on behind the last message that it got, for as long as the
- * log stays assigned to it. Its position is unknown after a poll with an unknown outcome, and always under `subscribe`,
- * where the broker may move it.
+ * Such a poll does not say where it began, so this file tracks each consumer's position. A consumer continues after the
+ * last message that it got, for as long as the log stays assigned to it. Its position is unknown after a poll with an
+ * unknown outcome, and always under `subscribe`, where the broker may move it.
  *
- * A `txn` promises more than these rules check, so it makes the verdict `unknown`.
+ * A `txn` has guarantees that these rules do not check, so it makes the verdict `unknown`.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../harness/base/json.ts';
 import type { Call, Operation, OperationType, ProcessId } from '../../harness/history/operation.ts';
@@ -20,35 +19,36 @@ import { arePairs, FINAL_POLLS, FUNCTIONS, isPair, judgeEnded, logName, type Pai
 
 type Step = readonly [f: 'send' | 'poll', logOrMessages?: Json, message?: Json];
 
-/** Where a consumer goes on in one log. */
+/** Where a consumer continues in one log. */
 interface Position {
-  /** The offset behind the last message of a successful poll. */
+  /** The offset after the last message of a successful poll. */
   readonly next: number | undefined;
-  /** The offset behind a later poll that failed. Some clients go back after such a poll, and others go on. */
-  readonly behindFailed?: number;
+  /** The offset after a later poll that failed. Some clients rewind after such a poll, and others continue. */
+  readonly afterFailed?: number;
 }
 
 class Consumer {
   readonly #positions = new Map<string, Position>();
   #isSubscribed = false;
 
-  /** Follows an `assign` or a `subscribe`. */
-  choose({ invoke: { f, value }, completion }: Call): void {
+  assignOrSubscribe({ invoke: { f, value }, completion }: Call): void {
     if (completion?.type === 'fail') return;
-    this.#isSubscribed = f === 'subscribe' || (this.#isSubscribed && completion?.type !== 'ok');
+    if (f === 'subscribe') this.#isSubscribed = true;
+    else if (completion?.type === 'ok') this.#isSubscribed = false;
     const logs = isJsonObject(value) ? setElements(value) : value;
     const kept = new Set(f === 'assign' && Array.isArray(logs) ? logs.map(logName) : []);
     for (const log of this.#positions.keys()) if (!kept.has(log)) this.#positions.delete(log);
   }
 
-  /** Moves behind the polled messages. Returns the offsets at which the poll had to begin in their logs. */
+  /** Advances past the polled messages. Returns the offsets at which the poll had to begin in their logs. */
   poll(polled: Json, outcome: OperationType): Json {
     const begins: [string, number][] = [];
     for (const [log, pairs] of listPolled(polled)) {
-      const { next, behindFailed = Infinity } = this.#positions.get(log) ?? {};
-      if (next !== undefined) begins.push([log, pairs[0][0] < behindFailed ? next : behindFailed]);
-      const behind = pairs[pairs.length - 1][0] + 1;
-      this.#positions.set(log, outcome === 'ok' ? { next: behind } : { next, behindFailed: behind });
+      const { next, afterFailed = Infinity } = this.#positions.get(log) ?? {};
+      const hasRewound = pairs[0][0] < afterFailed;
+      if (next !== undefined) begins.push([log, hasRewound ? next : afterFailed]);
+      const end = pairs[pairs.length - 1][0] + 1;
+      this.#positions.set(log, outcome === 'ok' ? { next: end } : { next, afterFailed: end });
     }
     if (outcome === 'info') this.#positions.clear();
     return Object.fromEntries(begins);
@@ -92,13 +92,13 @@ function findCommitted(calls: readonly Call[]): Set<Call> {
 }
 
 /** Gives each step a call of its own, in the form of kafka.ts. */
-function withoutSteps(calls: readonly Call[]): Call[] {
+function splitCalls(calls: readonly Call[]): Call[] {
   const consumers = new Map<ProcessId, Consumer>();
   const committed = findCommitted(calls);
   return calls.flatMap((call) => {
     const { process, f, key } = call.invoke;
-    const consumer = getOrInsert(consumers, process, () => new Consumer());
-    if (f === 'assign' || f === 'subscribe') consumer.choose(call);
+    const consumer = consumers.getOrInsertComputed(process, () => new Consumer());
+    if (f === 'assign' || f === 'subscribe') consumer.assignOrSubscribe(call);
     const steps = (f === 'send' || f === 'poll') && key === undefined ? stepsOf(call.invoke) : undefined;
     return steps === undefined ? [call] : splitCall(call, steps, consumer, committed.has(call));
   });
@@ -115,13 +115,12 @@ function splitCall(call: Call, steps: readonly Step[], consumer: Consumer, hasCo
   const outcome = completion?.type ?? 'info';
   consumer.beginCall();
   return steps.map(([f, key = null, message = null], place) => {
-    const value = (isWhole ? recorded : steps)[place][f === 'send' ? 2 : 1] ?? {};
+    const step = (isWhole ? recorded : steps)[place];
+    const value = (f === 'send' ? step[2] : step[1]) ?? {};
     const isStored = f === 'send' && hasCommitted && isPair(value) && equal(value[1], message);
+    const request = f === 'send' ? { key, value: message } : { value: consumer.poll(value, outcome) };
     return {
-      invoke:
-        f === 'send'
-          ? { ...invoke, f, key, value: message }
-          : { ...invoke, f, value: consumer.poll(value, outcome) },
+      invoke: { ...invoke, f, ...request },
       completion: completion && { ...completion, f, value, type: isStored ? 'ok' : outcome },
     };
   });
@@ -132,5 +131,5 @@ export const recordedKafka = workloadChecker({
   name: 'kafka',
   functions: [...FUNCTIONS, 'assign', 'subscribe'],
   harmless: ['crash', 'debug-topic-partitions'],
-  judge: (calls) => judgeWithBlankReads(withoutSteps(calls), FINAL_POLLS, judgeEnded),
+  judge: (calls) => judgeWithBlankReads(splitCalls(calls), FINAL_POLLS, judgeEnded),
 });

@@ -12,9 +12,8 @@
  * has passed over it. A first pass collects the offsets, and a second one looks them up by bisection.
  *
  * That misses a node that drops the end of a log. So `kafka-kept` looks for each acknowledged message in the final
- * polls. It is a checker of its own because a later poll can clear its suspicion, and so it cannot judge a prefix.
+ * polls. It is a separate checker because it cannot judge a prefix of a history: a later poll may return the message.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
@@ -119,11 +118,11 @@ class Log {
     if (!hasAnswer(call)) return;
     if (!isPair(call.completion.value)) throw unreadable(call.completion);
     const [offset] = call.completion.value;
-    this.#place({ offset, message, call });
+    this.#recordSighting({ offset, message, call });
     const last = this.#lastSent.get(call.invoke.process);
     this.#lastSent.set(call.invoke.process, { offset, call });
     if (last === undefined || last.offset < offset) return;
-    const did = `got ${this.#at(offset)}, after the same client had received offset ${last.offset}`;
+    const did = `got ${this.#describeOffset(offset)}, after the same client had received offset ${last.offset}`;
     this.#report('nonmonotonic send', offset, call, did, last.call);
   }
 
@@ -131,16 +130,17 @@ class Log {
   poll(call: Answered, pairs: readonly Pair[]): void {
     for (const [offset, value] of pairs) {
       const message = this.messages.of(value);
-      this.#place({ offset, message, call });
+      this.#recordSighting({ offset, message, call });
       if (call.completion.type === 'ok') {
         message.isPolled = true;
         message.isKept ||= call.invoke.f === FINAL_POLL;
         if (offset > (this.#lastPolled?.offset ?? -1)) this.#lastPolled = { offset, message, call };
       }
-      if (message.begun !== undefined && !precedes(call.completion, message.begun.invoke)) continue;
+      const wasSentInTime = message.begun !== undefined && !precedes(call.completion, message.begun.invoke);
+      if (wasSentInTime) continue;
       const why = message.whyAbsent(call.completion.index);
       if (why === undefined) continue;
-      const did = `returned ${show(value)} at ${this.#at(offset)}, but ${why}`;
+      const did = `returned ${show(value)} at ${this.#describeOffset(offset)}, but ${why}`;
       this.#report('unexpected message', offset, call, did, message.failed ?? message.begun);
     }
   }
@@ -148,17 +148,17 @@ class Log {
   /** Judges the offsets that a poll returned, once all offsets are known. */
   judgePoll(call: Call, from: number, offsets: readonly number[]): void {
     const leastAt = (place: number): number => (place === 0 ? from : offsets[place - 1] + 1);
-    const back = offsets.findIndex((offset, place) => offset < leastAt(place));
-    if (back >= 0) {
-      const why = back === 0 ? `though it began at ${from}` : `after offset ${offsets[back - 1]}`;
-      this.#report('nonmonotonic poll', offsets[back], call, `returned ${this.#at(offsets[back])} ${why}`);
+    const backwards = offsets.findIndex((offset, place) => offset < leastAt(place));
+    if (backwards >= 0) {
+      const why = backwards === 0 ? `though it began at ${from}` : `after offset ${offsets[backwards - 1]}`;
+      this.#report('nonmonotonic poll', offsets[backwards], call, `returned ${this.#describeOffset(offsets[backwards])} ${why}`);
       return;
     }
     for (const [place, offset] of offsets.entries()) {
       const passed = this.#firstIn(leastAt(place), offset);
       if (passed === undefined) continue;
       const { isPolled, value } = passed.message;
-      const did = `skipped ${show(value)} at ${this.#at(passed.offset)}, and returned offset ${offset}`;
+      const did = `skipped ${show(value)} at ${this.#describeOffset(passed.offset)}, and returned offset ${offset}`;
       this.#report(isPolled ? 'skipped message' : 'lost message', passed.offset, call, did, passed.call);
     }
   }
@@ -169,7 +169,7 @@ class Log {
     if (last === undefined) return;
     for (const { offset, message, call } of this.#byOffset.values()) {
       if (message.isPolled || offset >= last.offset) continue;
-      const did = `returned offset ${last.offset}, but not ${show(message.value)} at ${this.#at(offset)}`;
+      const did = `returned offset ${last.offset}, but not ${show(message.value)} at ${this.#describeOffset(offset)}`;
       this.#report('lost message', offset, last.call, did, call);
     }
   }
@@ -183,17 +183,16 @@ class Log {
   judgeListed(call: Call, offset: number): void {
     const passed = this.#firstIn(this.#committed + 1, offset);
     if (passed === undefined) return;
-    const did = `returned ${this.#at(offset)}, but no client had committed offset ${passed.offset}`;
+    const did = `returned ${this.#describeOffset(offset)}, but no client had committed offset ${passed.offset}`;
     this.#report('uncommitted offset', offset, call, did, passed.call);
   }
 
-  #place(sighting: Sighting): void {
+  #recordSighting(sighting: Sighting): void {
     const { offset, message, call } = sighting;
-    const here = this.#byOffset.get(offset) ?? sighting;
-    this.#byOffset.set(offset, here);
+    const here = this.#byOffset.getOrInsert(offset, sighting);
     const first = (message.first ??= sighting);
     if (here.message === message && first.offset === offset) return;
-    const did = `placed ${show(message.value)} at ${this.#at(offset)}, but a`;
+    const did = `placed ${show(message.value)} at ${this.#describeOffset(offset)}, but a`;
     if (here.message !== message) {
       const other = `${here.call.invoke.f} placed ${show(here.message.value)} there`;
       this.#report('inconsistent offset', offset, call, `${did} ${other}`, here.call);
@@ -211,13 +210,12 @@ class Log {
     return first !== undefined && first.offset < to ? first : undefined;
   }
 
-  #at(offset: number): string {
+  #describeOffset(offset: number): string {
     return `offset ${offset} of log ${show(this.name)}`;
   }
 
   #report(kind: Anomaly['kind'], offset: number, culprit: Call, did: string, witness?: Call): void {
-    const id = `${kind} ${offset}`;
-    if (!this.anomalies.has(id)) this.anomalies.set(id, { kind, value: this.name, culprit, did, witness });
+    this.anomalies.getOrInsert(`${kind} ${offset}`, { kind, value: this.name, culprit, did, witness });
   }
 }
 
@@ -236,10 +234,7 @@ function showsMessages(call: Call): call is Answered {
 
 function judgeLogs(calls: readonly Call[]): Log[] {
   const logs = new Map<string, Log>();
-  const logOf = (key: Json = null): Log => {
-    const name = logName(key);
-    return getOrInsert(logs, name, () => new Log(name));
-  };
+  const logOf = (key: Json = null): Log => logs.getOrInsertComputed(logName(key), (name) => new Log(name));
   const byLog = <T extends Json>(entry: Operation, fits: (part: Json) => part is T): Map<Log, T> => {
     if (!isJsonObject(entry.value) || !Object.values(entry.value).every(fits)) throw unreadable(entry);
     return new Map(Object.entries(entry.value).map(([name, part]) => [logOf(name), part as T]));
@@ -260,6 +255,7 @@ function judgeLogs(calls: readonly Call[]): Log[] {
     if (call.invoke.f !== FINAL_POLL || call.completion.type !== 'ok') continue;
     for (const log of asked.keys()) if ((polled.get(log) ?? []).length === 0) log.end = call;
   }
+  // A listed offset is compared with the commits that had begun when the list returned.
   const commits = callsOf(calls, 'commit').map(({ invoke }) => ({
     began: earliestIndex(invoke),
     offsets: byLog(invoke, isOffset),
@@ -319,7 +315,7 @@ interface Dropped {
   readonly end: Call;
 }
 
-function dropped({ value, log, send, end }: Dropped): Problem {
+function explainDropped({ value, log, send, end }: Dropped): Problem {
   const message = `${show(value)}, acknowledged ${earlierWords(send, end)}`;
   return {
     title: `Message ${show(value)} of log ${show(log.name)} was lost`,
@@ -333,7 +329,8 @@ function dropped({ value, log, send, end }: Dropped): Problem {
 
 function judgeKept(logs: readonly Log[]): Verdict {
   const lost: Dropped[] = [];
-  let [kept, unpolled] = [0, 0];
+  let kept = 0;
+  let unpolled = 0;
   for (const log of logs) {
     const { end } = log;
     for (const { value, confirmed: send, isKept, isPolled } of log.messages.all()) {
@@ -348,7 +345,7 @@ function judgeKept(logs: readonly Log[]): Verdict {
     'Sends must succeed, and final polls must reach the end of each log. Look at their errors and latency.';
   const checked = plural(judged, 'acknowledged message');
   const examined = { judged, what: 'acknowledged messages', remedy };
-  const verdict = verdictOn(checked, [finding('lost', lost, dropped)], { kept, unpolled }, examined);
+  const verdict = verdictOn(checked, [finding('lost', lost, explainDropped)], { kept, unpolled }, examined);
   if (verdict.valid === false || unpolled === 0) return verdict;
   const title = `No poll returned ${plural(unpolled, 'acknowledged message')}, and none reached the end of the log`;
   return { ...undecided(title, remedy, verdict.details), examined };

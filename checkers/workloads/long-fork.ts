@@ -56,9 +56,7 @@ function lacksResults({ invoke, completion }: Call): boolean {
   return invoke.value === null ? completion.value === null : readsIn(invoke).length > 0;
 }
 
-/**
- * An upper bound on the number of values, so that a key's id and a value's id fit into one number. Keys count from 1.
- */
+/** An upper bound on the number of values, so that a key's id and a value's id fit into one number. */
 const VALUES_MAX = 2 ** 26;
 
 /** The writes of clients. Each pair of key and value is one element. */
@@ -74,11 +72,7 @@ class Writes {
   of(key: Json, value: Json): Element {
     // The pair is encoded as a number, because building a string for each would take most of the check's time.
     const pair = this.#keys.idOf(key) * VALUES_MAX + this.#values.idOf(value);
-    const known = this.#elements.get(pair);
-    if (known !== undefined) return known;
-    const made = new Element([key, value]);
-    this.#elements.set(pair, made);
-    return made;
+    return this.#elements.getOrInsertComputed(pair, () => new Element([key, value]));
   }
 
   get isEmpty(): boolean {
@@ -100,22 +94,21 @@ interface Snapshot {
 const sizeOf = ({ shown, lacking }: Snapshot): number => shown.length + lacking.length;
 
 function snapshotOf(read: Answered, keys: Values): Snapshot {
-  const [shown, lacking]: [number[], number[]] = [[], []];
-  for (const [, key, value] of readsIn(read.completion)) {
-    (value === null ? lacking : shown).push(keys.idOf(key));
-  }
+  const shown: number[] = [];
+  const lacking: number[] = [];
+  for (const [, key, value] of readsIn(read.completion)) (value === null ? lacking : shown).push(keys.idOf(key));
   return { read, shown, lacking };
 }
 
 /** For each key, the numbers of the snapshots that show it: those from `starts[key]` up to `starts[key + 1]`. */
-function showingOf(
+function indexByShownKey(
   snapshots: readonly Snapshot[],
-  keys: number,
+  keyCount: number,
 ): { starts: Int32Array; numbers: Int32Array } {
-  const starts = new Int32Array(keys + 1);
+  const starts = new Int32Array(keyCount + 1);
   for (const { shown } of snapshots) for (const key of shown) starts[key] += 1;
-  for (let key = 1; key <= keys; key++) starts[key] += starts[key - 1];
-  const numbers = new Int32Array(starts[keys]);
+  for (let key = 1; key <= keyCount; key++) starts[key] += starts[key - 1];
+  const numbers = new Int32Array(starts[keyCount]);
   // Each key's range is filled from its end, which leaves `starts` at the ranges' beginnings.
   for (const [number, { shown }] of snapshots.entries())
     for (const key of shown) numbers[--starts[key]] = number;
@@ -126,43 +119,45 @@ function showingOf(
  * The snapshots that are left after a topological sort of the keys. A key comes next if no remaining snapshot lacks it,
  * and a snapshot is removed once all keys that it shows have come. Any that remain contain a cycle.
  */
-function contradicting(snapshots: readonly Snapshot[], keys: number): readonly Snapshot[] {
-  const awaited = Int32Array.from(snapshots, ({ shown }) => shown.length);
-  const lacks = new Int32Array(keys);
-  for (const { lacking } of snapshots) for (const key of lacking) lacks[key] += 1;
-  const { starts, numbers } = showingOf(snapshots, keys);
-  const order = Array.from(lacks.keys()).filter((key) => lacks[key] === 0);
+function findCyclicSnapshots(snapshots: readonly Snapshot[], keyCount: number): readonly Snapshot[] {
+  const unsortedKeys = Int32Array.from(snapshots, ({ shown }) => shown.length);
+  const lackedBy = new Int32Array(keyCount);
+  for (const { lacking } of snapshots) for (const key of lacking) lackedBy[key] += 1;
+  const { starts, numbers } = indexByShownKey(snapshots, keyCount);
+  const order = Array.from(lackedBy.keys()).filter((key) => lackedBy[key] === 0);
   for (const key of order) {
     for (const number of numbers.subarray(starts[key], starts[key + 1])) {
-      if (--awaited[number] > 0) continue;
-      for (const lacked of snapshots[number].lacking) if (--lacks[lacked] === 0) order.push(lacked);
+      if (--unsortedKeys[number] > 0) continue;
+      for (const lacked of snapshots[number].lacking) if (--lackedBy[lacked] === 0) order.push(lacked);
     }
   }
-  return snapshots.filter((_, number) => awaited[number] > 0);
+  return snapshots.filter((_, number) => unsortedKeys[number] > 0);
 }
 
 /** The shortest cycle in the order of keys: each read shows the first key and lacks the second one. */
 type Fork = readonly { readonly read: Answered; readonly shown: Json; readonly lacking: Json }[];
 
 function forkIn(snapshots: readonly Snapshot[], keys: Values): Fork | undefined {
-  const telling = snapshots.filter(({ shown, lacking }) => shown.length > 0 && lacking.length > 0);
-  const rest = contradicting(telling, keys.size);
+  const partial = snapshots.filter(({ shown, lacking }) => shown.length > 0 && lacking.length > 0);
+  const rest = findCyclicSnapshots(partial, keys.size);
   if (rest.length === 0) return undefined;
   const order = new ConstraintGraph<Answered>(keys.size);
   for (const { read, shown, lacking } of rest) {
+    // An extra node for each read needs one edge for each key, instead of one for each pair of keys.
     const between = order.addNode();
     for (const key of shown) order.add(key, between, read);
     for (const key of lacking) order.add(between, key, read);
   }
   const cycle = order.cycle();
   return cycle?.flatMap(({ before, reason: read }, place) => {
-    if (before >= keys.size) return [];
+    const isReadNode = before >= keys.size;
+    if (isReadNode) return [];
     const { after } = cycle[(place + 1) % cycle.length];
     return [{ read, shown: keys.at(before), lacking: keys.at(after) }];
   });
 }
 
-function forked({ fork }: { readonly fork: Fork }): Problem {
+function explainFork({ fork }: { readonly fork: Fork }): Problem {
   const reads = fork.map(
     ({ read, shown, lacking }) =>
       `the read at operation ${read.invoke.index} shows key ${show(shown)} and lacks key ${show(lacking)}`,
@@ -213,29 +208,20 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
     remedy:
       'Make clients read several keys in one transaction, and make sure that such transactions succeed.',
   };
-  const isOdd = (snapshot: Snapshot): boolean =>
+  const hasWrongSize = (snapshot: Snapshot): boolean =>
     sizeOf(snapshot) !== group && microOperations(snapshot.read.completion).every(isRead);
-  const odd = group === undefined ? undefined : snapshots.find(isOdd);
-  if (odd !== undefined) {
-    const why = `The read at operation ${odd.read.invoke.index} has ${sizeOf(odd)} keys instead of ${group ?? ''}.`;
+  const wrongSized = group === undefined ? undefined : snapshots.find(hasWrongSize);
+  if (wrongSized !== undefined) {
+    const why = `The read at operation ${wrongSized.read.invoke.index} has ${sizeOf(wrongSized)} keys instead of ${group ?? ''}.`;
     return { ...undecided('Reads take other groups', why), summary: why, examined };
   }
   const fork = forkIn(snapshots, keys);
-  const verdict = verdictOn(
-    plural(snapshots.length, 'read'),
-    [
-      finding(
-        'long fork',
-        fork === undefined ? [] : [{ value: fork.map(({ shown }) => shown), fork }],
-        forked,
-      ),
-      finding('unexpected', unexpectedWrites(calls, reads, keys), (write) =>
-        unexpected('Key and value', write),
-      ),
-    ],
-    { reads: snapshots.length },
-    examined,
-  );
+  const forks = fork === undefined ? [] : [{ value: fork.map(({ shown }) => shown), fork }];
+  const findings = [
+    finding('long fork', forks, explainFork),
+    finding('unexpected', unexpectedWrites(calls, reads, keys), (write) => unexpected('Key and value', write)),
+  ];
+  const verdict = verdictOn(plural(snapshots.length, 'read'), findings, { reads: snapshots.length }, examined);
   const remedy =
     'These transactions succeeded without the results of their reads. Record the steps with the values that were ' +
     'read, or else record the transaction as failed.';

@@ -61,7 +61,7 @@ function withFinalReads(checker: Checker, empty: Json): Checker {
   };
 }
 
-/** Go writes an empty list as null. */
+// A node that is written in Go sends an empty list as null.
 export const recordedSet = withFinalReads(eventualSet, []);
 export const recordedCounter = withFinalReads(eventualCounter, null);
 
@@ -75,24 +75,17 @@ export const recordedEcho = workloadChecker({
       const body = call.completion.value;
       return { call, value: call.invoke.value, got: isJsonObject(body) ? (body['echo'] ?? null) : body };
     });
-    const wrong = finding(
-      'wrong',
-      echoes.filter(({ value, got }) => !equal(value, got)),
-      ({ call, value, got }) => ({
-        title: `Wrong echo of ${show(value)}`,
-        explanation: `The response to operation ${call.invoke.index} has ${show(got)}.`,
-        operations: entriesOf([call]),
-        ...blame('wrong echo', call, 'did not return the text of its request'),
-      }),
-    );
+    const wrongEchoes = echoes.filter(({ value, got }) => !equal(value, got));
+    const wrong = finding('wrong', wrongEchoes, ({ call, value, got }) => ({
+      title: `Wrong echo of ${show(value)}`,
+      explanation: `The response to operation ${call.invoke.index} has ${show(got)}.`,
+      operations: entriesOf([call]),
+      ...blame('wrong echo', call, 'did not return the text of its request'),
+    }));
     const lost = calls.length - echoes.length;
     if (wrong.count === 0 && lost > 0)
       return undecided(`${plural(lost, 'request')} got no echo`, 'Look at the errors of these operations.');
-    return verdictOn(
-      plural(echoes.length, 'response'),
-      [wrong],
-      {},
-      { judged: echoes.length, what: 'responses' },
-    );
+    const examined = { judged: echoes.length, what: 'responses' };
+    return verdictOn(plural(echoes.length, 'response'), [wrong], {}, examined);
   },
 });

@@ -1,9 +1,7 @@
 /**
- * Each client gets the answer to its own request, through whatever passes both on. Every `send` has a value of its own,
- * and the server that does the work answers with that value.
- *
- * A balancer could return the value without asking any server. So the server logs `worked` before it answers, with the
- * beginning of the value as `body`.
+ * Checks that a proxy or load balancer gives each client the response to its own request. Every `send` has a unique
+ * value, which the server returns. A balancer could echo the value without asking any server, so the server also logs
+ * `worked`, with the beginning of the value as `body`.
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -15,13 +13,13 @@ import { finding, verdictOn } from '../common/findings.ts';
 import { workloadChecker } from '../common/known-functions.ts';
 import { showDifference } from '../common/excerpt.ts';
 
-interface Answered {
+interface Exchange {
   readonly call: Call;
   readonly value: Json;
   readonly got: Json;
 }
 
-const wrongAnswer = ({ call, value, got }: Answered): Problem => ({
+const wrongAnswer = ({ call, value, got }: Exchange): Problem => ({
   title: `Wrong response to ${show(value)}`,
   explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its response has ${show(got)}.`,
   operations: [call.invoke.index],
@@ -29,7 +27,7 @@ const wrongAnswer = ({ call, value, got }: Answered): Problem => ({
   mismatch: { expected: showDifference(value, got), got: showDifference(got, value) },
 });
 
-const notPassedOn = ({ call, value }: Answered): Problem => ({
+const notPassedOn = ({ call, value }: Exchange): Problem => ({
   title: `No server got ${show(value)}`,
   explanation: `Operation ${call.invoke.index} got a response, but no node logged "worked" for ${show(value)}.`,
   operations: [call.invoke.index],
@@ -47,19 +45,11 @@ export function ownAnswer(beginningOf: (value: Json) => string): Checker {
       );
       const entries = Object.values(logs).flat();
       const worked = new Set(entries.filter(({ event }) => event === 'worked').map((entry) => entry['body']));
-      const judged = entries.length === 0 ? [] : answered;
-      const findings = [
-        finding(
-          'wrong',
-          answered.filter(({ value, got }) => !equal(value, got)),
-          wrongAnswer,
-        ),
-        finding(
-          'not passed on',
-          judged.filter(({ value }) => !worked.has(beginningOf(value))),
-          notPassedOn,
-        ),
-      ];
+      const hasLogs = entries.length > 0;
+      const judged = hasLogs ? answered : [];
+      const wrong = answered.filter(({ value, got }) => !equal(value, got));
+      const unprocessed = judged.filter(({ value }) => !worked.has(beginningOf(value)));
+      const findings = [finding('wrong', wrong, wrongAnswer), finding('not passed on', unprocessed, notPassedOn)];
       const examined = {
         judged: judged.length,
         what: 'responses',

@@ -1,6 +1,6 @@
 /**
- * Tells a queue's batches from its elements. Both may be lists, so the other end of the queue decides: a list is a
- * batch if what it holds, and not the list itself, appears there.
+ * Tells a queue's batches from elements that are lists, by comparing both ends of the queue. An enqueued list is a
+ * batch if only single items come out. A dequeued list is a batch if it was not enqueued itself, but its items were.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -13,18 +13,18 @@ export class Batches {
   readonly areDequeued: boolean;
   /** Whether lists count as elements, though all of them could be batches. */
   readonly areAmbiguous: boolean;
+  /** Whether enqueued lists are batches. */
   readonly #areEnqueued: boolean;
   /** The enqueued lists that may be elements. */
   readonly #lists: ReadonlySet<string>;
 
-  /** @param areAll whether every list is a batch */
-  constructor(calls: readonly Call[], areAll = false) {
+  constructor(calls: readonly Call[], allListsAreBatches = false) {
     const added = callsOf(calls, 'enqueue').map(({ invoke }) => invoke.value);
-    this.#lists = new Set(areAll ? [] : added.filter(isCollection).map(canonical));
+    this.#lists = new Set(allListsAreBatches ? [] : added.filter(isCollection).map(canonical));
     const dequeues = answered(calls, 'dequeue');
     this.areDequeued = dequeues.some(({ completion }) => this.#isBatch(completion.value));
     const taken = [...dequeues, ...answered(calls, 'drain')].flatMap((call) => this.listTaken(call));
-    this.#areEnqueued = areAll || (taken.length > 0 && !taken.some(isCollection));
+    this.#areEnqueued = allListsAreBatches || (taken.length > 0 && !taken.some(isCollection));
     this.areAmbiguous = this.#lists.size > 0 && !this.#areEnqueued && taken.length > 0;
   }
 
@@ -39,7 +39,9 @@ export class Batches {
 
   #isBatch(taken: Json): boolean {
     const items = itemsIn(taken);
-    if (items === undefined || this.#lists.size === 0) return items !== undefined;
-    return !this.#lists.has(canonical(taken)) && items.every((item) => this.#lists.has(canonical(item)));
+    if (items === undefined) return false;
+    if (this.#lists.size === 0) return true;
+    const wasEnqueued = (list: Json): boolean => this.#lists.has(canonical(list));
+    return !wasEnqueued(taken) && items.every(wasEnqueued);
   }
 }

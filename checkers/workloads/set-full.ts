@@ -64,18 +64,18 @@ export class Member extends Element {
   firstShown: Answered | undefined;
   /** A read that shows it twice. */
   doubled: Answered | undefined;
-  /** The number of the last read that `take` recorded. */
-  #taken = -1;
+  /** The number of the last read that showed the element. */
+  #lastRead = -1;
   /** How many reads show it without a gap, from the latest read backwards. */
   #streak = 0;
 
   /** Records a read that shows the element. Reads are numbered from the latest one backwards. */
-  take(read: Answered, number: number): void {
-    if (this.#taken === number) {
+  recordRead(read: Answered, number: number): void {
+    if (this.#lastRead === number) {
       this.doubled = read;
       return;
     }
-    this.#taken = number;
+    this.#lastRead = number;
     if (!this.appear(read)) return;
     if (this.#streak === number) this.#streak += 1;
     if (returnOf(read) < returnOf(this.firstShown)) this.firstShown = read;
@@ -96,7 +96,7 @@ export class Member extends Element {
   }
 }
 
-function late(member: Member, latestFirst: readonly Answered[]): Problem {
+function explainOverdue(member: Member, latestFirst: readonly Answered[]): Problem {
   const gap = member.gap(latestFirst);
   assert(gap !== undefined, 'an overdue element must have a read that missed it');
   const missed = missedBy(gap.read, member, gap.proof, 'stale read');
@@ -109,7 +109,7 @@ function late(member: Member, latestFirst: readonly Answered[]): Problem {
   };
 }
 
-function duplicated({ value, doubled }: Member): Problem {
+function explainDuplicate({ value, doubled }: Member): Problem {
   assert(doubled !== undefined, 'a duplicated element must come from a read');
   return {
     title: `Element ${show(value)} was duplicated`,
@@ -139,16 +139,16 @@ export function judgeSet(
   const latestFirst = reads.toReversed();
   const elements = membersOf(adds, latestFirst);
   const members = elements.all();
-  const ending = new FinalReads(elements, finals);
-  const absent = new Set(ending.absences.map(({ element }) => element));
+  const finalReadCheck = new FinalReads(elements, finals);
+  const absent = new Set(finalReadCheck.absences.map(({ element }) => element));
   const {
-    strangers = [],
+    unexpectedMembers = [],
     found = [],
     unseen = [],
   } = Object.groupBy(
     members.filter((member) => !absent.has(member)),
     ({ unexpectedIn, firstShown }) => {
-      if (unexpectedIn !== undefined) return 'strangers';
+      if (unexpectedIn !== undefined) return 'unexpectedMembers';
       return firstShown === undefined ? 'unseen' : 'found';
     },
   );
@@ -158,17 +158,14 @@ export function judgeSet(
     (member) => maxStalenessNs === 0 || (member.gap(latestFirst)?.ns ?? 0) > maxStalenessNs,
   );
   const unread = unseen.filter(({ confirmed }) => confirmed !== undefined).length;
+  const duplicates = members.filter(({ doubled }) => doubled !== undefined);
   return verdictOn(
     `${plural(members.length, 'element')}, ${plural(reads.length, 'read')}`,
     [
-      ...ending.findings(),
-      finding('unexpected', strangers, (member) => unexpected('Element', member)),
-      finding(
-        'duplicated',
-        members.filter(({ doubled }) => doubled !== undefined),
-        duplicated,
-      ),
-      finding('overdue', overdue, (member) => late(member, latestFirst)),
+      ...finalReadCheck.findings(),
+      finding('unexpected', unexpectedMembers, (member) => unexpected('Element', member)),
+      finding('duplicated', duplicates, explainDuplicate),
+      finding('overdue', overdue, (member) => explainOverdue(member, latestFirst)),
     ],
     {
       reads: reads.length,
@@ -195,7 +192,8 @@ export function judgeSet(
  */
 export function setFull(options: SetFullOptions = {}): WorkloadChecker {
   const judge = (calls: readonly Call[]): Verdict => {
-    const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+    const adds = addsIn(calls);
+    const reads = answered(calls, 'read');
     return judgeSet(adds, reads, finalReads(adds, reads), options);
   };
   return perKey({

@@ -13,7 +13,8 @@ import { perKey } from '../common/per-key.ts';
 import { ADDS, addsIn, judgeSet } from './set-full.ts';
 
 function judge(calls: readonly Call[]): Verdict {
-  const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+  const adds = addsIn(calls);
+  const reads = answered(calls, 'read');
   const found = new Set(finalReads(adds, reads));
   // Jepsen judges the read that returned last, so that one always counts.
   const end = reads.reduce((latest, read) => Math.max(latest, returnOf(read)), -1);

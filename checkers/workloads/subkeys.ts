@@ -36,15 +36,16 @@ export const subkeyOrder: Checker = {
   check(history) {
     const reads = answered(pairCalls(history), 'read').map((call): Read => {
       const parts = elementsIn(call);
-      // The reader of the file may have taken the key out of the pair.
+      // The parser of the history file may already have moved the key out of the pair.
       return { call, value: Array.isArray(parts[1]) ? (parts[1] as readonly Json[]) : parts };
     });
-    const telling = reads.filter(({ value }) => value.slice(0, -1).some((subkey) => subkey !== null));
-    const gaps = telling.filter(
+    // A read can show a gap only if it found a subkey before the end of its list.
+    const conclusive = reads.filter(({ value }) => value.slice(0, -1).some((subkey) => subkey !== null));
+    const gaps = conclusive.filter(
       ({ value }) => value.lastIndexOf(null) > value.findIndex((subkey) => subkey !== null),
     );
     const examined = {
-      judged: telling.length,
+      judged: conclusive.length,
       what: 'reads',
       remedy: 'A read must return its key and the list of its subkeys, and find some of them.',
     };

@@ -17,7 +17,7 @@ import { assert } from '../common/assert.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { equal, type Json } from '../../harness/base/json.ts';
-import { entriesOf } from '../common/calls.ts';
+import { entriesOf, hasUnknownOutcome } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
 import {
@@ -89,8 +89,7 @@ function foundEmpty(call: Call, batches: Batches): boolean {
   return type === 'fail' && invoke.f === 'dequeue' && (reason === null || meansEmpty(reason));
 }
 
-/** Walks through the history, and counts what is enqueued and dequeued. */
-function follow(calls: readonly Call[], batches: Batches, emptyFrom: number): readonly Message[] {
+function countMessages(calls: readonly Call[], batches: Batches, emptyFrom: number): readonly Message[] {
   const messages = new Elements(Message);
   for (const { call, isReturn } of moments(calls)) {
     if (call.invoke.f === 'enqueue') {
@@ -103,15 +102,14 @@ function follow(calls: readonly Call[], batches: Batches, emptyFrom: number): re
   return messages.all();
 }
 
-/** How many elements crashed calls may have taken. */
-function takenUnseen(calls: readonly Call[], { areDequeued }: Batches): number {
-  const crashed = calls.filter(({ completion }) => (completion?.type ?? 'info') === 'info');
-  return crashed.some(({ invoke: { f } }) => f === 'drain' || (f === 'dequeue' && areDequeued))
-    ? Infinity
-    : crashed.filter(({ invoke: { f } }) => f === 'dequeue').length;
+/** How many elements calls with an unknown outcome may have taken. A drain or a batch may have taken any number. */
+function countUnseenTakes(calls: readonly Call[], { areDequeued }: Batches): number {
+  const functions = calls.filter(hasUnknownOutcome).map(({ invoke }) => invoke.f);
+  const dequeues = functions.filter((f) => f === 'dequeue').length;
+  return functions.includes('drain') || (dequeues > 0 && areDequeued) ? Infinity : dequeues;
 }
 
-function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
+function explainLost({ value, confirmed }: Message, empty: Call | undefined): Problem {
   assert(
     confirmed !== undefined && empty !== undefined,
     'a lost element must have an enqueue and a later call that found the queue empty',
@@ -130,7 +128,7 @@ function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
   };
 }
 
-function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
+function explainDuplicate({ value, surplus, begun, begunCount }: Message): Problem {
   assert(surplus !== undefined, 'a duplicated element must come from a dequeue');
   const { f, index } = surplus.invoke;
   return {
@@ -150,28 +148,25 @@ function judge(
   { atLeastOnce = false }: TotalQueueOptions,
 ): Verdict {
   const empty = calls.findLast((call) => foundEmpty(call, batches));
-  const messages = follow(calls, batches, empty?.invoke.index ?? -1);
-  const sum = (numberOf: (message: Message) => number): number =>
+  const messages = countMessages(calls, batches, empty?.invoke.index ?? -1);
+  const sumPositive = (numberOf: (message: Message) => number): number =>
     messages.reduce((total, message) => total + Math.max(0, numberOf(message)), 0);
   const due = messages.filter(({ dueCount, takenCount }) => dueCount > takenCount);
   const repeated = messages.filter(({ surplus }) => surplus !== undefined);
-  const unseen = takenUnseen(calls, batches);
-  const isLost = sum(({ dueCount, takenCount }) => dueCount - takenCount) > unseen;
+  const unseen = countUnseenTakes(calls, batches);
+  const isLost = sumPositive(({ dueCount, takenCount }) => dueCount - takenCount) > unseen;
   const counts = {
-    enqueued: sum(({ confirmedCount }) => confirmedCount),
-    dequeued: sum(({ takenCount }) => takenCount),
-    recovered: sum(({ takenCount, confirmedCount }) => takenCount - confirmedCount),
-    missing: sum(({ confirmedCount, takenCount }) => confirmedCount - takenCount),
+    enqueued: sumPositive(({ confirmedCount }) => confirmedCount),
+    dequeued: sumPositive(({ takenCount }) => takenCount),
+    recovered: sumPositive(({ takenCount, confirmedCount }) => takenCount - confirmedCount),
+    missing: sumPositive(({ confirmedCount, takenCount }) => confirmedCount - takenCount),
     ...(atLeastOnce && { redelivered: repeated.length }),
   };
+  const neverEnqueued = messages.filter(({ unexpectedIn }) => unexpectedIn !== undefined);
   const findings = [
-    finding('lost', isLost ? due : [], (message) => lost(message, empty)),
-    finding(
-      'unexpected',
-      messages.filter(({ unexpectedIn }) => unexpectedIn !== undefined),
-      (message) => unexpected('Element', message),
-    ),
-    finding('duplicated', atLeastOnce ? [] : repeated, duplicated),
+    finding('lost', isLost ? due : [], (message) => explainLost(message, empty)),
+    finding('unexpected', neverEnqueued, (message) => unexpected('Element', message)),
+    finding('duplicated', atLeastOnce ? [] : repeated, explainDuplicate),
   ];
   const { enqueued, dequeued, missing } = counts;
   const checked = `${plural(enqueued, 'element')} enqueued, ${dequeued} dequeued, ${missing} missing`;

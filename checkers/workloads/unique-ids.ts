@@ -46,9 +46,9 @@ function judge(calls: readonly Call[]): Verdict {
     const id = ids.idOf(call.completion.value);
     const known = first[id];
     if (known === undefined) first[id] = call;
-    else if (!repeated.get(id)?.push(call)) repeated.set(id, [known, call]);
+    else repeated.getOrInsert(id, [known]).push(call);
   }
-  const found = [...repeated].map(([id, own]) => ({ value: ids.at(id), calls: own }));
+  const found = [...repeated].map(([id, sameId]) => ({ value: ids.at(id), calls: sameId }));
   const checked = plural(generated.length, 'id');
   const examined = {
     // A single id cannot be a duplicate.
@@ -56,12 +56,8 @@ function judge(calls: readonly Call[]): Verdict {
     what: 'generated ids',
     remedy: 'At least two calls of generate must succeed, each with its id as the value.',
   };
-  const verdict = verdictOn(
-    checked,
-    [finding('duplicated', found, duplicated)],
-    { generated: generated.length },
-    examined,
-  );
+  const findings = [finding('duplicated', found, duplicated)];
+  const verdict = verdictOn(checked, findings, { generated: generated.length }, examined);
   return withUnusable(verdict, calls.filter(isBlank), NIL_REMEDY);
 }
 

@@ -29,7 +29,7 @@ const END_NS = 8e9;
 /** The requests for each id. */
 type Sagas = ReadonlyMap<string, readonly Request[]>;
 
-/** A person may have asked for other sagas by hand. Those are not judged, but count in the accounts. */
+/** Judges the sagas that clients requested. Other sagas in the ledgers count only towards the amounts. */
 function judge(
   sagas: Sagas,
   ledgers: Ledgers,
@@ -40,6 +40,7 @@ function judge(
   const { accounts, missing, kept } = ledgers;
   const effects = Map.groupBy(ledgers.effects, ({ saga }) => saga);
   const isRemembered = memoryOf([...sagas.values()].flat(), kept);
+  // Without complete ledgers, a correct saga would seem to lack effects.
   const results = (missing > 0 ? [] : [...sagas]).map(([id, requests]) =>
     flawOfId(requests, effects.get(id) ?? [], isRemembered(requests)),
   );
@@ -57,14 +58,14 @@ function judge(
         operations: entriesOf([saga.call, audit]),
         kind: `saga ${kind}`,
         sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
-        // The request is no culprit, because a saga can go on after it.
+        // The problem has a period and no culprit, because a saga can continue after its request has returned.
         window: periodOf({ saga, flaw }, lines.get(saga.id) ?? [], audit, startedMs),
         ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),
     ),
   );
   const unbalanced = accounts.flatMap((account) => {
-    const text = imbalance(account);
+    const text = findImbalance(account);
     return text === undefined ? [] : [{ value: account.item, account, text }];
   });
   const verdict = verdictOn(
@@ -109,8 +110,8 @@ function wrongAmount({ at, item, opening, left, changes }: Account, text: string
   };
 }
 
-/** Finds why the amount of an item cannot be right. */
-function imbalance({ at, item, opening, left, changes, isWhole }: Account): string | undefined {
+/** Why the amount of an item cannot be right. Amounts in between are known only if the ledger has every change. */
+function findImbalance({ at, item, opening, left, changes, isWhole }: Account): string | undefined {
   let amount = opening;
   let least = opening;
   for (const change of changes) {
@@ -128,8 +129,8 @@ function imbalance({ at, item, opening, left, changes, isWhole }: Account): stri
 function withoutLedgers(sagas: Sagas, audits: readonly Call[]): Verdict {
   const last = audits.findLast(({ completion }) => unfinishedIn(completion?.error).length > 0);
   const sinceNs = (last?.completion?.time ?? 0) - (audits.at(0)?.invoke.time ?? 0);
-  const isCertain = audits.every(({ completion }) => unfinishedIn(completion?.error).length > 0);
-  if (last === undefined || !isCertain || sinceNs < END_NS) return verdictOn('No ledgers', [], {});
+  const didAllNodesRespond = audits.every(({ completion }) => unfinishedIn(completion?.error).length > 0);
+  if (last === undefined || !didAllNodesRespond || sinceNs < END_NS) return verdictOn('No ledgers', [], {});
   const unfinished = unfinishedIn(last.completion?.error).map((value) => ({ value }));
   const seconds = (sinceNs / NANOS_PER_SECOND).toFixed(0);
   const waiting: Lane = {

@@ -56,13 +56,12 @@ export interface Ledgers {
   readonly accounts: readonly Account[];
   /** The number of forgotten effects that are not in the logs. */
   readonly missing: number;
-  /** How many outcomes each node promises to remember. */
+  /** How many outcomes each node guarantees to remember. */
   readonly kept: number;
 }
 
 const AUDIT = 'audit';
 
-/** All requests for sagas, in order of invocation. */
 export function requestsIn(history: History): Request[] {
   return pairCalls(history).flatMap((call) => {
     const { value } = call.invoke;
@@ -75,7 +74,6 @@ export function requestsIn(history: History): Request[] {
   });
 }
 
-/** All audits, in order of invocation. */
 export function auditsIn(history: History): readonly Call[] {
   return pairCalls(history).filter(({ invoke }) => invoke.f === AUDIT);
 }
@@ -85,23 +83,24 @@ export function readLedgers(audit: Operation, logs: CheckContext['logs']): Ledge
     Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'archived')),
     ({ service }) => service,
   );
-  const all = Object.entries(objectIn(audit, audit.value)).map(([at, ledger]) => {
+  const ledgers = Object.entries(objectIn(audit, audit.value)).map(([at, ledger]) => {
     const logged = (archives.get(at) ?? []).flatMap(({ entries = null }) => effectsIn(audit, at, entries));
     return readLedger(audit, at, objectIn(audit, ledger), logged);
   });
   return {
-    effects: all.flatMap(({ effects }) => effects),
-    accounts: all.flatMap(({ accounts }) => accounts),
-    missing: all.reduce((sum, { missing }) => sum + missing, 0),
-    kept: Math.min(...all.map(({ kept }) => kept)),
+    effects: ledgers.flatMap(({ effects }) => effects),
+    accounts: ledgers.flatMap(({ accounts }) => accounts),
+    missing: ledgers.reduce((sum, { missing }) => sum + missing, 0),
+    kept: Math.min(...ledgers.map(({ kept }) => kept)),
   };
 }
 
 function readLedger(audit: Operation, at: string, ledger: JsonObject, logged: readonly Effect[]): Ledgers {
   const { entries = null, items = null, archived = 0, clock = 0, kept = Infinity } = ledger;
   const present = effectsIn(audit, at, entries);
-  // A service logs an entry again if it crashes while it forgets, and goes on forgetting after the audit.
-  const forgotten = new Map(logged.flatMap((old) => (old.clock <= Number(clock) ? [[old.clock, old]] : [])));
+  // Forgotten effects are keyed by clock, because a service that crashes while archiving logs an entry twice. Those
+  // that the ledger still has, or that came after it, were archived only after the audit.
+  const forgotten = new Map(logged.filter((old) => old.clock <= Number(clock)).map((old) => [old.clock, old]));
   for (const effect of present) forgotten.delete(effect.clock);
   const missing = Math.max(0, Number(archived) - forgotten.size);
   const isWhole = missing === 0;
@@ -123,17 +122,8 @@ function readLedger(audit: Operation, at: string, ledger: JsonObject, logged: re
 function effectsIn(audit: Operation, at: string, entries: Json): Effect[] {
   if (!Array.isArray(entries)) throw unreadable(audit, entries);
   return (entries as readonly Json[]).flatMap((entry) => {
-    const {
-      saga,
-      origin = null,
-      number = null,
-      kind,
-      step,
-      item,
-      add,
-      left = null,
-      clock,
-    } = objectIn(audit, entry);
+    const fields = objectIn(audit, entry);
+    const { saga, origin = null, number = null, kind, step, item, add, left = null, clock } = fields;
     if (kind !== 'done' && kind !== 'undone') return [];
     if (typeof item !== 'string' || typeof add !== 'number') throw unreadable(audit, entry);
     if (typeof saga !== 'string' || typeof step !== 'string' || typeof clock !== 'number') {

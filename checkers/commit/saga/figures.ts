@@ -30,11 +30,12 @@ export function stepLines(logs: CheckContext['logs']): Map<Json, Line[]> {
   return Map.groupBy(lines, ({ entry }) => entry['saga']);
 }
 
+const REQUEST_LABELS: Partial<Record<string, string>> = { ok: 'answers "done"', fail: 'answers "failed"' };
+
 /** The client's request, on the lane of the node that ran the saga. */
 export function requestLane(call: Call, isWrong = false): Lane {
   const node = nodeOf(call);
-  const type = call.completion?.type;
-  const label = type === 'ok' ? 'answers "done"' : type === 'fail' ? 'answers "failed"' : 'sent, no response';
+  const label = REQUEST_LABELS[call.completion?.type ?? 'info'] ?? 'sent, no response';
   const marks = [{ ...callMark(call, isWrong), label }];
   return node === undefined
     ? { name: 'orchestrator', marks }
@@ -58,9 +59,9 @@ export function lineOf({ step, kind, clock }: Effect, lines: readonly Line[]): L
 }
 
 function stepLane(saga: Saga, flaw: Flaw, step: string, lines: readonly Line[]): Lane {
-  const own = lines.filter(({ entry }) => entry['step'] === step);
+  const stepEntries = lines.filter(({ entry }) => entry['step'] === step);
   const timed = (saga.effects.get(step) ?? []).flatMap((effect) => {
-    const line = lineOf(effect, own);
+    const line = lineOf(effect, stepEntries);
     return line === undefined ? [] : [{ effect, time: line.entry.time }];
   });
   const marks = timed.slice(0, EFFECTS_MAX).map(({ effect, time }, at): Mark => ({
@@ -70,21 +71,21 @@ function stepLane(saga: Saga, flaw: Flaw, step: string, lines: readonly Line[]):
     label: PARTICIPLES[effect.kind],
     look: flaw.wrong.includes(effect) ? 'wrong' : 'state',
   }));
-  const refusal = own.find(({ entry }) => entry['kind'] === 'refused');
+  const refusal = stepEntries.find(({ entry }) => entry['kind'] === 'refused');
   if (refusal !== undefined)
     marks.unshift({ from: { logged: refusal.entry.time }, label: 'refused', look: 'refused' });
   if (step === flaw.absent)
     marks.push({ from: lastTimeOf(saga.call), to: 'open', label: 'never done', look: 'wrong' });
-  const node = own.at(0)?.node;
+  const node = stepEntries.at(0)?.node;
   return node === undefined ? { name: step, marks } : { name: `${node}, ${step}`, node, marks };
 }
 
 function ledgerTable(saga: Saga, flaw: Flaw, title: string): Figure {
   const rows = stepsShown(saga, flaw).map((step) => {
-    const own = saga.effects.get(step) ?? [];
-    const words = own.map(({ kind, clock }) => `${PARTICIPLES[kind]} (${clock})`).join(', ');
+    const effects = saga.effects.get(step) ?? [];
+    const words = effects.map(({ kind, clock }) => `${PARTICIPLES[kind]} (${clock})`).join(', ');
     if (step === flaw.absent) return [step, { wrong: 'never done' }];
-    return [step, own.some((effect) => flaw.wrong.includes(effect)) ? { wrong: words } : words];
+    return [step, effects.some((effect) => flaw.wrong.includes(effect)) ? { wrong: words } : words];
   });
   return { shape: 'table', title, columns: ['step', 'in the ledger (logical time)'], rows };
 }
@@ -99,11 +100,10 @@ export function drawSaga(
   const request = requestLane(saga.call, flaw.kind === 'reported wrongly');
   const blamed = [request.node, ...flaw.wrong.map((effect) => lineOf(effect, lines)?.node)];
   const nodes = [...new Set(blamed.filter((node) => node !== undefined))];
-  if ([...saga.effects.values()].flat().some((effect) => lineOf(effect, lines) === undefined)) {
-    return {
-      nodes,
-      figures: [ledgerTable(saga, flaw, title), { shape: 'lanes', title: 'The request', lanes: [request] }],
-    };
+  const areAllLogged = [...saga.effects.values()].flat().every((effect) => lineOf(effect, lines) !== undefined);
+  if (!areAllLogged) {
+    const requestFigure: Figure = { shape: 'lanes', title: 'The request', lanes: [request] };
+    return { nodes, figures: [ledgerTable(saga, flaw, title), requestFigure] };
   }
   const steps = stepsShown(saga, flaw).map((step) => stepLane(saga, flaw, step, lines));
   return { nodes, figures: [{ shape: 'lanes', title, lanes: [request, ...steps] }] };

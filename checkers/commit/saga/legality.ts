@@ -20,7 +20,7 @@ import { isTransaction, partsOf, transactionsOf, type Plan, type Transaction } f
 export interface Saga {
   readonly id: string;
   readonly plan: Plan;
-  /** The request to show in a report, and all requests whose answers are about this saga. */
+  /** The request to show in a report, and all requests whose responses are about this saga. */
   readonly call: Call;
   readonly calls: readonly Call[];
   /** The effects of each step, in their order. */
@@ -50,21 +50,20 @@ export interface Flaw {
   readonly wrong: readonly Effect[];
   /** A step that had to be done, and never was. */
   readonly absent?: string;
-  /** The request that got a wrong answer. */
+  /** The request that got a wrong response. */
   readonly call?: Call;
 }
 
+/** The first flaw of a saga. Each check may assume that those before it have passed. */
 export function flawOf(saga: Saga): Flaw | undefined {
-  const { plan } = saga;
-  const all = transactionsOf(plan);
-  const state = stateOf(saga, plan);
-  return (
-    unplannedEffect(saga, all) ??
-    all.map((transaction) => repetition(saga, transaction)).find((flaw) => flaw !== undefined) ??
-    (state === 'half'
-      ? halves(saga)
-      : (disorderIn(saga, plan) ?? compensatedPivot(saga, all) ?? misreport(saga, state)))
-  );
+  const transactions = transactionsOf(saga.plan);
+  const wrongEffect =
+    findUnplannedEffect(saga, transactions) ??
+    transactions.map((transaction) => findRepetition(saga, transaction)).find((flaw) => flaw !== undefined);
+  if (wrongEffect !== undefined) return wrongEffect;
+  const state = stateOf(saga, saga.plan);
+  if (state === 'half') return explainHalfDone(saga);
+  return findDisorder(saga, saga.plan) ?? findCompensatedPivot(saga, transactions) ?? findMisreport(saga, state);
 }
 
 const named = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;
@@ -78,25 +77,26 @@ function effectsOf({ effects }: Saga, { step }: Transaction): readonly Effect[] 
 }
 
 /** Finds an effect that is neither a planned change nor its compensation. */
-function unplannedEffect({ effects }: Saga, all: readonly Transaction[]): Flaw | undefined {
-  const strange = [...effects.values()].flat().find(({ kind, at, step, item, add }) => {
-    const planned = all.find((transaction) => transaction.step === step);
-    return planned?.at !== at || planned.item !== item || planned.add !== (kind === 'done' ? add : 0 - add);
+function findUnplannedEffect({ effects }: Saga, transactions: readonly Transaction[]): Flaw | undefined {
+  const unplanned = [...effects.values()].flat().find(({ kind, at, step, item, add }) => {
+    const planned = transactions.find((transaction) => transaction.step === step);
+    const addWhenDone = kind === 'done' ? add : -add;
+    return planned?.at !== at || planned.item !== item || planned.add !== addWhenDone;
   });
-  if (strange === undefined) return undefined;
-  const { at, step, item, add } = strange;
+  if (unplanned === undefined) return undefined;
+  const { at, step, item, add } = unplanned;
   return {
     kind: 'with a strange effect',
     text: `Its step "${step}" has added ${add} to ${item} at ${at}. The plan in its request says something else.`,
     clause: `"${step}" added ${add} to ${item} at ${at}`,
-    wrong: [strange],
+    wrong: [unplanned],
   };
 }
 
-/** Finds a repeated effect. A step may be done once, and then undone once. */
-function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
+/** A step may be done once, and then undone once. */
+function findRepetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   const effects = effectsOf(saga, transaction);
-  const [done, undone] = ['done', 'undone'].map((kind) => effects.filter((effect) => effect.kind === kind));
+  const { done = [], undone = [] } = Object.groupBy(effects, ({ kind }) => kind);
   const flaw = (wrong: readonly Effect[], words: string): Flaw => ({
     kind: 'with a repeated effect',
     text: `Saga step ${named(transaction)} ${words}. A request that is sent again must have no effect.`,
@@ -109,8 +109,8 @@ function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   return undone.length > done.length ? flaw(undone, 'was compensated, but was never done') : undefined;
 }
 
-function compensatedPivot(saga: Saga, all: readonly Transaction[]): Flaw | undefined {
-  const undone = all
+function findCompensatedPivot(saga: Saga, transactions: readonly Transaction[]): Flaw | undefined {
+  const undone = transactions
     .flatMap((transaction) => (transaction.pivot === true ? effectsOf(saga, transaction) : []))
     .find(({ kind }) => kind === 'undone');
   if (undone === undefined) return undefined;
@@ -122,23 +122,24 @@ function compensatedPivot(saga: Saga, all: readonly Transaction[]): Flaw | undef
   };
 }
 
-/** Whether the transaction was in effect at this logical time. */
-function inForce(saga: Saga, transaction: Transaction, time: number): boolean {
+/** Whether the transaction was done, and not undone, before this logical time. */
+function isInEffect(saga: Saga, transaction: Transaction, time: number): boolean {
   const before = effectsOf(saga, transaction).filter(({ clock }) => clock < time);
   return before.some(({ kind }) => kind === 'done') && !before.some(({ kind }) => kind === 'undone');
 }
 
 function stateOf(saga: Saga, plan: Plan, time = Infinity): State {
-  if (isTransaction(plan)) return inForce(saga, plan, time) ? 'done' : 'undone';
+  if (isTransaction(plan)) return isInEffect(saga, plan, time) ? 'done' : 'undone';
   const states = partsOf(plan).map((part) => stateOf(saga, part, time));
   if (states.every((state) => state === 'undone')) return 'undone';
   const done = states.filter((state) => state === 'done').length;
+  // Of alternatives, exactly one must be done. Of other parts, all.
   const isDone = 'first' in plan ? done === 1 && !states.includes('half') : done === states.length;
   return isDone ? 'done' : 'half';
 }
 
-function halves(saga: Saga): Flaw {
-  const done = transactionsOf(saga.plan).filter((transaction) => inForce(saga, transaction, Infinity));
+function explainHalfDone(saga: Saga): Flaw {
+  const done = transactionsOf(saga.plan).filter((transaction) => isInEffect(saga, transaction, Infinity));
   const missing = missingIn(saga, saga.plan);
   if (missing.length === 0) {
     return {
@@ -148,7 +149,8 @@ function halves(saga: Saga): Flaw {
       wrong: done.flatMap((transaction) => effectsOf(saga, transaction)),
     };
   }
-  const [[kept], [lacking]] = [done, missing];
+  const [kept] = done;
+  const [lacking] = missing;
   const compensation = effectsOf(saga, lacking).filter(({ kind }) => kind === 'undone');
   const isAbsent = compensation.length === 0;
   return {
@@ -164,31 +166,27 @@ function halves(saga: Saga): Flaw {
 
 /** The transactions that are still needed to complete the plan. */
 function missingIn(saga: Saga, plan: Plan): readonly Transaction[] {
-  if (isTransaction(plan)) return inForce(saga, plan, Infinity) ? [] : [plan];
+  if (isTransaction(plan)) return isInEffect(saga, plan, Infinity) ? [] : [plan];
   const missing = partsOf(plan).map((part) => missingIn(saga, part));
   return 'first' in plan && missing.some(({ length }) => length === 0) ? [] : missing.flat();
 }
 
 /** The first step that was done or undone while its neighbours in the plan were not ready for that. */
-function disorderIn(saga: Saga, plan: Plan): Flaw | undefined {
+function findDisorder(saga: Saga, plan: Plan): Flaw | undefined {
   if (isTransaction(plan)) return undefined;
   const parts = partsOf(plan);
-  const inside = parts.map((part) => disorderIn(saga, part)).find((flaw) => flaw !== undefined);
+  const inside = parts.map((part) => findDisorder(saga, part)).find((flaw) => flaw !== undefined);
   if (inside !== undefined || 'parallel' in plan) return inside;
-  const steps = parts.flatMap((part, at) => transactionsOf(part).map((transaction) => ({ transaction, at })));
-  for (const { transaction, at } of steps) {
-    for (const effect of effectsOf(saga, transaction)) {
-      const { kind, clock } = effect;
-      const first = (others: readonly Plan[], wanted: State): Plan | undefined =>
-        others.find((other) => stateOf(saga, other, clock) !== wanted);
-      const wanted = 'first' in plan ? 'undone' : 'done';
-      if (kind === 'done') {
-        const early = first(parts.slice(0, at), wanted);
-        if (early !== undefined) return outOfTurn(saga, effect, early, wanted);
-      } else if ('sequence' in plan) {
-        const late = first(parts.slice(at + 1), 'undone');
-        if (late !== undefined) return outOfTurn(saga, effect, late, 'undone');
-      }
+  const isAlternative = 'first' in plan;
+  for (const [at, part] of parts.entries()) {
+    for (const effect of transactionsOf(part).flatMap((transaction) => effectsOf(saga, transaction))) {
+      const isCompensation = effect.kind === 'undone';
+      if (isCompensation && isAlternative) continue;
+      // A step needs the parts before it done, or earlier alternatives undone. A compensation needs later parts undone.
+      const neighbours = isCompensation ? parts.slice(at + 1) : parts.slice(0, at);
+      const wanted = isCompensation || isAlternative ? 'undone' : 'done';
+      const unready = neighbours.find((other) => stateOf(saga, other, effect.clock) !== wanted);
+      if (unready !== undefined) return explainDisorder(saga, effect, unready, wanted);
     }
   }
   return undefined;
@@ -196,7 +194,7 @@ function disorderIn(saga: Saga, plan: Plan): Flaw | undefined {
 
 export const PARTICIPLES = { done: 'done', undone: 'compensated' };
 
-function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind']): Flaw {
+function explainDisorder(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind']): Flaw {
   const { kind, step, clock } = effect;
   const rule =
     kind === 'done' ? 'The plan requires the opposite order.' : 'Compensations must run in reverse order.';
@@ -216,17 +214,17 @@ function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind
   };
 }
 
-function misreport(saga: Saga, state: State): Flaw | undefined {
-  const flaw = (call: Call, told: string, truth: string, fully = truth): Flaw => ({
+/** Finds a response that contradicts the saga's final state, or the amount that one of its steps left. */
+function findMisreport(saga: Saga, state: State): Flaw | undefined {
+  const flaw = (call: Call, told: string, truth: string, longTruth = truth): Flaw => ({
     kind: 'reported wrongly',
-    text: `The saga's client was told that ${told}, but ${fully}.`,
+    text: `The saga's client was told that ${told}, but ${longTruth}.`,
     clause: `its client was told that ${told}, but ${truth}`,
     wrong: [],
     call,
   });
-  const [oks, fails] = ['ok', 'fail'].map((type) =>
-    saga.calls.filter(({ completion }) => completion?.type === type),
-  );
+  const oks = saga.calls.filter(({ completion }) => completion?.type === 'ok');
+  const fails = saga.calls.filter(({ completion }) => completion?.type === 'fail');
   if (state === 'undone') {
     const fully = 'none of its steps is in the ledgers, or all were compensated';
     return oks.length > 0 ? flaw(oks[0], 'it is done', 'no step stayed done', fully) : undefined;

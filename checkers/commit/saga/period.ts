@@ -1,9 +1,10 @@
 /**
- * The time of a flawed saga: from its request until the flaw was complete. Reports blame no fault that began later. The
- * services' logs tell that moment. Where they cannot, the saga had until the audit.
+ * The period of a flawed saga: from its request until the flaw was complete. Reports blame no fault that began later.
+ * The services' logs tell that moment. Where they do not, the period lasts until the audit.
  */
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import type { Call } from '../../../harness/history/operation.ts';
+import { hasUnknownOutcome } from '../../common/calls.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
 import { lineOf, type Line } from './figures.ts';
 import type { Flawed } from './repeats.ts';
@@ -15,34 +16,36 @@ export function periodOf(
   audit: Call,
   startedMs: number | undefined,
 ): readonly [number, number] {
-  const [from, to] = [flawed.saga.call.invoke.time, lastTimeOf(audit)];
+  const from = flawed.saga.call.invoke.time;
+  const to = lastTimeOf(audit);
   if (startedMs === undefined || lines.length === 0) return [from, to];
-  const end = endOf(flawed, lines, (line) => ((line?.entry.time ?? Infinity) - startedMs) * NANOS_PER_MS);
+  const toHistoryTime = (line?: Line): number => ((line?.entry.time ?? Infinity) - startedMs) * NANOS_PER_MS;
+  const end = findEnd(flawed, lines, toHistoryTime);
   // Only a wrong clock logs an effect before its request.
   return [from, end < from ? to : Math.min(end, to)];
 }
 
-/** Infinity if the logs do not tell. */
-function endOf({ saga, flaw }: Flawed, lines: readonly Line[], timeOf: (line?: Line) => number): number {
+/** The time at which the flaw was complete. Infinity if the logs do not tell. */
+function findEnd({ saga, flaw }: Flawed, lines: readonly Line[], timeOf: (line?: Line) => number): number {
   const { kind, wrong } = flaw;
-  const isLost = ({ entry }: Line): boolean =>
-    entry['kind'] !== 'refused' &&
-    ![...saga.effects.values()]
-      .flat()
-      .some((kept) => kept.step === entry['step'] && kept.kind === entry['kind']);
-  // A ledger can have lost an effect at any time.
-  if (lines.some(isLost)) return Infinity;
+  const effects = [...saga.effects.values()].flat();
+  const isInLedger = ({ entry }: Line): boolean =>
+    effects.some((effect) => effect.step === entry['step'] && effect.kind === entry['kind']);
+  const isRefusal = (line?: Line): boolean => line?.entry['kind'] === 'refused';
+  // If a ledger lacks an effect that was logged, it can have lost it at any time.
+  if (lines.some((line) => !isRefusal(line) && !isInLedger(line))) return Infinity;
+
+  // Most flaws are complete with their first wrong effect, and a repetition with its second.
   if (kind !== 'half done' && kind !== 'reported wrongly') {
     const needed = wrong.slice(0, kind === 'with a repeated effect' ? 2 : 1);
     return Math.max(...needed.map((effect) => timeOf(lineOf(effect, lines))));
   }
-  const last = Math.max(...lines.map(timeOf));
+
+  // The other two are complete when the saga has ended and its requests have their responses.
+  const lastStep = Math.max(...lines.map(timeOf));
   const calls = flaw.call === undefined ? [saga.call, ...saga.calls] : [flaw.call];
-  if (calls.every(({ completion }) => completion !== undefined && completion.type !== 'info'))
-    return Math.max(last, ...calls.map(lastTimeOf));
-  // A saga without an answer can still go on, unless a service has disowned a step that it had done.
-  const isDisowned = wrong.some(
-    ({ step }) => lines.findLast(({ entry }) => entry['step'] === step)?.entry['kind'] === 'refused',
-  );
-  return isDisowned ? last : Infinity;
+  if (!calls.some(hasUnknownOutcome)) return Math.max(lastStep, ...calls.map(lastTimeOf));
+  // Without a response the saga may continue, unless a service has refused a step that it had done before.
+  const wasRefusedLater = wrong.some(({ step }) => isRefusal(lines.findLast(({ entry }) => entry['step'] === step)));
+  return wasRefusedLater ? lastStep : Infinity;
 }

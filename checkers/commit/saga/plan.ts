@@ -26,7 +26,6 @@ type Named = { readonly step: string };
 /** The steps of a saga: either one step, or a combination of smaller plans. */
 export type Plan<Step extends Named = Transaction> = Step | Composite<Step>;
 
-/** Runs plans in `sequence`, runs them in `parallel`, or tries them in turn until the `first` succeeds. */
 type Composite<Step extends Named> =
   /** One part after another. */
   | { readonly sequence: readonly Plan<Step>[] }

@@ -3,8 +3,8 @@
  * also at another node or with another plan, and a ledger does not say which request an effect belongs to. So every
  * match is tried, and the id is flawed only if all of them are.
  *
- * Copies of a request must have one effect, while the node must remember the id or if they have the same ticket. While
- * the id is remembered, it also cannot serve two plans at one node, or one plan at two nodes.
+ * Copies of a request must have one effect if the node must still remember the id, or if they have the same ticket.
+ * While the id is remembered, it also cannot serve two plans at one node, or one plan at two nodes.
  */
 import { canonical, equal } from '../../../harness/base/json.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
@@ -27,10 +27,14 @@ export function memoryOf(all: readonly Request[], kept: number): (requests: read
   const startOf = ({ call }: Request): number => call.invoke.index;
   const endOf = ({ call: { completion } }: Request): number =>
     completion === undefined || completion.type === 'info' ? Infinity : completion.index;
-  const [starts, ends] = [startOf, endOf].map((indexOf) => Float64Array.from(all, indexOf).sort());
-  // A node forgets an outcome when `kept` more sagas have ended. Only sagas that overlap these requests can have.
-  return (requests) =>
-    lowerBound(starts, Math.max(...requests.map(endOf))) - lowerBound(ends, startOf(requests[0])) <= kept;
+  const starts = Float64Array.from(all, startOf).sort();
+  const ends = Float64Array.from(all, endOf).sort();
+  // A node forgets an outcome once `kept` more sagas have ended. Only sagas that overlap these requests can do that.
+  return (requests) => {
+    const begunBeforeEnd = lowerBound(starts, Math.max(...requests.map(endOf)));
+    const endedBeforeStart = lowerBound(ends, startOf(requests[0]));
+    return begunBeforeEnd - endedBeforeStart <= kept;
+  };
 }
 
 /** The flaw in the best match. `unjudged` if there are too many matches. */
@@ -45,17 +49,14 @@ export function flawOfId(
   if (matches > MATCHES_MAX) return 'unjudged';
   let best: readonly Flawed[] = [];
   for (let match = 0; match < matches; match++) {
-    // Each digit of `match` gives one run to a request.
+    // Written in base `copies.length`, `match` has one digit for each run: the request to which that run belongs.
     const ownerOf = (run: number): number => Math.floor(match / copies.length ** run) % copies.length;
-    const sagas = copies.flatMap((same, at) =>
-      sagasOf(
-        same,
-        runs.filter((_, run) => ownerOf(run) === at),
-        isRemembered,
-      ),
-    );
+    const sagas = copies.flatMap((sameContent, at) => {
+      const ownedRuns = runs.filter((_, run) => ownerOf(run) === at);
+      return buildSagas(sameContent, ownedRuns, isRemembered);
+    });
     const flawed = sagas.flatMap((saga, at) => {
-      const flaw = flawOf(saga) ?? (isRemembered ? clash(saga, sagas.slice(0, at)) : undefined);
+      const flaw = flawOf(saga) ?? (isRemembered ? findIdClash(saga, sagas.slice(0, at)) : undefined);
       return flaw === undefined ? [] : { saga, flaw };
     });
     if (flawed.length === 0) return undefined;
@@ -64,13 +65,16 @@ export function flawOfId(
   return best[0];
 }
 
-/** An effect that is not in the plan most likely belongs to another request. */
+/** Ranks flawed matches. An effect that is not in the plan most likely belongs to another request, so it weighs most. */
 function implausibility(flawed: readonly Flawed[]): number {
   return flawed.reduce((sum, { flaw }) => sum + (flaw.kind === 'with a strange effect' ? MATCHES_MAX : 1), 0);
 }
 
-/** One saga for all copies of a request, unless each may have begun its own. Then any run can explain a success. */
-function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered: boolean): Saga[] {
+/**
+ * The sagas to judge for the copies of one request. If they must have one effect, all runs and responses form one saga.
+ * Otherwise each run is judged alone, and each successful response needs some run that explains it.
+ */
+function buildSagas(copies: readonly Request[], runs: readonly Run[], isRemembered: boolean): Saga[] {
   const [{ id, plan, call, ticket }] = copies;
   const sagaOf = (effects: Run, answered: readonly Request[]): Saga => ({
     id,
@@ -80,8 +84,8 @@ function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered:
     effects: Map.groupBy(effects, ({ step }) => step),
   });
   const hasTicket = ticket !== null && copies.every((copy) => equal(copy.ticket, ticket));
-  const isOne = isRemembered || hasTicket || copies.length === 1 || runs.length > copies.length;
-  if (isOne) return [sagaOf(runs.flat(), copies)];
+  const isOneSaga = isRemembered || hasTicket || copies.length === 1 || runs.length > copies.length;
+  if (isOneSaga) return [sagaOf(runs.flat(), copies)];
   const unexplained = copies
     .filter((copy) => copy.call.completion?.type === 'ok')
     .filter((copy) => runs.every((run) => flawOf(sagaOf(run, [copy])) !== undefined));
@@ -91,14 +95,15 @@ function sagasOf(copies: readonly Request[], runs: readonly Run[], isRemembered:
   ];
 }
 
-function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
+/** Finds another saga that took effect under the same id: with the same plan, or at the same node. */
+function findIdClash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
   const firstOf = ({ effects }: Saga): Effect | undefined => [...effects.values()].flat().at(0);
-  const own = firstOf(saga);
+  const effect = firstOf(saga);
   for (const other of others) {
     const rival = firstOf(other);
-    if (own === undefined || rival === undefined) continue;
+    if (effect === undefined || rival === undefined) continue;
     const isSamePlan = equal(saga.plan, other.plan);
-    if (!isSamePlan && own.origin !== rival.origin) continue;
+    if (!isSamePlan && effect.origin !== rival.origin) continue;
     const clause = isSamePlan
       ? 'two requests with its plan took effect'
       : 'one node ran two plans with its id';
@@ -106,7 +111,7 @@ function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
       kind: 'with a repeated effect',
       text: `A saga's id must be unique, but ${clause}.`,
       clause,
-      wrong: [own, rival],
+      wrong: [effect, rival],
     };
   }
   return undefined;

@@ -1,5 +1,5 @@
 /**
- * Judges the answers to `ticket`. A ticket such as `n1/17` promises that every later saga of that node has at least
+ * Judges the responses to `ticket`. A ticket such as `n1/17` guarantees that every later saga of that node has at least
  * that number. If one had a lower number, the node could forget it and still accept a copy with this ticket.
  */
 import type { Problem } from '../../../harness/history/checker.ts';
@@ -13,12 +13,12 @@ export function wrongTickets(
   sagas: ReadonlyMap<string, readonly Request[]>,
   effects: ReadonlyMap<string, readonly Effect[]>,
 ): Finding {
-  const begun = new Map([...sagas].map(([id, [first]]) => [first.call.invoke.index, effects.get(id) ?? []]));
-  /** For each node, the saga with the lowest number among those that were first asked for after this point. */
+  const effectsByFirstRequest = new Map([...sagas].map(([id, [first]]) => [first.call.invoke.index, effects.get(id) ?? []]));
+  /** The loop goes backwards. For each node, this is the lowest-numbered saga that was requested after `entry`. */
   const lowest = new Map<unknown, Effect>();
   const wrong: (Operation & { readonly why: string })[] = [];
   for (const entry of history.toReversed()) {
-    for (const effect of begun.get(entry.index) ?? []) {
+    for (const effect of effectsByFirstRequest.get(entry.index) ?? []) {
       const known = lowest.get(effect.origin);
       if (known === undefined || Number(effect.number) < Number(known.number))
         lowest.set(effect.origin, effect);
@@ -27,20 +27,13 @@ export function wrongTickets(
     const match = typeof entry.value === 'string' ? /^(.+)\/(\d+)$/.exec(entry.value) : null;
     const later = lowest.get(match?.[1]);
     if (match === null) wrong.push({ ...entry, why: 'does not name a node and a number' });
-    else if (later !== undefined && Number(later.number) < Number(match[2]))
-      wrong.push({
-        ...entry,
-        why: `is ahead of the later saga "${later.saga}", which has ${show(later.number)}`,
-      });
+    else if (later !== undefined && Number(later.number) < Number(match[2])) {
+      const why = `is ahead of the later saga "${later.saga}", which has ${show(later.number)}`;
+      wrong.push({ ...entry, why });
+    }
   }
   return finding('with a wrong ticket', wrong.reverse(), ({ index, value, why }): Problem => {
     const sentence = `The ticket ${show(value)} ${why}.`;
-    return {
-      title: 'Wrong ticket',
-      explanation: sentence,
-      sentence,
-      kind: 'wrong ticket',
-      operations: [index],
-    };
+    return { title: 'Wrong ticket', explanation: sentence, sentence, kind: 'wrong ticket', operations: [index] };
   });
 }

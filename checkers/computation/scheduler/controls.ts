@@ -1,17 +1,14 @@
 /**
- * An operator's requests. `job-cancel`: a cancelled job ends at once and has no effect. `job-retry`: a dead letter that
- * is sent back gets a new life, which `jobs-kept` and `job-timing` then judge like the first. `job-schedules`: a
- * schedule runs exactly while it is added. `job-copies`: a late copy of a request changes nothing.
- * `job-ids`: an id in use is refused for other fields.
+ * Checkers of an operator's requests to a task queue. `RULES` says what each one demands.
  *
- * Each answer names its place in the order of commands, so refusals are judged too. And each change in the records
- * needs a request that asked for it.
+ * Each response names its moment, so a decision is compared with the records at exactly that command, whether the
+ * request was accepted or refused. In turn, each change in the records needs a request that asked for it.
  */
 import type { Checker } from '../../../harness/history/checker.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { decisionWords, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
-import { idsOf, isActiveAt, phaseAt, removalOf } from './lives.ts';
-import type { Decided, Job, Moment, Submission } from './records.ts';
+import { idsOf, isActiveAt, phaseAt, removalOf, requestIdOf } from './lives.ts';
+import type { Decided, Submission } from './records.ts';
 import { wrongAt } from './picture.ts';
 
 /** A change in the records, and the kind of request that makes it. */
@@ -28,7 +25,8 @@ function* changesOf({ jobs, schedules }: Evidence): Generator<Change> {
     }
   }
   for (const schedule of schedules) {
-    const [{ id, submitted }, removal] = [schedule, removalOf(schedule)];
+    const { id, submitted } = schedule;
+    const removal = removalOf(schedule);
     yield { request: 'schedule', id, moment: submitted };
     if (removal !== null) yield { request: 'unschedule', id, moment: removal };
   }
@@ -37,34 +35,29 @@ function* changesOf({ jobs, schedules }: Evidence): Generator<Change> {
 const keyOf = ({ request, id, moment }: Change): string => `${request} ${moment.index} ${id}`;
 
 /** Finds changes of this kind beyond the number of requests that may have made them. */
-function* unasked(request: string, evidence: Evidence): Generator<Flaw> {
-  const { decided, doubtful, requests } = evidence;
+function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> {
+  const { decided, unknownDecisions, requests } = evidence;
   const accepted = decided.filter(({ call, result }) => call.invoke.f === request && result.accepted);
-  const unknown = doubtful.filter(({ invoke }) => invoke.f === request).map(({ invoke }) => invoke.value);
-  // The argument of `retry` names no job.
-  let anonymous = unknown.filter((value) => !isJsonObject(value)).length;
-  const ids = [
-    ...accepted.map(({ result }) => result.id),
-    ...unknown.filter(isJsonObject).map(({ id }) => id),
-  ];
-  const asked = Map.groupBy(ids, (id) => id);
+  const unknown = unknownDecisions.filter(({ invoke }) => invoke.f === request).map(({ invoke }) => invoke.value);
+  const ids = [...accepted.map(({ result }) => result.id), ...unknown.filter(isJsonObject).map(({ id }) => id)];
+  const unusedById = Map.groupBy(ids, (id) => id);
+  // The argument of `retry` names no job, so one with an unknown outcome can explain a change of any job.
+  let unusedAnonymous = unknown.filter((value) => !isJsonObject(value)).length;
+  const explanation = `The records show more "${request}" requests than the queue accepted.`;
   for (const { id, ...change } of changesOf(evidence)) {
-    if (change.request !== request || (request === 'schedule' && requests.get(id)?.invoke.f === 'submit'))
-      continue;
-    if (asked.get(id)?.pop() === undefined && anonymous-- <= 0)
-      yield flaw(
-        'not asked for',
-        id,
-        `The records show more "${request}" requests than the queue accepted.`,
-        { at: [change.moment] },
-      );
+    const isMadeBySubmit = request === 'schedule' && requests.get(id)?.invoke.f === 'submit';
+    if (change.request !== request || isMadeBySubmit) continue;
+    const unused = unusedById.get(id) ?? [];
+    if (unused.length > 0) unused.pop();
+    else if (unusedAnonymous > 0) unusedAnonymous--;
+    else yield flaw('not asked for', id, explanation, { at: [change.moment] });
   }
 }
 
-/** Says what is wrong with a decision, if anything is. */
-type Judge = (decision: Decided) => string | false;
+/** Says why a decision is wrong, in words that follow "but". Undefined if it is right. */
+type Judge = (decision: Decided) => string | undefined;
 
-const PROMISES = {
+const RULES = {
   'job-cancel': 'A cancelled job must end at once, and have no effect.',
   'job-retry': 'A dead-lettered job must run again if and only if it is requeued.',
   'job-schedules': 'A schedule must create every due job while it is active, and none at other times.',
@@ -72,157 +65,139 @@ const PROMISES = {
   'job-ids': 'A request that reuses an id with different fields must be rejected.',
 };
 
+/**
+ * @param makeJudge gets the `keyOf` of every change in the records
+ * @param findOtherFlaws finds flaws that belong to no single decision
+ */
 function controlChecker(
-  name: keyof typeof PROMISES,
+  name: keyof typeof RULES,
   functions: readonly string[],
-  judgeBy: (evidence: Evidence, changes: ReadonlySet<string>) => Judge,
-  more: (evidence: Evidence) => Iterable<Flaw> = () => [],
+  makeJudge: (evidence: Evidence, changes: ReadonlySet<string>) => Judge,
+  findOtherFlaws: (evidence: Evidence) => Iterable<Flaw> = () => [],
 ): Checker {
-  const own = ({ decided }: Evidence): Evidence['decided'] =>
+  const decisionsIn = ({ decided }: Evidence): Evidence['decided'] =>
     decided.filter(({ call }) => functions.includes(call.invoke.f));
   return queueChecker({
     name,
-    promise: PROMISES[name],
+    rule: RULES[name],
     subjects: 'requests',
-    count: (evidence) => own(evidence).length,
-    appliesTo: (evidence) => own(evidence).length > 0,
+    count: (evidence) => decisionsIn(evidence).length,
+    appliesTo: (evidence) => decisionsIn(evidence).length > 0,
     *flaws(evidence) {
       const changes = new Set(Array.from(changesOf(evidence), keyOf));
-      const judge = judgeBy(evidence, changes);
-      for (const { call, result } of own(evidence)) {
+      const judge = makeJudge(evidence, changes);
+      for (const { call, result } of decisionsIn(evidence)) {
         const { id, accepted, moment } = result;
-        const wrong = !accepted && changes.has(keyOf(result)) ? 'the request took effect' : judge(result);
-        if (wrong === false) continue;
+        const why = !accepted && changes.has(keyOf(result)) ? 'the request took effect' : judge(result);
+        if (why === undefined) continue;
         const did = decisionWords({ call, result });
-        const explanation = `The queue ${did}, but ${wrong}.`;
-        yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, explanation, {
-          calls: [call],
-          at: [call],
-          marks: [wrongAt(moment.time, did)],
-        });
+        const focus = { calls: [call], at: [call], marks: [wrongAt(moment.time, did)] };
+        yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, `The queue ${did}, but ${why}.`, focus);
       }
-      for (const request of functions) yield* unasked(request, evidence);
-      yield* more(evidence);
+      for (const request of functions) yield* findUnrequested(request, evidence);
+      yield* findOtherFlaws(evidence);
     },
   });
 }
 
-function isAliveAfter({ index }: Moment, { attempts, committed, effect }: Job): boolean {
-  const goesOn = attempts.some(
-    ({ state, ended }) => state === 'committed' || (ended?.index ?? Infinity) > index,
-  );
-  return goesOn || committed !== null || effect !== null;
+/** An accepted cancel leaves the job cancelled. Only a job that is not open may refuse it. */
+function judgeCancels({ byId }: Evidence): Judge {
+  return ({ id, moment, accepted }) => {
+    const phase = phaseAt(moment.index, byId.get(id));
+    const isRight = accepted ? phase === 'cancelled' : phase !== 'open';
+    if (isRight) return undefined;
+    return `the job was ${phase === 'open' ? 'still open' : phase} afterwards`;
+  };
 }
 
-export const jobCancel = controlChecker(
-  'job-cancel',
-  ['cancel'],
-  ({ byId }) =>
-    ({ id, moment, accepted }) => {
-      const phase = phaseAt(moment.index, byId.get(id));
-      return (
-        (accepted ? phase !== 'cancelled' : phase === 'open') &&
-        `the job was ${phase === 'open' ? 'still open' : phase} afterwards`
-      );
-    },
-  ({ jobs }) =>
-    jobs
-      .filter((job) => job.state === 'cancelled' && isAliveAfter(job.ended ?? job.submitted, job))
-      .map(({ id }) =>
-        flaw('not stopped', id, 'The job was cancelled, but it has an effect, or an attempt kept running.'),
-      ),
-);
-
-export const jobRetry = controlChecker(
-  'job-retry',
-  ['retry'],
-  ({ byId, forgottenAt }, changes) =>
-    (decision) => {
-      const { id, moment, accepted } = decision;
-      if (accepted) return !changes.has(keyOf(decision)) && 'the job was not requeued';
-      const job = byId.get(id);
-      if (job === undefined || (forgottenAt.get(job) ?? Infinity) <= moment.index) return false;
-      const canRun = job.spec.after.every((other) =>
-        ['open', 'done'].includes(phaseAt(moment.index, byId.get(other))),
-      );
-      return (
-        canRun && phaseAt(moment.index, job) === 'dead' && 'the job was dead-lettered and could be requeued'
-      );
-    },
-);
-
-/** Compares the jobs of each id of the operation `schedule` with the periods in which it was added. */
-function* occurrences({ requests, schedules, jobs, horizon, waits }: Evidence): Generator<Flaw> {
-  const made = Map.groupBy(jobs, ({ id }) => id.split('@')[0]);
-  const periods = Map.groupBy(schedules, ({ id }) => id);
-  for (const [name, { invoke }] of requests) {
-    if (invoke.f !== 'schedule') continue;
-    /** Each occurrence, with whether it may still have waited for room when its period ended. */
-    const due = new Map(
-      periods.get(name)?.flatMap((schedule) => {
-        const removal = removalOf(schedule);
-        const until = removal !== null && removal.index < horizon.index ? removal : horizon;
-        const ids = idsOf(invoke.value as Submission, schedule.submitted, until.time);
-        return ids.map((id, count) => [id, waits.has(until.index) && count >= schedule.occurred] as const);
-      }),
-    );
-    for (const { id, submitted } of made.get(name) ?? []) {
-      if (!due.delete(id) && submitted.index <= horizon.index)
-        yield flaw(
-          'invented',
-          id,
-          `The schedule ${quoted(name)} had been removed or had ended by that time.`,
-          {
-            at: [submitted],
-          },
-        );
-    }
-    for (const [id, mayWait] of due)
-      if (!mayWait)
-        yield flaw('lost', id, `The schedule ${quoted(name)} was active, but did not create this job.`);
+function* findUnstopped({ jobs }: Evidence): Generator<Flaw> {
+  for (const { id, state, submitted, ended, attempts, committed, effect } of jobs) {
+    if (state !== 'cancelled') continue;
+    const { index } = ended ?? submitted;
+    const keptRunning = attempts.some((attempt) => (attempt.ended?.index ?? Infinity) > index);
+    const hasCommitted = committed !== null || attempts.some((attempt) => attempt.state === 'committed');
+    if (keptRunning || hasCommitted || effect !== null)
+      yield flaw('not stopped', id, 'The job was cancelled, but it has an effect, or an attempt kept running.');
   }
 }
 
-export const jobSchedules = controlChecker(
-  'job-schedules',
-  ['schedule', 'unschedule'],
-  ({ schedules }) => {
-    const byId = Map.groupBy(schedules, ({ id }) => id);
-    return ({ request, id, moment, accepted }) => {
-      const isActive = byId.get(id)?.some((schedule) => isActiveAt(moment.index, schedule)) === true;
-      if (request === 'unschedule') return isActive && 'the schedule kept running';
-      return accepted ? !isActive && 'the schedule did not start' : 'its id always has the same fields';
-    };
-  },
-  occurrences,
-);
+export const jobCancel = controlChecker('job-cancel', ['cancel'], judgeCancels, findUnstopped);
 
-export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, changes) => {
-  const byToken = Map.groupBy(
-    jobs.flatMap(({ attempts }) => attempts),
-    ({ token }) => token,
-  );
+/** An accepted retry requeues the job. It must be accepted for a remembered dead letter without failed dependencies. */
+export const jobRetry = controlChecker('job-retry', ['retry'], ({ byId, forgottenAt }, changes) => {
   return (decision) => {
-    const { request, id, moment, accepted } = decision;
-    if (request !== 'take') return changes.has(keyOf(decision)) && 'the request had already taken effect';
-    const isHeld = byToken
-      .get(id)
-      ?.some(
-        ({ started, ended }) => started.index < moment.index && (ended?.index ?? Infinity) > moment.index,
-      );
-    return accepted && isHeld !== true && 'the job attempt with that token had already ended';
+    const { id, moment, accepted } = decision;
+    if (accepted) return changes.has(keyOf(decision)) ? undefined : 'the job was not requeued';
+    const job = byId.get(id);
+    if (job === undefined || (forgottenAt.get(job) ?? Infinity) <= moment.index) return undefined;
+    const isDead = phaseAt(moment.index, job) === 'dead';
+    const canRun = job.spec.after.every((other) => ['open', 'done'].includes(phaseAt(moment.index, byId.get(other))));
+    return isDead && canRun ? 'the job was dead-lettered and could be requeued' : undefined;
   };
 });
 
-/** `reuse` keeps the `since` of the first request, so it is outdated once the id is free again. */
+/** Compares the jobs of each schedule with the periods in which that schedule was active. */
+function* findWrongOccurrences({ requests, schedules, jobs, horizon, fullAt }: Evidence): Generator<Flaw> {
+  const jobsBySchedule = Map.groupBy(jobs, ({ id }) => requestIdOf(id));
+  const periods = Map.groupBy(schedules, ({ id }) => id);
+  for (const [name, { invoke }] of requests) {
+    if (invoke.f !== 'schedule') continue;
+    /** The ids of the due occurrences. One may be missing if the queue was full when its period ended. */
+    const due = new Map<string, { readonly mayBeMissing: boolean }>();
+    for (const schedule of periods.get(name) ?? []) {
+      const removal = removalOf(schedule);
+      const until = removal !== null && removal.index < horizon.index ? removal : horizon;
+      for (const [count, id] of idsOf(invoke.value as Submission, schedule.submitted, until.time).entries())
+        due.set(id, { mayBeMissing: fullAt.has(until.index) && count >= schedule.occurred });
+    }
+    const subject = `The schedule ${quoted(name)}`;
+    for (const { id, submitted } of jobsBySchedule.get(name) ?? []) {
+      const wasDue = due.delete(id);
+      if (!wasDue && submitted.index <= horizon.index)
+        yield flaw('invented', id, `${subject} had been removed or had ended by that time.`, { at: [submitted] });
+    }
+    for (const [id, { mayBeMissing }] of due)
+      if (!mayBeMissing) yield flaw('lost', id, `${subject} was active, but did not create this job.`);
+  }
+}
+
+/** A schedule is active after `schedule`, which the workload gives no reason to refuse, and not after `unschedule`. */
+function judgeSchedules({ schedules }: Evidence): Judge {
+  const byId = Map.groupBy(schedules, ({ id }) => id);
+  return ({ request, id, moment, accepted }) => {
+    const isActive = byId.get(id)?.some((schedule) => isActiveAt(moment.index, schedule)) === true;
+    if (request === 'unschedule') return isActive ? 'the schedule kept running' : undefined;
+    if (!accepted) return 'its id always has the same fields';
+    return isActive ? undefined : 'the schedule did not start';
+  };
+}
+
+export const jobSchedules = controlChecker('job-schedules', ['schedule', 'unschedule'], judgeSchedules, findWrongOccurrences);
+
+/** A resent request changes no record. A resent `take` may succeed only while the attempt with its token runs. */
+export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, changes) => {
+  const attempts = jobs.flatMap((job) => job.attempts);
+  const byToken = Map.groupBy(attempts, ({ token }) => token);
+  return (decision) => {
+    const { request, id, moment, accepted } = decision;
+    if (request !== 'take') return changes.has(keyOf(decision)) ? 'the request had already taken effect' : undefined;
+    const isRunning = (byToken.get(id) ?? []).some(
+      ({ started, ended }) => started.index < moment.index && (ended?.index ?? Infinity) > moment.index,
+    );
+    return accepted && !isRunning ? 'the job attempt with that token had already ended' : undefined;
+  };
+});
+
+/** A `reuse` is always refused: as `id-in-use` while the queue has the id, and as an outdated request afterwards. */
 export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, forgottenAt }) => {
   const isInUse = ({ request, id, moment: { index } }: Decided): boolean => {
-    if (request === 'schedule') return schedules.some((one) => one.id === id && isActiveAt(index, one));
+    if (request === 'schedule') return schedules.some((schedule) => schedule.id === id && isActiveAt(index, schedule));
     const job = byId.get(id);
     return job !== undefined && (forgottenAt.get(job) ?? Infinity) > index;
   };
   return (decision) => {
     if (decision.accepted) return 'an earlier request had used that id with different fields';
-    return decision.reason !== 'id-in-use' && isInUse(decision) && 'did not say that the id was in use';
+    if (decision.reason === 'id-in-use' || !isInUse(decision)) return undefined;
+    return 'did not say that the id was in use';
   };
 });

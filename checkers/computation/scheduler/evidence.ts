@@ -1,8 +1,7 @@
 /**
- * What a history shows about a task queue, for all its checkers. Clients alone see too little: after a lost answer,
- * any job may be hidden. So the history ends with an audit of the queue's records. outcomes.ts checks that the records
- * agree with what clients were told; order.ts and timing.ts can then judge the records exactly. The records that
- * the queue has forgotten by then come from the nodes' logs.
+ * Collects what a history shows about a task queue, and builds a checker from a rule about that evidence. Clients alone
+ * see too little: after a lost response, any job may be hidden. So the history ends with an audit of the queue's
+ * records. The records that the queue has forgotten by then come from the nodes' logs.
  */
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import { formatCount } from '../../../harness/base/words.ts';
@@ -10,6 +9,7 @@ import type { CheckContext, Checker, Problem } from '../../../harness/history/ch
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { finding, undecided, verdictOn } from '../../common/findings.ts';
+import { requestIdOf } from './lives.ts';
 import { jobLanes, type Focus } from './picture.ts';
 import type {
   Audit,
@@ -52,20 +52,21 @@ export interface Evidence {
   /** The index of the command after which the queue forgot a record. */
   readonly forgottenAt: ReadonlyMap<Job | Schedule, number>;
   /** The commands at which occurrences were due and the queue was full, by index. Only then may they come late. */
-  readonly waits: ReadonlyMap<number, Moment>;
+  readonly fullAt: ReadonlyMap<number, Moment>;
   /** Requests for jobs and schedules that may have had an effect, by id. */
   readonly requests: ReadonlyMap<string, Call>;
   /** All `work` operations, by token. */
   readonly shifts: ReadonlyMap<string | null, Call>;
+  /** The answered `submit` and `run` operations. */
   readonly accepted: readonly Answered<{
     readonly moment: Moment;
     readonly submitted: Moment;
     readonly at?: number;
   }>[];
   readonly worked: readonly Answered<Worked>[];
+  /** The answered operations of an operator, such as `cancel`, and those whose result is unknown. */
   readonly decided: readonly Answered<Decided>[];
-  /** The operations of the same kinds whose result is unknown. */
-  readonly doubtful: readonly Call[];
+  readonly unknownDecisions: readonly Call[];
   readonly inspected: readonly Answered<Inspected>[];
 }
 
@@ -77,10 +78,11 @@ export interface Flaw extends Omit<Focus, 'job'> {
   readonly explanation: string;
   /** Operations to show with the flaw, besides those that submitted and took the job. */
   readonly calls?: readonly (Call | undefined)[];
-  /** The violation was complete after these commands and answers. The audit stands in for an unknown one. */
+  /** The violation was complete after these commands and responses. The audit stands in for an unknown one. */
   readonly at?: readonly (Moment | Call | null | undefined)[];
   /** Default: the id and the explanation. */
   readonly sentence?: string;
+  /** A second job to draw. */
   readonly other?: Focus | undefined;
 }
 
@@ -92,29 +94,30 @@ export function quoted(id: string | null): string {
   return JSON.stringify(id);
 }
 
-/** The audit's records and the forgotten ones. Each node logs those, so they are told apart by their submission. */
+/** The audited records plus the forgotten ones, which it adds to `forgottenAt`. Every node logs each forgotten one. */
 function withForgotten<Kept extends Job | Schedule>(
   audited: readonly Kept[],
   forgotten: readonly (readonly [Kept | undefined, Moment])[],
   forgottenAt: Map<Job | Schedule, number>,
 ): Kept[] {
   const keyOf = ({ id, submitted }: Kept): string => `${submitted.index} ${id}`;
-  const all = [...audited];
-  const byKey = new Map(all.map((record) => [keyOf(record), record]));
+  const records = [...audited];
+  const byKey = new Map(records.map((record) => [keyOf(record), record]));
   for (const [record, { index }] of forgotten) {
     if (record === undefined) continue;
-    const known = byKey.get(keyOf(record));
-    if (known === undefined) all.push(record);
-    byKey.set(keyOf(record), known ?? record);
-    forgottenAt.set(known ?? record, index);
+    const known = byKey.getOrInsertComputed(keyOf(record), () => {
+      records.push(record);
+      return record;
+    });
+    forgottenAt.set(known, index);
   }
-  return all;
+  return records;
 }
 
-function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | undefined {
+function collectEvidence(history: History, logs: CheckContext['logs']): Evidence | undefined {
   const calls = pairCalls(history);
-  const named = (...names: string[]): Call[] => calls.filter(({ invoke }) => names.includes(invoke.f));
-  const audit = named('audit').findLast(({ completion }) => completion?.type === 'ok');
+  const callsNamed = (...names: string[]): Call[] => calls.filter(({ invoke }) => names.includes(invoke.f));
+  const audit = callsNamed('audit').findLast(({ completion }) => completion?.type === 'ok');
   const found = audit?.completion?.value;
   if (audit === undefined || !isJsonObject(found) || !Array.isArray(found.jobs)) return undefined;
   const { moment: horizon, jobs: audited, schedules = [] } = found as Audit;
@@ -122,44 +125,38 @@ function evidenceOf(history: History, logs: CheckContext['logs']): Evidence | un
     Object.values(logs).flatMap((log) => log.filter(({ event }) => event === name)) as unknown as Forgotten[];
   const forgotten = logged('forgotten');
   const forgottenAt = new Map<Job | Schedule, number>();
-  const jobs = withForgotten(
-    audited,
-    forgotten.map(({ job, moment }) => [job, moment]),
-    forgottenAt,
-  );
+  const forgottenJobs = forgotten.map(({ job, moment }) => [job, moment] as const);
+  const forgottenSchedules = forgotten.map(({ schedule, moment }) => [schedule, moment] as const);
+  const jobs = withForgotten(audited, forgottenJobs, forgottenAt);
   const isAnswered = ({ completion }: Call): boolean =>
     completion?.type === 'ok' && completion.index < audit.invoke.index;
-  const possible = (...names: string[]): Call[] =>
-    named(...names).filter(({ completion }) => completion?.type !== 'fail');
-  const answered = <Result>(some: readonly Call[]): Answered<Result>[] =>
-    some.filter(isAnswered).map((call) => ({ call, result: call.completion?.value as Result }));
+  const notFailed = (...names: string[]): Call[] =>
+    callsNamed(...names).filter(({ completion }) => completion?.type !== 'fail');
+  const answered = <Result>(candidates: readonly Call[]): Answered<Result>[] =>
+    candidates.filter(isAnswered).map((call) => ({ call, result: call.completion?.value as Result }));
   return {
     horizon,
     audit,
     jobs,
     byId: new Map(jobs.map((job) => [job.id, job])),
-    schedules: withForgotten(
-      schedules,
-      forgotten.map(({ schedule, moment }) => [schedule, moment]),
-      forgottenAt,
-    ),
+    schedules: withForgotten(schedules, forgottenSchedules, forgottenAt),
     forgottenAt,
-    waits: new Map(logged('schedules-wait').map(({ moment }) => [moment.index, moment])),
+    fullAt: new Map(logged('schedules-wait').map(({ moment }) => [moment.index, moment])),
     requests: new Map(
-      possible('submit', 'run', 'schedule').map((call) => [(call.invoke.value as Submission).id, call]),
+      notFailed('submit', 'run', 'schedule').map((call) => [(call.invoke.value as Submission).id, call]),
     ),
-    shifts: new Map(named('work').map((call) => [(call.invoke.value as Shift).token, call])),
-    accepted: answered(named('submit', 'run')),
-    worked: answered(named('work', 'drain')),
-    decided: answered(named(...DECIDED)),
-    doubtful: possible(...DECIDED).filter((call) => !isAnswered(call)),
-    inspected: answered(named('inspect')),
+    shifts: new Map(callsNamed('work').map((call) => [(call.invoke.value as Shift).token, call])),
+    accepted: answered(callsNamed('submit', 'run')),
+    worked: answered(callsNamed('work', 'drain')),
+    decided: answered(callsNamed(...DECIDED)),
+    unknownDecisions: notFailed(...DECIDED).filter((call) => !isAnswered(call)),
+    inspected: answered(callsNamed('inspect')),
   };
 }
 
-/** The operation that asked for a job. A job that a schedule created has the id `<schedule>@<time>`. */
+/** The operation that asked for a job, or for its schedule. */
 export function requestOf(id: string, { requests }: Evidence): Call | undefined {
-  return requests.get(id.split('@')[0]);
+  return requests.get(requestIdOf(id));
 }
 
 function operationsOf({ value: id, calls = [] }: Flaw, evidence: Evidence): number[] {
@@ -168,7 +165,7 @@ function operationsOf({ value: id, calls = [] }: Flaw, evidence: Evidence): numb
   return [...new Set(indexes)].sort((a, b) => a - b);
 }
 
-/** For a flaw without a job. The arguments and answers of requests are too long to draw. */
+/** Draws the last requests for an id that has no job. Their arguments and responses are too long, so they get labels. */
 function requestsFigure(
   { value: id, calls = [] }: Flaw,
   evidence: Evidence,
@@ -189,7 +186,7 @@ function requestsFigure(
   };
 }
 
-/** `accepted a late copy of "take"`. */
+/** Such as `accepted a duplicate of "take"`. */
 export function decisionWords({ call, result: { request, accepted } }: Answered<Decided>): string {
   return `${accepted ? 'accepted' : 'refused'} ${call.invoke.f === 'resend' ? 'a duplicate of ' : ''}"${request}"`;
 }
@@ -201,16 +198,17 @@ export function datedCalls({ accepted, worked, decided }: Evidence): Answered<{ 
 
 /** A command's time in the history. The queue's clock may be wrong, so the operations around the command bound it. */
 function timeOf({ index, time }: Moment, evidence: Evidence, startedMs: number | undefined): number {
-  let [earliest, latest] = [0, lastTimeOf(evidence.audit)];
+  let earliest = 0;
+  let latest = lastTimeOf(evidence.audit);
   for (const { call, result } of datedCalls(evidence)) {
     if (result.moment.index <= index) earliest = Math.max(earliest, call.invoke.time);
     if (result.moment.index >= index) latest = Math.min(latest, lastTimeOf(call));
   }
-  const told = startedMs === undefined ? latest : (time - startedMs) * NANOS_PER_MS;
-  return Math.max(earliest, Math.min(told, latest));
+  const byQueueClock = startedMs === undefined ? latest : (time - startedMs) * NANOS_PER_MS;
+  return Math.max(earliest, Math.min(byQueueClock, latest));
 }
 
-function problemOf(found: Flaw, evidence: Evidence, promise: string, startedMs: number | undefined): Problem {
+function explain(found: Flaw, evidence: Evidence, rule: string, startedMs: number | undefined): Problem {
   const steps = found.at?.map((step) => step ?? evidence.audit) ?? [evidence.audit];
   const end = Math.max(
     ...steps.map((step) => ('invoke' in step ? lastTimeOf(step) : timeOf(step, evidence, startedMs))),
@@ -223,26 +221,26 @@ function problemOf(found: Flaw, evidence: Evidence, promise: string, startedMs: 
     .flatMap(({ token }) => evidence.shifts.get(token) ?? [])
     .at(-1);
   const node = culprit && nodeOf(culprit);
+  // A report extends the period to the end of the culprit, so a call that outlasts the violation is not named as one.
+  const isBlamed = culprit !== undefined && kind !== 'lost' && lastTimeOf(culprit) <= end;
+  const picture = job === undefined ? requestsFigure(found, evidence) : { figures: [jobLanes(drawn, evidence.shifts)] };
   return {
     title: `${quoted(id)}: ${kind}`,
-    explanation: found.sentence === undefined ? promise : `${explanation} ${promise}`,
+    explanation: found.sentence === undefined ? rule : `${explanation} ${rule}`,
     operations: operationsOf(found, evidence),
     kind: `job ${kind}`,
     sentence,
     window: [Math.min(end, requestOf(id, evidence)?.invoke.time ?? end), end],
-    // A worker's call can outlast the violation, and a culprit would extend the period.
-    ...(culprit && kind !== 'lost' && lastTimeOf(culprit) <= end && { culprit: culprit.invoke.index }),
+    ...(isBlamed && { culprit: culprit.invoke.index }),
     ...(node !== undefined && { nodes: [node] }),
-    ...(job === undefined
-      ? requestsFigure(found, evidence)
-      : { figures: [jobLanes(drawn, evidence.shifts)] }),
+    ...picture,
   };
 }
 
-interface Rule {
+interface QueueRules {
   readonly name: string;
   /** What must hold, as a sentence. */
-  readonly promise: string;
+  readonly rule: string;
   /** What the rule is about, in the plural, and how many of these the history has. */
   readonly subjects: string;
   readonly count: (evidence: Evidence) => number;
@@ -251,23 +249,22 @@ interface Rule {
   readonly flaws: (evidence: Evidence) => Iterable<Flaw>;
 }
 
-export function queueChecker({ name, promise, subjects, count, appliesTo, flaws }: Rule): Checker {
+export function queueChecker({ name, rule, subjects, count, appliesTo, flaws }: QueueRules): Checker {
   return {
     name,
     applies(history) {
-      const evidence = appliesTo && evidenceOf(history, {});
-      return evidence === undefined || appliesTo?.(evidence) === true;
+      if (appliesTo === undefined) return true;
+      const evidence = collectEvidence(history, {});
+      // Without an audit the checker applies, so that it can report the missing audit.
+      return evidence === undefined || appliesTo(evidence);
     },
     check(history, { logs, startedMs }) {
-      const evidence = evidenceOf(history, logs);
+      const evidence = collectEvidence(history, logs);
       if (evidence === undefined)
-        return undecided(
-          'No audit succeeded',
-          'The check needs the records of all jobs from the healed cluster.',
-        );
+        return undecided('No audit succeeded', 'The check needs the records of all jobs from the healed cluster.');
       const checked = count(evidence);
-      const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, some]) =>
-        finding(kind, some, (each) => problemOf(each, evidence, promise, startedMs)),
+      const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, sameKind]) =>
+        finding(kind, sameKind, (found) => explain(found, evidence, rule, startedMs)),
       );
       const verdict = verdictOn(`${formatCount(checked)} ${subjects}`, findings, { checked });
       return examinedBy({ ...FUNCTIONS, what: subjects }, history, checked, verdict);

@@ -1,10 +1,12 @@
-/**
- * The course of a job or a schedule, read from its record. A job has a new life each time it is sent back. An index
- * stands for the state after the command with that index.
- */
+/** Reads the past of a job or a schedule from its record. An index stands for the state after that command. */
 import type { Attempt, Job, Moment, Schedule, Submission } from './records.ts';
 
 export type Phase = 'unborn' | 'open' | 'done' | 'dead' | 'cancelled';
+
+/** A job that a schedule created has the id `<schedule>@<time>`. */
+export const isOccurrence = (id: string): boolean => id.includes('@');
+/** The id under which a client asked for the job: its own, or that of its schedule. */
+export const requestIdOf = (id: string): string => id.split('@')[0];
 
 export function endOf({ state }: Job): Phase {
   return state === 'done' || state === 'dead' || state === 'cancelled' ? state : 'open';
@@ -17,7 +19,7 @@ export function phaseAt(index: number, job: Job | undefined): Phase {
   return job.ended !== null && job.ended.index <= index ? endOf(job) : 'open';
 }
 
-/** The periods in which a job was dead or cancelled. A job can die and be sent back within one command. */
+/** The periods in which a job was dead or cancelled. A job can die and be requeued within one command. */
 export function failuresOf(job: Job | undefined): { readonly from: number; readonly until: number }[] {
   const past = job?.revivals.map(({ died, at }) => ({ from: died.index, until: at.index })) ?? [];
   const hasFailed = job?.state === 'dead' || job?.state === 'cancelled';

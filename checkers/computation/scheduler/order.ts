@@ -1,7 +1,6 @@
 /**
- * The order in which jobs start. `job-dependencies`: a job starts after all its dependencies are done, and dies with
- * any of them. `job-priority`: a worker gets the due job with the highest priority, and the oldest among equals. Both
- * compare places in the order of commands, so concurrent operations leave no doubt.
+ * Checks the order in which jobs start. It compares positions in the queue's order of commands, so concurrent
+ * operations leave no ambiguity.
  */
 import { byUrgency, dispatchesOf, indexOfDone } from './dispatches.ts';
 import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
@@ -12,7 +11,7 @@ import type { Submission } from './records.ts';
 /** Fails if a job starts before its dependencies are done, or keeps waiting for a dependency that failed. */
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
-  promise: 'A job must wait for all its dependencies, and fail if any of them fails.',
+  rule: 'A job must wait for all its dependencies, and fail if any of them fails.',
   subjects: 'dependencies',
   // The audit may show no dependency, because the queue has forgotten those jobs.
   appliesTo: ({ jobs, accepted }) =>
@@ -25,9 +24,10 @@ export const jobDependencies = queueChecker({
       const { id, spec, submitted, attempts } = job;
       const start = attempts.at(0)?.started.index ?? Infinity;
       for (const other of spec.after) {
-        const [dependency, request] = [byId.get(other), requestOf(other, evidence)];
+        const dependency = byId.get(other);
         const done = indexOfDone(dependency);
-        const both = { calls: [request], other: dependency && { job: dependency } };
+        const focus = { calls: [requestOf(other, evidence)], other: dependency && { job: dependency } };
+        // The job was still open at a moment at which it existed and its dependency had failed.
         const isStranded = failuresOf(dependency).some(({ from, until }) => {
           const index = Math.max(from, submitted.index);
           return index < until && index <= horizon.index && phaseAt(index, job) === 'open';
@@ -36,19 +36,10 @@ export const jobDependencies = queueChecker({
           const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
           const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
           const sentence = `${quoted(id)} started although ${quoted(other)}, which it depends on, was not done.`;
-          yield flaw('started too soon', id, explanation, {
-            ...both,
-            sentence,
-            wrong: [1],
-            at: [attempts[0].started],
-          });
+          yield flaw('started too soon', id, explanation, { ...focus, sentence, wrong: [1], at: [attempts[0].started] });
         } else if (isStranded) {
-          yield flaw(
-            'stranded',
-            id,
-            `Dependency ${quoted(other)} was dead-lettered or cancelled, but the job kept waiting.`,
-            both,
-          );
+          const explanation = `Dependency ${quoted(other)} was dead-lettered or cancelled, but the job kept waiting.`;
+          yield flaw('stranded', id, explanation, focus);
         }
       }
     }
@@ -58,7 +49,7 @@ export const jobDependencies = queueChecker({
 /** Fails if a worker does not get the oldest due job of the highest priority. */
 export const jobPriority = queueChecker({
   name: 'job-priority',
-  promise: 'A worker must get the due job with the highest priority, and the oldest among equals.',
+  rule: 'A worker must get the due job with the highest priority, and the oldest among equals.',
   subjects: 'job attempts',
   count: countAttempts,
   *flaws(evidence) {

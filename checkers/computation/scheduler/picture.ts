@@ -22,7 +22,7 @@ export function wrongAt(time: number, label: string): Mark {
   return { from: { logged: time }, label, look: 'wrong' };
 }
 
-/** Draws a lane for each job. `shifts` has the workers' calls, by token. */
+/** `shifts` has the workers' calls, by token. */
 export function jobLanes(jobs: readonly Focus[], shifts: ReadonlyMap<string | null, Call>): LanesFigure {
   const lanes = jobs.map(({ job, wrong = [], marks = [] }): Lane => {
     const { id, submitted, attempts, state, ended } = job;

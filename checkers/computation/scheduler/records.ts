@@ -11,7 +11,7 @@ export type Spec = {
   readonly input: Json;
   /** The function that the nodes run, or null if the job is for workers outside the cluster. */
   readonly function: string | null;
-  /** Processor time for one call of the function. */
+  /** CPU time for one call of the function. */
   readonly deadlineMs: number;
   /** Higher priorities go first. */
   readonly priority: number;
@@ -41,7 +41,7 @@ export type Attempt = {
   error: string | null;
 };
 
-/** A dead letter was sent back. */
+/** A dead letter was requeued. */
 export type Revival = {
   readonly died: Moment;
   readonly at: Moment;

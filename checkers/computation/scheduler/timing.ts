@@ -1,6 +1,6 @@
 /**
  * Checks that jobs are on time. There are two checkers, because only the second one needs correct clocks. `job-timing`
- * is exact, on the queue's clock: no attempt starts or expires early, and no worker is sent away while a job is due.
+ * is exact, on the queue's clock: no attempt starts or expires early, and no worker gets nothing while a job is due.
  * `queue-clock` compares the queue's clock with the history's.
  */
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
@@ -13,7 +13,7 @@ import type { Job } from './records.ts';
 /** How far a healthy wall clock may drift from the history's clock. */
 const TOLERANCE_MS = 100;
 
-function* early(job: Job): Generator<Flaw> {
+function* findEarly(job: Job): Generator<Flaw> {
   const { id, spec } = job;
   for (const [count, { attempt, started, renewedAt, state, ended }] of job.attempts.entries()) {
     const earlyMs = dueAfter(count, job) - started.time;
@@ -26,31 +26,24 @@ function* early(job: Job): Generator<Flaw> {
       });
     if (state === 'expired' && ended !== null && ended.time < renewedAt + spec.visibilityMs) {
       const silentMs = ended.time - renewedAt;
-      yield flaw(
-        'cut short',
-        id,
-        `Attempt ${attempt} expired after ${silentMs} ms, before its timeout of ${spec.visibilityMs} ms.`,
-        { wrong: [attempt], at: [ended] },
-      );
+      const explanation = `Attempt ${attempt} expired after ${silentMs} ms, before its timeout of ${spec.visibilityMs} ms.`;
+      yield flaw('cut short', id, explanation, { wrong: [attempt], at: [ended] });
     }
   }
 }
 
-function* unextended({ worked, byId }: Evidence): Generator<Flaw> {
+function* findIgnoredExtensions({ worked, byId }: Evidence): Generator<Flaw> {
   for (const { job, extended } of worked.map(({ result }) => result)) {
     if (job === null || extended === undefined) continue;
     const record = byId.get(job.id)?.attempts.at(job.attempt - 1);
-    if (record !== undefined && record.renewedAt < extended.time)
-      yield flaw(
-        'cut short',
-        job.id,
-        `Attempt ${job.attempt} was granted an extension, but its timeout was not extended.`,
-        { wrong: [job.attempt], at: [record.ended], marks: [wrongAt(extended.time, 'extension granted')] },
-      );
+    if (record === undefined || record.renewedAt >= extended.time) continue;
+    const explanation = `Attempt ${job.attempt} was granted an extension, but its timeout was not extended.`;
+    const marks = [wrongAt(extended.time, 'extension granted')];
+    yield flaw('cut short', job.id, explanation, { wrong: [job.attempt], at: [record.ended], marks });
   }
 }
 
-function* late(evidence: Evidence): Generator<Flaw> {
+function* findLate(evidence: Evidence): Generator<Flaw> {
   for (const { job, waiting, moment, call } of dispatchesOf(evidence)) {
     if (job !== undefined || waiting === undefined) continue;
     const lateMs = moment.time - waiting.dueAt;
@@ -67,13 +60,13 @@ function* late(evidence: Evidence): Generator<Flaw> {
 /** Fails if an attempt starts or expires early, or if a worker gets no job although a job is due. */
 export const jobTiming = queueChecker({
   name: 'job-timing',
-  promise: 'No attempt may start or expire early, and no worker may be left without work while a job is due.',
+  rule: 'No attempt may start or expire early, and no worker may be left without work while a job is due.',
   subjects: 'job attempts',
   count: countAttempts,
   *flaws(evidence) {
-    for (const job of evidence.jobs) yield* early(job);
-    yield* unextended(evidence);
-    yield* late(evidence);
+    for (const job of evidence.jobs) yield* findEarly(job);
+    yield* findIgnoredExtensions(evidence);
+    yield* findLate(evidence);
   },
 });
 
@@ -83,7 +76,7 @@ export const jobTiming = queueChecker({
  */
 export const queueClock = queueChecker({
   name: 'queue-clock',
-  promise: 'The clock of the queue must not jump or drift.',
+  rule: 'The clock of the queue must not jump or drift.',
   subjects: 'clock readings',
   count: ({ accepted, worked }) => accepted.length + worked.length,
   *flaws({ accepted, worked }) {

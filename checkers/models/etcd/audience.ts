@@ -1,5 +1,8 @@
-/** Which watches got an event, and which had to. A report has thousands of watches, so they are only counted. */
-import { addTo, getOrInsert } from '../../../harness/base/collections.ts';
+/**
+ * Indexes the watches of a report, to tell whether each change reached all watches that cover it. A report has
+ * thousands of watches, so those that cover a change are counted, and looked up only to explain a miss.
+ */
+import { addTo } from '../../../harness/base/collections.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import {
   describeChange,
@@ -15,7 +18,7 @@ interface Delivery {
   readonly event: WatchEvent;
 }
 
-/** The first and the last revisions of the watches with one filter, each sorted by itself. */
+/** The first and the last revisions of the watches of one key or prefix. The two lists are sorted independently. */
 interface Spans {
   readonly firsts: number[];
   readonly lasts: number[];
@@ -43,11 +46,15 @@ export class Audience {
     this.furthest = watches.toSorted((a, b) => a.last - b.last).at(-1);
     this.knowsCreation = deliveries.some(({ event }) => event.isCreate !== undefined);
     this.#watches = watches.filter(({ first, last }) => first <= last);
-    for (const end of ['first', 'last'] as const) {
-      for (const watch of this.#watches.toSorted((a, b) => a[end] - b[end])) {
-        const spans = watch.isPrefix ? this.#prefixSpans : this.#keySpans;
-        getOrInsert(spans, watch.key, () => ({ firsts: [], lasts: [] }))[`${end}s`].push(watch[end]);
-      }
+    for (const { isPrefix, key, first, last } of this.#watches) {
+      const byKey = isPrefix ? this.#prefixSpans : this.#keySpans;
+      const spans = byKey.getOrInsertComputed(key, () => ({ firsts: [], lasts: [] }));
+      spans.firsts.push(first);
+      spans.lasts.push(last);
+    }
+    for (const { firsts, lasts } of [...this.#keySpans.values(), ...this.#prefixSpans.values()]) {
+      firsts.sort((a, b) => a - b);
+      lasts.sort((a, b) => a - b);
     }
   }
 
@@ -55,8 +62,9 @@ export class Audience {
     return this.#deliveries.get(revision) ?? [];
   }
 
-  /** Each delivery is to another watch that needs it, so equal numbers mean that none is left out. */
+  /** No watch gets an event twice or outside its span. So if the counts are equal, no watch has missed the change. */
   hasMissed({ key, revision }: Change): boolean {
+    // The watches that have begun by this revision, minus those that ended before it.
     const count = (spans: Spans | undefined): number =>
       spans === undefined ? 0 : lowerBound(spans.firsts, revision + 1) - lowerBound(spans.lasts, revision);
     let needed = count(this.#keySpans.get(key));

@@ -5,7 +5,8 @@
 import { UsageError } from '../../../harness/base/errors.ts';
 import { defineModel } from '../model.ts';
 import type { ModelOperation } from '../operation.ts';
-import { actionsOf, requestOf, responseOf, type Action, type ActionResult, type Entry } from './requests.ts';
+import { actionsOf, requestOf, responseOf } from './requests.ts';
+import type { Action, ActionResult, Entry, Request, Response } from './requests.ts';
 import { foresee, revisionMonitor } from './revisions.ts';
 import { EMPTY, stepStore, type Store } from './store.ts';
 
@@ -26,22 +27,24 @@ function actionWords(action: Action, result: ActionResult | undefined): string {
   return `get ${keys}${result === undefined ? '' : ` ${entryWords(result.entries)}`}`;
 }
 
+function conditionWords({ conditions }: Request, response: Response | undefined): string {
+  if (conditions.length === 0) return '';
+  const tests = conditions.map(({ key, field, expected }) => `${key} ${field === 'version' ? 'v' : '@'}${expected}`);
+  return `if ${tests.join(' and ')}${response?.hasSucceeded === false ? ' (no)' : ''}: `;
+}
+
 export function describe(operation: ModelOperation): string {
   const { f } = operation;
   if (f === 'defragment') return f;
-  const [request, response] = [requestOf(operation), responseOf(operation)];
-  if (f === 'compact')
-    return `compact ${request.revision} → ${response === undefined ? '?' : response.refusal || 'ok'}`;
-  const answer = response === undefined ? '?' : `revision ${response.revision}`;
-  if (f !== 'range' && f !== 'txn') return `${f} ${request.lease} → ${answer}`;
-  const tests = request.conditions.map(
-    ({ key, field, expected }) => `${key} ${field === 'version' ? 'v' : '@'}${expected}`,
-  );
-  const test =
-    tests.length === 0 ? '' : `if ${tests.join(' and ')}${response?.hasSucceeded === false ? ' (no)' : ''}: `;
+  const request = requestOf(operation);
+  const response = responseOf(operation);
+  if (f === 'compact') return `compact ${request.revision} → ${response === undefined ? '?' : response.refusal || 'ok'}`;
+  const outcome = response === undefined ? '?' : `revision ${response.revision}`;
+  if (f !== 'range' && f !== 'txn') return `${f} ${request.lease} → ${outcome}`;
   const actions = response === undefined ? request.onSuccess : actionsOf(request, response);
   const done = actions.map((action, place) => actionWords(action, response?.results.at(place))).join(', ');
-  return `${test}${done || 'nothing'}${request.revision > 0 ? ` as of ${request.revision}` : ''} → ${answer}`;
+  const asOf = request.revision > 0 ? ` as of ${request.revision}` : '';
+  return `${conditionWords(request, response)}${done || 'nothing'}${asOf} → ${outcome}`;
 }
 
 /** The model of an etcd that begins empty. Its leases do not expire. */
@@ -63,7 +66,8 @@ export const etcd = defineModel<Store>({
   step: stepStore,
   pure(operation) {
     if (operation.f !== 'txn') return operation.f === 'range';
-    const [request, response] = [requestOf(operation), responseOf(operation)];
+    const request = requestOf(operation);
+    const response = responseOf(operation);
     const actions =
       response === undefined ? [...request.onSuccess, ...request.onFailure] : actionsOf(request, response);
     return actions.every(({ does }) => does === 'get');

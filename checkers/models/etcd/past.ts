@@ -28,7 +28,7 @@ export interface Answer extends ModelOperation {
   readonly index: number;
 }
 
-/** Why the store cannot get to a revision. The sentence is lazy, because a search meets many and shows one. */
+/** Why the store cannot get to a revision. The sentence is built lazily, because a search meets many and shows one. */
 interface Objection {
   readonly revision: number;
   /** Whether it concerns a write that is known to have made this revision. */
@@ -70,16 +70,15 @@ export class Past {
         for (const { key, modified } of responseOf(read)?.results.at(0)?.entries ?? []) {
           if (modified > revision)
             return blameRead(read, `The put of ${key} came after revision ${revision}`);
+          // The entry is outdated if its key has another acknowledged change up to the revision that was read.
           const changes = byKey.get(key) ?? [];
-          const next = changes.at(
-            firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified),
-          );
+          const next = changes.at(firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified));
           if (next !== undefined && next.revision <= revision)
             return blameRead(read, `It missed the ${describeChange(next)}`);
         }
       }
     }
-    // No step makes the first revision.
+    // No step makes the first revision, so its reads are checked here.
     return this.#findWrongRead(EMPTY)?.();
   }
 
@@ -111,7 +110,7 @@ export class Past {
       if (furthest === undefined || furthest.last < revision) return store;
       const explain = (): string =>
         `${describeWatch(furthest)} got as far as revision ${furthest.last}, but no write made revision ${revision}.`;
-      this.#object({ revision, isCertain: false, explain });
+      this.#recordObjection({ revision, isCertain: false, explain });
       return undefined;
     }
     const next = stepStore(store, operation);
@@ -123,11 +122,12 @@ export class Past {
       return next;
     }
     const isCertain = operation.result !== undefined;
-    this.#object({ revision, isCertain, explain });
+    this.#recordObjection({ revision, isCertain, explain });
     return undefined;
   }
 
-  #object(objection: Objection): void {
+  /** Keeps the objection of the order that got furthest. At the same revision, a certain one wins. */
+  #recordObjection(objection: Objection): void {
     const known = this.#objection?.revision ?? 0;
     if (objection.revision > known || (objection.revision === known && objection.isCertain))
       this.#objection = objection;
@@ -146,23 +146,18 @@ export class Past {
 
   #findWrongEvent(before: Store, after: Store): Objection['explain'] | undefined {
     for (const { watch, event } of this.#audience.listDeliveries(after.revision)) {
-      const [old, now] = [entryOf(before, event.key), entryOf(after, event.key)];
+      const old = entryOf(before, event.key);
+      const current = entryOf(after, event.key);
       const { previous, isCreate = false } = event;
-      const explain = (flaw: () => string) => (): string =>
-        `${describeWatch(watch)} got the ${describeChange(event)}, but ${flaw()}.`;
-      if (old === now || now?.value !== event.value)
-        return explain(
-          () => `that revision has the ${listChanges(before, after).map(describeChange).join(' and the ')}`,
-        );
-      if (this.#audience.knowsCreation && isCreate !== (old === undefined))
-        return explain(
-          () => `IsCreate is ${isCreate}, and the key ${old === undefined ? 'was new' : 'existed'}`,
-        );
+      const blameEvent = (flaw: string): string => `${describeWatch(watch)} got the ${describeChange(event)}, but ${flaw}.`;
+      if (old === current || current?.value !== event.value)
+        return () => blameEvent(`that revision has the ${listChanges(before, after).map(describeChange).join(' and the ')}`);
+      const isNew = old === undefined;
+      if (this.#audience.knowsCreation && isCreate !== isNew)
+        return () => blameEvent(`IsCreate is ${isCreate}, and the key ${isNew ? 'was new' : 'existed'}`);
       if (previous !== undefined && !isSameEntry(previous, old)) {
-        const had = (): string => entryWords(old === undefined ? [] : [old]);
-        return explain(
-          () => `PrevValue is ${entryWords([{ ...previous, key: event.key }])}, and the store had ${had()}`,
-        );
+        const claimed = [{ ...previous, key: event.key }];
+        return () => blameEvent(`PrevValue is ${entryWords(claimed)}, and the store had ${entryWords(isNew ? [] : [old])}`);
       }
     }
     return undefined;
@@ -202,6 +197,7 @@ function listChanges(before: Store, after: Store): Change[] {
   ];
 }
 
+/** Older reports have no versions, which shows as 0. */
 function isSameEntry({ value, modified, version }: Entry, stored: Entry | undefined): boolean {
   return value === stored?.value && modified === stored.modified && [0, stored.version].includes(version);
 }

@@ -4,7 +4,6 @@
  */
 import { UsageError } from '../../../harness/base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
-import { getOrInsert } from '../../../harness/base/collections.ts';
 import { show } from '../../../harness/history/words.ts';
 import type { ModelOperation } from '../operation.ts';
 
@@ -65,12 +64,12 @@ export interface Response {
 
 export const NO_LEASE = '0';
 
-/** A search asks about each operation many times. */
+/** Caches, because a search asks about each operation many times. */
 const requests = new WeakMap<JsonObject, Request>();
 const responses = new WeakMap<JsonObject, Response>();
 
 export function requestOf({ f, argument }: ModelOperation): Request {
-  return once(requests, argument, (input) => {
+  return cached(requests, argument, (input) => {
     const name = f[0].toUpperCase() + f.slice(1);
     const body = map(input[name], name);
     return {
@@ -86,7 +85,7 @@ export function requestOf({ f, argument }: ModelOperation): Request {
 /** Undefined if the outcome is unknown. */
 export function responseOf({ result }: ModelOperation): Response | undefined {
   if (result === undefined) return undefined;
-  return once(responses, result, (output) => {
+  return cached(responses, result, (output) => {
     const { Range: range } = output;
     const txn = map(output['Txn'] ?? {}, 'Txn');
     return {
@@ -104,7 +103,8 @@ export function actionsOf({ onSuccess, onFailure }: Request, { hasSucceeded }: R
 }
 
 function conditionOf(condition: JsonObject): Condition {
-  const [key, version] = [text(condition, 'Key'), number(condition, 'ExpectedVersion')];
+  const key = text(condition, 'Key');
+  const version = number(condition, 'ExpectedVersion');
   if (version > 0) return { key, field: 'version', expected: version };
   return { key, field: 'modified', expected: number(condition, 'ExpectedRevision') };
 }
@@ -121,8 +121,13 @@ function actionOf(action: JsonObject): Action {
 }
 
 function rangeOf(range: JsonObject): Range {
-  const [key, end] = [text(range, 'Start'), text(range, 'End')];
-  return { does: 'get', key, end, limit: number(range, 'Limit'), hasValues: range['KeysOnly'] !== true };
+  return {
+    does: 'get',
+    key: text(range, 'Start'),
+    end: text(range, 'End'),
+    limit: number(range, 'Limit'),
+    hasValues: range['KeysOnly'] !== true,
+  };
 }
 
 function resultOf(result: JsonObject): ActionResult {
@@ -150,9 +155,8 @@ function leaseOf(holder: JsonObject): string {
   return typeof holder['LeaseID'] === 'string' ? holder['LeaseID'] : String(number(holder, 'LeaseID'));
 }
 
-function once<T>(known: WeakMap<JsonObject, T>, value: Json, read: (whole: JsonObject) => T): T {
-  const whole = map(value, 'Input and Output');
-  return getOrInsert(known, whole, () => read(whole));
+function cached<T>(cache: WeakMap<JsonObject, T>, value: Json, parse: (object: JsonObject) => T): T {
+  return cache.getOrInsertComputed(map(value, 'Input and Output'), parse);
 }
 
 export function map(value: Json | undefined, name: string): JsonObject {

@@ -1,6 +1,6 @@
 /**
  * Uses the revisions in etcd's responses. A report has hundreds of writes that timed out, and their orders are too many
- * to try. But later responses tell which write made which revision, and the foresight rules out all other orders. Most
+ * to try. But later responses tell which write made which revision, and `foresee` rules out all other orders. Most
  * violations need no search at all, because the revisions of two responses contradict each other.
  */
 import { addTo } from '../../../harness/base/collections.ts';
@@ -28,7 +28,8 @@ interface Change {
 
 /** The changes that a response proves. */
 function changesIn(operation: ModelOperation): readonly Change[] {
-  const [request, response] = [requestOf(operation), responseOf(operation)];
+  const request = requestOf(operation);
+  const response = responseOf(operation);
   if (response === undefined || readsPast(request, response.revision)) return [];
   const actions = actionsOf(request, response);
   return actions.flatMap((action, place): readonly Change[] => {
@@ -45,22 +46,19 @@ function changesIn(operation: ModelOperation): readonly Change[] {
 
 const nameOf = ({ key, value }: Omit<Change, 'modified'>): string => `${value ?? ''} ${key}`;
 
-export function foresee(all: readonly ModelOperation[]): Foresight<Store> {
-  const operations = all.filter(usesKeys);
-  const actions = operations
-    .map(requestOf)
-    .flatMap(({ onSuccess, onFailure }) => [...onSuccess, ...onFailure]);
-  const puts = Map.groupBy(
-    actions.filter((action) => action.does === 'put'),
-    nameOf,
-  );
+/** Admits a store only if its latest revision has the changes that responses prove, and no value of another revision. */
+export function foresee(allOperations: readonly ModelOperation[]): Foresight<Store> {
+  const operations = allOperations.filter(usesKeys);
+  const actions = operations.map(requestOf).flatMap(({ onSuccess, onFailure }) => [...onSuccess, ...onFailure]);
+  const putActions = actions.filter((action) => action.does === 'put');
+  const puts = Map.groupBy(putActions, nameOf);
   const byRevision = new Map<number, Change[]>();
   /** The revision of each value that only one operation puts. */
   const revisions = new Map<string, number>();
   for (const change of operations.flatMap(changesIn)) {
     const { key, value, modified } = change;
-    if (byRevision.get(modified)?.some((known) => known.key === key && known.value === value) === true)
-      continue;
+    const isKnown = (byRevision.get(modified) ?? []).some((known) => known.key === key && known.value === value);
+    if (isKnown) continue;
     addTo(byRevision, modified, change);
     if (puts.get(nameOf(change))?.length === 1) revisions.set(nameOf(change), modified);
   }
@@ -82,7 +80,7 @@ export function foresee(all: readonly ModelOperation[]): Foresight<Store> {
 function refute(calls: Calls): MonitorVerdict {
   const { invoked, returned } = calls.columns;
   /** The responses that were the first to reach their revision, in order. */
-  const highs: { readonly call: number; readonly revision: number }[] = [];
+  const records: { readonly call: number; readonly revision: number }[] = [];
   const writers = new Map<number, number>();
   const values = new Map<string, { readonly call: number; readonly value: string | undefined }>();
   for (const call of orderBy(returned)) {
@@ -90,24 +88,20 @@ function refute(calls: Calls): MonitorVerdict {
     const response = usesKeys(operation) ? responseOf(operation) : undefined;
     if (response === undefined) continue;
     const { revision } = response;
-    const high = highs.findLast((each) => returned[each.call] < invoked[call]);
-    if (high !== undefined && high.revision > revision)
-      return invalid([high.call, call], `the revision went back from ${high.revision} to ${revision}`);
-    if (revision > (highs.at(-1)?.revision ?? 0)) highs.push({ call, revision });
+    const highestBefore = records.findLast((each) => returned[each.call] < invoked[call]);
+    if (highestBefore !== undefined && highestBefore.revision > revision)
+      return invalid([highestBefore.call, call], `the revision went back from ${highestBefore.revision} to ${revision}`);
+    if (revision > (records.at(-1)?.revision ?? 0)) records.push({ call, revision });
     if (actionsOf(requestOf(operation), response).some(({ does }) => does === 'put')) {
       const other = writers.get(revision);
       if (other !== undefined) return invalid([other, call], `two writes made the revision ${revision}`);
       writers.set(revision, call);
     }
     for (const { key, value, modified } of changesIn(operation)) {
-      const known = values.get(`${modified} ${key}`);
-      if (known === undefined) values.set(`${modified} ${key}`, { call, value });
-      else if (known.value !== value) {
-        return invalid(
-          [known.call, call],
-          `at revision ${modified}, ${key} was both ${known.value ?? 'absent'} and ${value ?? 'absent'}`,
-        );
-      }
+      const known = values.getOrInsert(`${modified} ${key}`, { call, value });
+      if (known.value === value) continue;
+      const why = `at revision ${modified}, ${key} was both ${known.value ?? 'absent'} and ${value ?? 'absent'}`;
+      return invalid([known.call, call], why);
     }
   }
   return inapplicable('no two responses contradict each other');

@@ -20,7 +20,7 @@ export interface Store {
 
 export const EMPTY: Store = { revision: 1, compacted: -1, entries: [], leases: [] };
 
-/** As the end of a range, this stands behind every key. */
+/** As the end of a range, this comes after every key. */
 const NO_END = '\0';
 
 export function entryOf({ entries }: Pick<Store, 'entries'>, key: string): Entry | undefined {
@@ -35,12 +35,15 @@ export function readsPast({ revision }: Request, latest: number): boolean {
 export function stepStore(store: Store, operation: ModelOperation): Store | undefined {
   const { f } = operation;
   if (f === 'defragment') return store;
-  const [request, response] = [requestOf(operation), responseOf(operation)];
+  const request = requestOf(operation);
+  const response = responseOf(operation);
   if (f === 'compact') return compact(store, request, response);
   let next: Store | undefined;
   if (f === 'range') next = read(store, request, response);
   else if (f === 'txn') next = transact(store, request, response);
-  else next = f === 'leaseGrant' ? grant(store, request) : revoke(store, request);
+  else if (f === 'leaseGrant') next = grant(store, request);
+  else next = revoke(store, request);
+  // A request without a response that is impossible here was refused, and changed nothing.
   if (response === undefined) return next ?? store;
   return next?.revision === response.revision ? next : undefined;
 }
@@ -55,11 +58,8 @@ function transact(store: Store, request: Request, response: Response | undefined
     ({ key, field, expected }) => (entryOf(store, key)?.[field] ?? 0) === expected,
   );
   const actions = holds ? request.onSuccess : request.onFailure;
-  if (
-    response !== undefined &&
-    (response.hasSucceeded !== holds || response.results.length !== actions.length)
-  )
-    return undefined;
+  const tookThisBranch = response?.hasSucceeded === holds && response.results.length === actions.length;
+  if (response !== undefined && !tookThisBranch) return undefined;
   const modified = store.revision + 1;
   let { entries } = store;
   for (const [place, action] of actions.entries()) {

@@ -33,7 +33,7 @@ export interface Watch {
   readonly key: string;
   readonly isPrefix: boolean;
   readonly responses: readonly WatchResponse[];
-  /** The watch must have each event from `first` to `last`. No revision is between them if it has got nothing. */
+  /** The watch must have each event from `first` to `last`. If it has got nothing, `last` is less than `first`. */
   readonly first: number;
   readonly last: number;
 }
@@ -46,16 +46,18 @@ export function readWatch(value: Json, place: string): Watch {
     events: maps(response, 'Events').map(readEvent),
     progress: flag(response, 'IsProgressNotify') === true ? number(response, 'Revision') : undefined,
   }));
-  const told = responses.filter(({ events, progress }) => events.length > 0 || progress !== undefined);
-  const [earliest, latest] = [told.at(0), told.at(-1)];
-  const asked = number(request, 'Revision');
+  const informative = responses.filter(({ events, progress }) => events.length > 0 || progress !== undefined);
+  const earliest = informative.at(0);
+  const latest = informative.at(-1);
+  const requested = number(request, 'Revision');
+  // Without a revision, a watch begins when the server gets the request. Only its first response tells when that was.
+  const observedFirst = earliest?.events.at(0)?.revision ?? (earliest?.progress ?? 0) + 1;
   return {
     place,
     key: text(request, 'Key'),
     isPrefix: flag(request, 'WithPrefix') === true,
-    responses: told,
-    // Without a revision, a watch begins when the server gets the request. Only its first response tells when that was.
-    first: asked > 0 ? asked : (earliest?.events.at(0)?.revision ?? (earliest?.progress ?? 0) + 1),
+    responses: informative,
+    first: requested > 0 ? requested : observedFirst,
     last: latest?.progress ?? latest?.events.at(-1)?.revision ?? 0,
   };
 }
@@ -88,7 +90,8 @@ export function describeChange({ key, value, revision }: Change): string {
 /** The first guarantee that the watch breaks by itself, as a sentence. */
 export function findBrokenGuarantee(watch: Watch): string | undefined {
   const seen = new Set<string>();
-  let [latest, notified] = [0, 0];
+  let latest = 0;
+  let notified = 0;
   const findFlaw = ({ key, revision }: WatchEvent, isFirstOfResponse: boolean): string | undefined => {
     if (!isWatched(watch, key)) return 'though it does not watch that key';
     if (seen.has(`${revision} ${key}`)) return 'twice';
@@ -96,9 +99,8 @@ export function findBrokenGuarantee(watch: Watch): string | undefined {
     if (revision <= notified) return `after a progress notification for revision ${notified}`;
     if (revision < watch.first) return `though it began at revision ${watch.first}`;
     if (revision <= 1) return 'but the first change of a store has revision 2';
-    return isFirstOfResponse && revision === latest
-      ? 'in another response than the rest of that revision'
-      : undefined;
+    if (isFirstOfResponse && revision === latest) return 'in another response than the rest of that revision';
+    return undefined;
   };
   for (const { events, progress } of watch.responses) {
     for (const [place, event] of events.entries()) {
