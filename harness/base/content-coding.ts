@@ -4,33 +4,46 @@
  */
 import type { Transform } from 'node:stream';
 import type { ZlibOptions } from 'node:zlib';
+import { attempt } from './attempt.ts';
 import { messageOf } from './errors.ts';
 import { LIMITS } from './limits.ts';
 
-/** As a request or response has the header. */
 export type ContentEncoding = string | number | readonly string[] | null | undefined;
 
-const CODING = /^(?:x-gzip|gzip|deflate|br)$/;
+const ZLIB = { decode: 'unzipSync', stream: 'createUnzip', flush: 'Z_SYNC_FLUSH' } as const;
+/** The names in `node:zlib`, which takes milliseconds to load. With `flush`, the input may be cut off. */
+const CODINGS = {
+  gzip: ZLIB,
+  'x-gzip': ZLIB,
+  deflate: ZLIB,
+  br: { decode: 'brotliDecompressSync', stream: 'createBrotliDecompress', flush: 'BROTLI_OPERATION_FLUSH' },
+  zstd: { decode: 'zstdDecompressSync', stream: 'createZstdDecompress', flush: 'ZSTD_e_flush' },
+} as const;
+type Coding = keyof typeof CODINGS;
 
-/** Only a compressed body needs zlib, which takes milliseconds to load. */
+/** The start of a body decodes to a thousand times its size at most, unless it is one repeated text. */
+const START_BYTES_MAX = 2 ** 22;
+
 const loadZlib = (): typeof import('node:zlib') => process.getBuiltinModule('node:zlib');
 
 /** The codings in the order in which they are undone. Like `fetch`, it has none if one of them is not known. */
-function listCodings(header: ContentEncoding): string[] {
+function listCodings(header: ContentEncoding): Coding[] {
   if (header === undefined || header === null) return [];
-  const codings = String(header)
+  const names = String(header)
     .toLowerCase()
     .split(',')
     .map((name) => name.trim());
-  return codings.every((name) => CODING.test(name)) ? codings.reverse() : [];
+  return names.every((name): name is Coding => Object.hasOwn(CODINGS, name)) ? names.reverse() : [];
 }
 
-function decode(bytes: Buffer, coding: string, options: ZlibOptions): Buffer {
-  const zlib = loadZlib();
-  if (coding === 'br') return zlib.brotliDecompressSync(bytes, options);
+function decode(
+  bytes: Buffer,
+  coding: Coding,
+  options: Pick<ZlibOptions, 'maxOutputLength' | 'finishFlush'>,
+): Buffer {
   // Some servers send `deflate` without the header of zlib, whose first byte ends in 8.
   const isRaw = coding === 'deflate' && bytes[0] % 16 !== 8;
-  return isRaw ? zlib.inflateRawSync(bytes, options) : zlib.unzipSync(bytes, options);
+  return loadZlib()[isRaw ? 'inflateRawSync' : CODINGS[coding].decode](bytes, options);
 }
 
 /** Returns the same bytes if they have no coding. Throws if they are damaged, or decode to more than the limit. */
@@ -46,18 +59,17 @@ export function decodeBody(bytes: Buffer, header: ContentEncoding): Buffer {
   }
 }
 
-/** Decodes as much as the first bytes of a body allow. Throws if they are damaged, or give more than `bytesMax`. */
-export function decodeStart(bytes: Buffer, header: ContentEncoding, bytesMax: number): Buffer {
-  return listCodings(header).reduce((body, coding) => {
-    const { BROTLI_OPERATION_FLUSH, Z_SYNC_FLUSH } = loadZlib().constants;
-    const finishFlush = coding === 'br' ? BROTLI_OPERATION_FLUSH : Z_SYNC_FLUSH;
-    return decode(body, coding, { finishFlush, maxOutputLength: bytesMax });
-  }, bytes);
+/** Decodes the first bytes of a body, for evidence. Returns the same bytes if they give nothing. */
+export function decodeStart(bytes: Buffer, header: ContentEncoding): Buffer {
+  const decodeCut = (body: Buffer, coding: Coding): Buffer => {
+    const finishFlush = loadZlib().constants[CODINGS[coding].flush];
+    return decode(body, coding, { finishFlush, maxOutputLength: START_BYTES_MAX });
+  };
+  const decoded = attempt(() => listCodings(header).reduce(decodeCut, bytes));
+  return decoded === undefined || decoded.length === 0 ? bytes : decoded;
 }
 
 /** The streams through which a body without an end must pass, in order. */
 export function createDecoders(header: ContentEncoding): Transform[] {
-  return listCodings(header).map((coding) =>
-    coding === 'br' ? loadZlib().createBrotliDecompress() : loadZlib().createUnzip(),
-  );
+  return listCodings(header).map((coding) => loadZlib()[CODINGS[coding].stream]());
 }

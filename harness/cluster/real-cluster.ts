@@ -6,7 +6,8 @@ import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, type ClusterTime } from '../base/time.ts';
-import { createCallAgent, callNode } from './call.ts';
+import { callNode } from './call.ts';
+import { HttpPool } from './http-pool.ts';
 import type { ClusterPlan, Reply } from './cluster.ts';
 import { NodeFaultInjector } from './node-faults.ts';
 import { type GroupMember, NodeGroup, unreachable } from './node-group.ts';
@@ -27,7 +28,7 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
   readonly versions: readonly string[];
   readonly time: ClusterTime = realTime();
   protected readonly plan: ClusterPlan;
-  protected readonly agent = createCallAgent();
+  protected readonly pool = new HttpPool();
   /** Injects the faults that nodes cause in themselves. */
   protected readonly injector = new NodeFaultInjector({
     call: (...request) => this.call(...request),
@@ -58,7 +59,7 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
   async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const reason = this.members.has(node) ? this.member(node).unreachableReason : `${node} is down`;
     if (reason !== undefined) return unreachable(reason);
-    return callNode(this.endpoint(node), path, body, timeoutMs, this.agent);
+    return callNode(this.endpoint(node), path, body, timeoutMs, this.pool);
   }
 
   override async resume(node: NodeId): Promise<void> {

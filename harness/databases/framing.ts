@@ -2,6 +2,7 @@
  * What the statement proxy knows of a connection's protocol. A framing only reads: it sees the bytes of both directions
  * in chunks of any size, and says which statements and replies they complete.
  */
+import { decodeIfText } from '../base/binary.ts';
 import type { Reading, Reply, Traits } from '../history/external/statement.ts';
 
 /** Characters of a statement that are kept. */
@@ -105,7 +106,7 @@ export class ByteFraming implements Framing {
 
 /** A value as a part of a statement's text. */
 export function showValue(bytes: Buffer): string {
-  const text = bytes.toString('utf8', 0, VALUE_MAX);
-  if (/[^\P{Cc}\s]|\uFFFD./u.test(text)) return '(binary)';
+  const text = decodeIfText(bytes.subarray(0, VALUE_MAX), bytes.length > VALUE_MAX);
+  if (text === undefined) return '(binary)';
   return bytes.length > VALUE_MAX ? `${text}…` : text;
 }

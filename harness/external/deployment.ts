@@ -10,7 +10,6 @@ import type { Access, GuardedProgram, NodeAddresses } from '../cluster/access.ts
 import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
 import type { Barrier } from './barrier.ts';
-import type { Transport } from './http/direct.ts';
 import type { Stage } from './launch.ts';
 import type { Tracer } from './origins/tracer.ts';
 import type { OutputLog } from './output-log.ts';
@@ -65,8 +64,6 @@ export interface Deployment
   readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
   readonly simulation?: Pick<Simulation, 'record' | 'watchActivity' | 'time' | 'enter' | 'end'>;
-  /** How the HTTP helpers send their requests. Default: on real sockets. */
-  readonly transport?: Transport | undefined;
   /** Present if the Node instances are traced. In the simulator, only from `start` on. */
   readonly tracer?: Tracer | undefined;
   readonly guardedPrograms?: readonly GuardedProgram[];

@@ -152,12 +152,7 @@ const SERVER: Kind = {
   hasReplicas: true,
   hasClientHints: true,
   search: { allowsLongerClientTimeouts: true, explainsOmittedDataLossFaults: true },
-  // With `http: 'direct'`, the target's HTTP helpers skip Node's HTTP client (external/simulated/direct-http.ts).
-  simulator: {
-    ...EXTERNAL_IN_SIMULATOR,
-    settings: { http: 'direct' },
-    stopsWhenNodeExits: true,
-  },
+  simulator: { ...EXTERNAL_IN_SIMULATOR, settings: {}, stopsWhenNodeExits: true },
 };
 
 /**

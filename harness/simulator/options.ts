@@ -71,8 +71,6 @@ const settings = z.strictObject({
    * The share of a guest's syncs of rarely synced files, such as snapshots, that take up to half a second. Default: 0.
    */
   stalls: share.exactOptional(),
-  /** Makes the harness send HTTP requests without Node's client. This is faster, and changes the run's events. */
-  http: z.literal('direct').exactOptional(),
 });
 
 /** The behaviour of the simulated network, disks and timers while no fault is active. */

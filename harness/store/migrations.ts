@@ -49,7 +49,7 @@ function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): 
   return {
     ...omit(run, DROPPED_RUN_FIELDS),
     ...(typeof target === 'string' && { target: followMovedExample(target) }),
-    ...(isJsonObject(settings) && { settings: omit(settings, ['rules']) }),
+    ...(isJsonObject(settings) && { settings: omit(settings, ['rules', 'http']) }),
     ...(Array.isArray(faults) && { [faultsField]: faults.map(migrateScheduled) }),
   };
 }

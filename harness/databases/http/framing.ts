@@ -3,123 +3,86 @@
  * they carry the logins. Every request that is not a read counts as a commit, whatever its status.
  */
 import { crc32 } from 'node:zlib';
+import { HTTPParser, type OnHeadersCompleteParser } from 'http-parser-js';
+import { decodeIfText } from '../../base/binary.ts';
+import { decodeStart } from '../../base/content-coding.ts';
 import { hidePasswords } from '../../base/passwords.ts';
 import type { Reading, Reply } from '../../history/external/statement.ts';
 import { type Framed, type FramedReply, type Framing, TEXT_MAX } from '../framing.ts';
 
-const REQUEST_LINE = /^([A-Z]+) (\S+) HTTP\/1\.\d$/;
-const STATUS_LINE = /^HTTP\/1\.\d (\d{3})\b/;
 const READS = ['GET', 'HEAD', 'OPTIONS'];
-const LINE_MAX = 65_536;
+/** What tells the parser that a message ends with its headers. */
+const SKIP_BODY = 1;
 
-interface Message {
-  readonly firstLine: string;
-  /** The first bytes of the body. */
-  readonly body: Buffer;
-  /** Of the whole body. */
-  readonly checksum: number;
-}
-
-/** Splits one direction of a connection into messages. Throws if the bytes are not HTTP. */
-class MessageReader {
-  readonly #parser: Generator<Message | undefined, never>;
-  #bytes: Buffer = Buffer.alloc(0);
-  #checksum = 0;
-
-  /** @param mayHaveBody says whether the message with this first line can have a body; throws if the line is wrong */
-  constructor(mayHaveBody: (firstLine: string) => boolean) {
-    this.#parser = this.#parse(mayHaveBody);
-  }
-
-  read(bytes: Buffer, take: (message: Message) => void): void {
-    this.#bytes = Buffer.concat([this.#bytes, bytes]);
-    for (let message; (message = this.#parser.next().value) !== undefined;) take(message);
-  }
-
-  /** Yields undefined while it waits for bytes. */
-  *#parse(mayHaveBody: (firstLine: string) => boolean): Generator<Message | undefined, never> {
-    for (;;) {
-      const firstLine = yield* this.#readLine(/^[A-Z]/);
-      const hasBody = mayHaveBody(firstLine);
-      let length = 0;
-      let isChunked = false;
-      for (let line; (line = yield* this.#readLine()) !== '';) {
-        length = Number(/^content-length:\s*(\d+)/i.exec(line)?.[1] ?? length);
-        isChunked ||= /^transfer-encoding:.*chunked/i.test(line);
-      }
-      const parts: Buffer[] = [];
-      this.#checksum = 0;
-      if (hasBody) yield* isChunked ? this.#readChunks(parts) : this.#readBytes(length, parts);
-      yield { firstLine, body: Buffer.concat(parts), checksum: this.#checksum };
-    }
-  }
-
-  *#readChunks(parts: Buffer[]): Generator<undefined, void> {
-    for (let size; (size = parseInt(yield* this.#readLine(/^[\da-f]/i), 16)) > 0; yield* this.#readLine())
-      yield* this.#readBytes(size, parts);
-    while ((yield* this.#readLine()) !== '');
-  }
-
-  *#readBytes(count: number, parts: Buffer[]): Generator<undefined, void> {
-    for (let left = count; left > 0;) {
-      if (this.#bytes.length === 0) yield;
-      const part = this.#bytes.subarray(0, left);
-      if (part.length > 0) this.#checksum = crc32(part, this.#checksum);
-      const room = TEXT_MAX - parts.reduce((sum, { length }) => sum + length, 0);
-      if (room > 0) parts.push(part.subarray(0, room));
-      this.#bytes = this.#bytes.subarray(part.length);
-      left -= part.length;
-    }
-  }
-
-  /** @param beginning lets another protocol fail at its first byte, although it may never send a line break */
-  *#readLine(beginning = /^/): Generator<undefined, string> {
-    for (;;) {
-      const isWrong = this.#bytes.length > 0 && !beginning.test(this.#bytes.toString('latin1', 0, 1));
-      const end = this.#bytes.indexOf('\r\n');
-      if (isWrong || (end < 0 && this.#bytes.length > LINE_MAX)) throw new Error('this is not HTTP');
-      if (end >= 0) {
-        const line = this.#bytes.toString('latin1', 0, end);
-        this.#bytes = this.#bytes.subarray(end + 2);
-        return line;
-      }
-      yield;
-    }
-  }
-}
+type Head = Parameters<OnHeadersCompleteParser>[0];
 
 export class HttpFraming implements Framing {
   readonly isInTransaction = false;
   /** The methods of the requests that have no response yet. */
   readonly #methods: string[] = [];
-  readonly #requests = new MessageReader((line) => match(REQUEST_LINE, line).length > 0);
-  readonly #responses = new MessageReader((line) => {
-    const [status] = match(STATUS_LINE, line);
-    if (status === '101') throw new Error('the connection has changed to another protocol');
-    return this.#methods[0] !== 'HEAD' && !/^(?:1..|204|304)$/.test(status);
-  });
+  readonly #requests = new HTTPParser(HTTPParser.REQUEST);
+  readonly #responses = new HTTPParser(HTTPParser.RESPONSE);
+  readonly #statements: Framed[] = [];
+  readonly #replies: FramedReply[] = [];
+  #hasBegun = false;
+
+  constructor() {
+    this.#followRequests();
+    this.#followResponses();
+  }
 
   sent(bytes: Buffer): Framed[] {
-    const statements: Framed[] = [];
-    this.#requests.read(bytes, ({ firstLine, body }) => {
-      const [method, path] = match(REQUEST_LINE, firstLine);
-      this.#methods.push(method);
-      const shown = hidePasswords(path);
-      const text = `${method} ${shown} ${showBody(body)}`.trimEnd().slice(0, TEXT_MAX);
-      statements.push({ text, reading: readRequest(method, shown) });
-    });
-    return statements;
+    // The parser waits for a line break, which another protocol may never send.
+    this.#hasBegun ||= /[A-Z]/.test(bytes.toString('latin1', 0, 1));
+    if (!this.#hasBegun || this.#requests.execute(bytes) instanceof Error)
+      throw new Error('this is not HTTP');
+    return this.#statements.splice(0);
   }
 
   received(bytes: Buffer): FramedReply[] {
-    const replies: FramedReply[] = [];
-    this.#responses.read(bytes, ({ firstLine, checksum }) => {
-      const [status] = match(STATUS_LINE, firstLine);
+    if (this.#responses.execute(bytes) instanceof Error) throw new Error('this is not HTTP');
+    return this.#replies.splice(0);
+  }
+
+  #followRequests(): void {
+    let head: Head;
+    let start: Buffer;
+    this.#requests[HTTPParser.kOnHeadersComplete] = (given) => {
+      head = given;
+      start = Buffer.alloc(0);
+    };
+    this.#requests[HTTPParser.kOnBody] = (chunk) => {
+      start = Buffer.concat([start, chunk.subarray(0, TEXT_MAX - start.length)]);
+    };
+    this.#requests[HTTPParser.kOnMessageComplete] = () => {
+      const method = HTTPParser.methods[head.method];
+      this.#methods.push(method);
+      const path = hidePasswords(head.url);
+      const body = showBody(decodeStart(start, findHeader(head, /^content-encoding$/i)));
+      const text = `${method} ${path} ${body}`.trimEnd().slice(0, TEXT_MAX);
+      this.#statements.push({ text, reading: readRequest(method, path) });
+    };
+  }
+
+  #followResponses(): void {
+    let status = '';
+    let checksum = 0;
+    const addReply = (): void => {
       if (status.startsWith('1')) return;
       const isCommit = !READS.includes(this.#methods.shift() ?? 'GET');
-      replies.push({ outcome: status, reply: readStatus(status), checksum, isCommit });
-    });
-    return replies;
+      this.#replies.push({ outcome: status, reply: readStatus(status), checksum, isCommit });
+    };
+    this.#responses[HTTPParser.kOnHeadersComplete] = (head) => {
+      status = String(head.statusCode);
+      checksum = 0;
+      if (status === '101') throw new Error('the connection has changed to another protocol');
+      if (this.#methods[0] === 'HEAD' || /^(?:1..|204|304)$/.test(status)) return SKIP_BODY;
+      // A body without a length lasts until the connection closes, which is too late to lose the reply.
+      if (findHeader(head, /^(?:content-length|transfer-encoding)$/i) === undefined) addReply();
+      return undefined;
+    };
+    this.#responses[HTTPParser.kOnBody] = (chunk) => (checksum = crc32(chunk, checksum));
+    this.#responses[HTTPParser.kOnMessageComplete] = addReply;
   }
 }
 
@@ -131,13 +94,12 @@ export function readRequest(method: string, path: string): Reading {
 /** A service that refuses a call has not carried it out. After a 5xx, it may have. */
 export const readStatus = (status: string): Reply => ({ status: 'ok', isNoOp: status.startsWith('4') });
 
-function match(pattern: RegExp, line: string): string[] {
-  const found = pattern.exec(line);
-  if (found === null) throw new Error('this is not HTTP');
-  return found.slice(1);
+/** The parser's headers alternate between names and values. */
+function findHeader({ headers }: Head, name: RegExp): string | undefined {
+  return headers.find((_, at) => at % 2 === 1 && name.test(headers[at - 1]));
 }
 
 function showBody(body: Buffer): string {
-  const text = body.toString().replaceAll(/\s+/g, ' ');
-  return /\p{Cc}|\uFFFD./u.test(text) ? '(binary)' : hidePasswords(text);
+  const text = decodeIfText(body.subarray(0, TEXT_MAX), true);
+  return text === undefined ? '(binary)' : hidePasswords(text.replaceAll(/\s+/g, ' '));
 }

@@ -53,7 +53,7 @@ export class ClusterAccess {
     const accessOf = (id: NodeId): NodeAccess => {
       const addresses = deployment.addresses(id);
       const reach = strictly((isClient ? proxies?.reach(id) : undefined) ?? addresses.reach);
-      this.#http ??= new HttpClient(spec.protocol.http, deployment.transport);
+      this.#http ??= new HttpClient(spec.protocol.http);
       const http = this.#http.to((port) => {
         // A proxy would accept the request, and leave its outcome unknown.
         const obstacle = isClient && killed.has(id) ? `${id} is down` : undefined;

@@ -6,13 +6,13 @@
 import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { attempt } from '../../base/attempt.ts';
+import { decodeIfText } from '../../base/binary.ts';
 import { type ContentEncoding, decodeStart } from '../../base/content-coding.ts';
 import { describeNetworkError } from '../../base/errors.ts';
 import { namesSecretHeader } from '../../base/passwords.ts';
 import { learnFromHeader } from '../../base/secrets/learn.ts';
 import type { HttpRequest } from '../../cluster/access.ts';
-import { type ExchangeOutcome, onceConnected } from '../../cluster/call.ts';
+import type { ExchangeOutcome } from '../../cluster/http-pool.ts';
 import { CUT } from '../../history/external/exchange.ts';
 import { countRequest } from '../sockets.ts';
 import { findVisit } from '../visit.ts';
@@ -30,47 +30,28 @@ interface UndiciRequest {
 
 /** Nearly every request has these headers, so their names tell nothing. */
 const USUAL_HEADER = /^(?:host|connection|accept.*|content-.*|transfer-encoding|user-agent|sec-.*)$/;
-// oxlint-disable-next-line no-control-regex -- a property escape is several times slower
-const NOT_TEXT = /[\0-\x08\v\f\x0E-\x1F\x7F-\x9F]|\uFFFD./;
-const decoder = new TextDecoder();
 /** More is kept than is shown, because a compressed body begins with tables. */
-const START_BYTES = { kept: 4 * TEXT_MAX, decoded: 2 ** 22 };
+const KEPT_BYTES = 4 * TEXT_MAX;
 
 /** The start of a body that arrives in pieces. */
 class BodyStart {
-  /** Absent while the body is one short piece of text, as most are. */
-  #bytes: Buffer | undefined;
+  #kept = Buffer.alloc(0);
   #text: string | undefined;
   #length = 0;
-  #isCut = false;
 
   /** Returns the text so far. */
   add(piece: string | Uint8Array, encoding: ContentEncoding): string | undefined {
-    const isFirst = this.#length === 0;
     this.#length += piece.length;
-    if (isFirst && piece.length <= TEXT_MAX && encoding === undefined) {
-      const text =
-        piece instanceof Buffer || typeof piece === 'string' ? piece.toString() : decoder.decode(piece);
-      if (isPlainText(text)) return (this.#text = text) || undefined;
+    const room = KEPT_BYTES - this.#kept.length;
+    if (room > 0) {
+      const bytes = typeof piece === 'string' ? Buffer.from(piece.slice(0, room)) : piece.subarray(0, room);
+      this.#kept = Buffer.concat([this.#kept, bytes]);
+      const plain = decodeStart(this.#kept, encoding);
+      const text = decodeIfText(plain.subarray(0, TEXT_MAX), true);
+      this.#text = text !== undefined && plain.length > TEXT_MAX ? text + CUT : text;
     }
-    let kept = (this.#bytes ??= Buffer.from(this.#text ?? ''));
-    if (kept.length < START_BYTES.kept) {
-      const end = START_BYTES.kept;
-      const bytes = typeof piece === 'string' ? Buffer.from(piece.slice(0, end)) : piece.subarray(0, end);
-      kept = this.#bytes = Buffer.concat([kept, bytes]).subarray(0, end);
-      const plain = attempt(() => decodeStart(kept, encoding, START_BYTES.decoded)) ?? kept;
-      this.#text = plain.toString('utf8', 0, TEXT_MAX + 1);
-      this.#isCut = plain.length > TEXT_MAX;
-    }
-    const text = this.#text ?? '';
-    if (NOT_TEXT.test(text)) return `(${this.#length} bytes of binary data)`;
-    return this.#isCut ? text.slice(0, TEXT_MAX) + CUT : text;
+    return this.#text === '' ? undefined : (this.#text ?? `(${this.#length} bytes of binary data)`);
   }
-}
-
-/** False also for a piece that ends inside a character. */
-function isPlainText(text: string): boolean {
-  return !NOT_TEXT.test(text) && !text.endsWith('\uFFFD');
 }
 
 /** One request, from its creation to the end of its response. */
@@ -224,6 +205,14 @@ function recordNodeRequest(request: ClientRequest & Recorded): void {
     // Only now, because the caller may set headers after it has created the request.
     for (const name of request.getHeaderNames()) record.addHeader(name, request.getHeader(name));
     record.markSent(request.socket);
+  });
+}
+
+/** No byte of a request is sent before it has a connection. */
+function onceConnected(request: ClientRequest, run: () => void): void {
+  request.on('socket', (socket) => {
+    if (socket.connecting) socket.once('connect', run);
+    else run();
   });
 }
 

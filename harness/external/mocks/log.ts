@@ -6,7 +6,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { type JsonObject, canonical, defined } from '../../base/json.ts';
 import { asPromise, oneAtATime } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import { HttpClient, NODE_HTTP } from '../http/client.ts';
+import { HttpClient } from '../http/client.ts';
 import type { Change, ServiceLog } from '../../databases/change.ts';
 import { toRoute } from '../../databases/route.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
@@ -29,7 +29,7 @@ export function findIdempotencyKey(headers: ReceivedRequest['headers']): string 
 }
 
 export function openMockLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
-  const client = new HttpClient({}, NODE_HTTP);
+  const client = new HttpClient();
   const inTurn = oneAtATime();
   /** One for each call that the mock knows, so that both count alike. Some calls have no effect. */
   const effects: Effect[] = [];

@@ -1,6 +1,6 @@
 /** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
 import { messageOf } from '../../base/errors.ts';
-import { HttpClient, NODE_HTTP } from '../http/client.ts';
+import { HttpClient } from '../http/client.ts';
 import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../../databases/reader.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 
@@ -48,7 +48,7 @@ class MockReader implements Reader {
   async #fetch(): Promise<readonly ReceivedRequest[]> {
     const { address, lessons, timeoutMs } = this.#options;
     const { received: known = [] } = lessons;
-    const client = new HttpClient({}, NODE_HTTP);
+    const client = new HttpClient();
     try {
       const { get } = client.to(() => ({ address, dial: address }), performance.now() + timeoutMs);
       lessons.received = known.concat(await get<ReceivedRequest[]>('', `${RECEIVED_PATH}${known.length}`));

@@ -5,7 +5,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ClientRequest } from 'node:http';
 import type { Socket } from 'node:net';
-import { TRACING_CHANNEL, nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';
+import { nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';
 
 interface Message {
   readonly request: ClientRequest;
@@ -20,7 +20,6 @@ export function followSentRequests<Cause>(
   const name = numberRequests(nameDialled);
   const causes = new WeakMap<object, Cause>();
   return listen({
-    [TRACING_CHANNEL]: () => undefined,
     'http.client.request.created': ({ request }) => {
       const cause = findCause();
       request.once('socket', (socket) => whenConnected(socket, () => sent(name(socket), cause)));

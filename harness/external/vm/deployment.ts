@@ -12,11 +12,9 @@ import type { NodeId } from '../../node/program.ts';
 import { drawMs } from '../../simulator/options.ts';
 import { EPOCH_MS } from '../../simulator/world.ts';
 import type { Deployment, Site } from '../deployment.ts';
-import type { Transport } from '../http/direct.ts';
 import { FIRST_STAGE, type Stage } from '../launch.ts';
 import { portsOf } from '../pods/service.ts';
 import { listClientNodes } from '../roles.ts';
-import { createSimulatedTransport } from '../simulated/direct-http.ts';
 import type { SimulatedOptions } from '../simulated/system.ts';
 import { GuestFiles } from './guest/files.ts';
 import { Guest } from './guest/guest.ts';
@@ -57,7 +55,6 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
   readonly runtime = VM;
   readonly simulation: Deployment['simulation'] & object;
   readonly entries: readonly NodeId[];
-  readonly transport: Transport;
   readonly links: Parts['links'] = {
     cut: (links) => this.#running.network.links.cut(links),
     heal: (links) => this.#running.network.links.heal(links),
@@ -102,7 +99,6 @@ export class GuestDeployment extends NodeGroup<GuestNode> implements Deployment 
       end: () => simulation.end(),
     };
     this.entries = listClientNodes(copy.roles);
-    this.transport = createSimulatedTransport(simulation);
   }
 
   get #running(): Running {

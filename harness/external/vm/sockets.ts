@@ -1,5 +1,5 @@
 /**
- * The clients' connections. To Node's sockets and the HTTP helpers, each is an end of the simulator's TCP. It stands
+ * The clients' connections. To Node's sockets, each is an end of the simulator's TCP. It stands
  * for a real socket on the guest's bridge, so the guest's kernel decides what a client sees when a node is paused or
  * dies.
  */

@@ -121,7 +121,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   async stop(): Promise<void> {
     this.#stopping.abort();
     if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
-    this.agent.destroy();
+    this.pool.destroy();
     for (const member of this.members.values()) member.close();
     await this.#run.remove();
   }

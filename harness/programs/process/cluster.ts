@@ -52,7 +52,7 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
     const everybody = [...this.nodes, ...this.spares];
     for (const id of everybody) {
       const script = join(plan.directory, SCRIPT);
-      this.members.set(id, new ProcessNode({ id, plan, script, marks: this.#marks, agent: this.agent }));
+      this.members.set(id, new ProcessNode({ id, plan, script, marks: this.#marks, pool: this.pool }));
     }
     this.links = new ProcessLinks({
       nodes: everybody,
@@ -87,7 +87,7 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
     // A start in progress fails soon, because its nodes are gone. Whatever it opened is closed here.
     await this.#starting?.catch(() => undefined);
     this.links.close();
-    this.agent.destroy();
+    this.pool.destroy();
     this.#marks.remove();
     for (const script of [join(this.plan.directory, SCRIPT), ...this.#scripts.values()])
       rmSync(script, { force: true });

@@ -1,5 +1,4 @@
 /** One node of a process cluster, across restarts: its ports, its disk, its log, and its current process, if any. */
-import type { Agent } from 'node:http';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
@@ -14,6 +13,7 @@ import { isJsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
+import type { HttpPool } from '../../cluster/http-pool.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../silent-exit.ts';
@@ -40,7 +40,7 @@ export interface ProcessNodeOptions {
   /** The bundled program, until `restart` gets another. */
   readonly script: string;
   readonly marks: RunMarks;
-  readonly agent: Agent;
+  readonly pool: HttpPool;
 }
 
 export class ProcessNode extends LocalNode {
@@ -223,7 +223,7 @@ export class ProcessNode extends LocalNode {
 
   /** Whether this process answers, rather than another program on its port. */
   async #answersAs(node: NodeProcess): Promise<boolean> {
-    const reply = await callNode(this.endpoint, '_/health', {}, ANSWER_MS_MAX, this.#options.agent);
+    const reply = await callNode(this.endpoint, '_/health', {}, ANSWER_MS_MAX, this.#options.pool);
     return reply.kind === 'answer' && isJsonObject(reply.body) && reply.body['pid'] === node.pid;
   }
 

@@ -31,7 +31,7 @@ async function run(failure: string, removalShare: number) {
     recoveryLimitMs: 5000,
     progressLimitMs: 0,
     final: true,
-    settings: parseSettings({ http: 'direct' }),
+    settings: parseSettings({}),
     faults: FAULTS,
     audit: { limitMs: 5000, sample: 8, removalShare },
   };

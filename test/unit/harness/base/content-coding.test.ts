@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
-import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from 'node:zlib';
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { decodeBody } from '../../../../harness/base/content-coding.ts';
 import { RECEIVED_PATH } from '../../../../harness/databases/http/received.ts';
 import { httpMock } from '../../../../harness/external/app/http-mock.ts';
@@ -11,7 +11,12 @@ import { clientOn, keepExchanges, listening, release } from '../../../fixtures/e
 
 const VALUE = { name: 'Zoë' };
 const TEXT = JSON.stringify(VALUE);
-const BODIES = { gzip: gzipSync(TEXT), deflate: deflateSync(TEXT), br: brotliCompressSync(TEXT) };
+const BODIES = {
+  gzip: gzipSync(TEXT),
+  deflate: deflateSync(TEXT),
+  br: brotliCompressSync(TEXT),
+  zstd: zstdCompressSync(TEXT),
+};
 
 describe('a compressed body', () => {
   afterEach(release);
@@ -43,9 +48,6 @@ describe('a compressed body', () => {
       exchanges,
       client: {
         get: ({ get }) => get('client', '/'),
-        // This header leaves the request to Node's client.
-        unusual: async (call) =>
-          JSON.parse((await call.request('client', '/', { headers: { connection: 'close' } })).text),
         stream: async ({ stream }) => (await Array.fromAsync(stream('client', '/')))[0],
         fetch: async ({ reach }) =>
           (await fetch(`http://${reach.client}`, { method: 'PUT', headers, body })).json(),
@@ -63,7 +65,7 @@ describe('a compressed body', () => {
   for (const [encoding, body] of Object.entries(BODIES))
     it(`should be text for the helpers and in the evidence, in ${encoding}`, async () => {
       const { perform, logs } = await serve(encoding, body);
-      for (const f of ['get', 'unusual', 'stream']) assert.deepEqual((await perform(f)).value, VALUE, f);
+      for (const f of ['get', 'stream']) assert.deepEqual((await perform(f)).value, VALUE, f);
       for (const f of ['fetch', 'http']) {
         await perform(f);
         assert.partialDeepStrictEqual(logs.at(-1).exchanges, [{ body: TEXT, response: TEXT }]);
@@ -71,12 +73,13 @@ describe('a compressed body', () => {
     });
 
   it('should leave the outcome unknown if it is damaged', async () => {
-    const { perform } = await serve('gzip', BODIES.gzip.subarray(0, 15));
-    for (const f of ['get', 'unusual', 'stream']) {
-      const { type, error } = await perform(f);
-      assert.equal(type, 'info');
-      assert.match(error, /unexpected end of file/);
-    }
+    for (const [encoding, body] of Object.entries(BODIES))
+      for (const f of ['get', 'stream']) {
+        const { perform } = await serve(encoding, body.subarray(0, 15));
+        const { type, error } = await perform(f);
+        assert.equal(type, 'info');
+        assert.match(error, /unexpected end of file/);
+      }
   });
 
   it("should be decoded in a mock's record, and keep its header unless fetch has decoded it", async () => {

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer } from 'node:net';
-import { callNode, createCallAgent } from '../../../../harness/cluster/call.ts';
+import { callNode } from '../../../../harness/cluster/call.ts';
+import { HttpPool } from '../../../../harness/cluster/http-pool.ts';
 import { portsOfTests } from '../test-ports.ts';
 import { FakeClock } from '../../../support/clock.ts';
 
@@ -50,11 +51,13 @@ describe('callNode', () => {
     const endpoint = await answering(
       (_request, response) => void clock.advance(2 ** 32).then(() => response.end('1')),
     );
-    const agent = createCallAgent();
-    await assert.rejects(callNode(endpoint, 'write', { value: 1n }, TIMEOUT_MS, agent), /BigInt/);
-    assert.equal(agent.totalSocketCount, 0);
-    assert.deepEqual(await callNode(endpoint, 'read', {}, Infinity, agent), { kind: 'answer', body: 1 });
-    agent.destroy();
+    let connections = 0;
+    servers[0].on('connection', () => connections++);
+    const pool = new HttpPool();
+    await assert.rejects(callNode(endpoint, 'write', { value: 1n }, TIMEOUT_MS, pool), /BigInt/);
+    assert.deepEqual(await callNode(endpoint, 'read', {}, Infinity, pool), { kind: 'answer', body: 1 });
+    assert.equal(connections, 1);
+    pool.destroy();
   });
 
   it('should count refusals of the node as refused, and its errors as lost', async () => {
@@ -100,11 +103,11 @@ describe('callNode', () => {
       if (answered++ === 1) response.end('1');
       else request.socket.resetAndDestroy();
     });
-    const agent = createCallAgent();
-    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'lost');
-    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'answer');
-    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'lost');
-    agent.destroy();
+    const pool = new HttpPool();
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool)).kind, 'lost');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool)).kind, 'answer');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool)).kind, 'lost');
+    pool.destroy();
   });
 
   it('should count an incomplete answer as lost', async () => {
@@ -116,17 +119,17 @@ describe('callNode', () => {
     assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS)).kind, 'lost');
   });
 
-  it('should reuse one connection, and lose open requests when the agent is destroyed', async () => {
+  it('should reuse one connection, and lose open requests when the pool is destroyed', async () => {
     let connections = 0;
     const server = createServer(({ url }, response) => (url === '/hang' ? undefined : response.end('1')));
     server.on('connection', () => connections++);
     const endpoint = await listening(server);
-    const agent = createCallAgent();
-    for (let call = 0; call < 5; call++) await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent);
+    const pool = new HttpPool();
+    for (let call = 0; call < 5; call++) await callNode(endpoint, 'read', {}, TIMEOUT_MS, pool);
     assert.equal(connections, 1);
-    const hanging = callNode(endpoint, 'hang', {}, TIMEOUT_MS, agent);
+    const hanging = callNode(endpoint, 'hang', {}, TIMEOUT_MS, pool);
     await once(server, 'request');
-    agent.destroy();
+    pool.destroy();
     assert.equal((await hanging).kind, 'lost');
   });
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { ByteFraming } from '../../../../../harness/databases/framing.ts';
 import { HttpFraming } from '../../../../../harness/databases/http/framing.ts';
@@ -252,6 +253,24 @@ describe('the framing of HTTP', () => {
     ]);
   });
 
+  it('should read a body without a length until the connection closes', async () => {
+    const turns = [
+      [message('POST /a HTTP/1.0', '1'), message('HTTP/1.0 200 OK', `{}\r\n${message(OK)}`, '')],
+    ];
+    await assertAnyChunks(HttpFraming, turns, ['POST /a 1 → 200 [commit]']);
+  });
+
+  it('should show a compressed body as text', () => {
+    const body = gzipSync('{"order":7}');
+    const head = message(
+      'POST /a HTTP/1.1',
+      '',
+      `Content-Encoding: gzip\r\nContent-Length: ${body.length}\r\n`,
+    );
+    const [{ text }] = new HttpFraming().sent(Buffer.concat([Buffer.from(head), body]));
+    assert.equal(text, 'POST /a {"order":7}');
+  });
+
   it('should keep only the start of a large body', () => {
     const turns = [[message('POST /files HTTP/1.1', 'x'.repeat(2 ** 20)), message(OK)]];
     assert.match(converse(new HttpFraming(), turns, [65_536])[0], /^POST \/files x{488} → 200/);
@@ -260,7 +279,7 @@ describe('the framing of HTTP', () => {
   it('should give up on another protocol', () => {
     for (const bytes of ['\x16\x03\x01', 'PRI * HTTP/2.0\r\n'])
       assert.throws(() => new HttpFraming().sent(Buffer.from(bytes)), /not HTTP/);
-    assert.throws(() => new HttpFraming().received(Buffer.from('HTTP/1.1 101 \r\n')), /another protocol/);
+    assert.throws(() => new HttpFraming().received(Buffer.from('HTTP/1.1 101 \r\n\r\n')), /another protocol/);
   });
 });
 

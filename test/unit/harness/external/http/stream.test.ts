@@ -14,8 +14,11 @@ async function serve(respond, read = ({ stream }) => Array.fromAsync(stream('cli
   return { server, responses, ...(await clientOn({ system, client })) };
 }
 
-const respondWith = (chunks, headers = {}) =>
-  Object.assign(Readable.from(chunks, { objectMode: false, highWaterMark: 1 }), { statusCode: 200, headers });
+const respondWith = (chunks, headers = {}) => ({
+  status: 200,
+  headers,
+  body: Readable.from(chunks, { objectMode: false, highWaterMark: 1 }),
+});
 
 describe('the HTTP helper stream', () => {
   afterEach(release);
