@@ -33,11 +33,19 @@ export function fatalStack(summary: string): string {
   return summary.replace(LOOP_FRAME, '\n    at $1\n');
 }
 
+/** A node that is down gives the same error thousands of times in a row. */
+let latest = { line: '', template: '' };
+
 /** The first line of a message, without the parts that change from run to run. */
 export function messageTemplate(message: string): string {
-  const line = message.slice(0, 4 * ORIGIN_MAX).split('\n', 1)[0];
   // Without its digits, a secret would no longer be recognized.
-  return hideValues(line)
+  const line = hideValues(message.slice(0, 4 * ORIGIN_MAX).split('\n', 1)[0]);
+  if (line !== latest.line) latest = { line, template: removeVaryingParts(line) };
+  return latest.template;
+}
+
+function removeVaryingParts(line: string): string {
+  return line
     .replaceAll(PLACEHOLDER, '…')
     .replaceAll(VARYING, '…')
     .replaceAll(/\s+/g, ' ')
