@@ -15,8 +15,9 @@ import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { compareResponses } from '../common/responses.ts';
+import { compareResponses, ResponseCheck } from '../common/responses.ts';
 import { guarded, ModelError, withPlace, type PlacedOperation } from '../models/guard.ts';
+import { isBuiltIn } from '../models/index.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
@@ -95,7 +96,8 @@ export const UNHURRIED_MS = 100;
  * `examined.judged` is 0 then.
  *
  * Throws a UsageError if the model does not exist, `init` does not fit the model, or the model does not support an
- * operation's `f`. If the model throws or changes its states, the verdict is `unknown` and says what the model did.
+ * operation's `f`. The verdict is `unknown`, with the reason in `why`, if the model throws or changes its states, or if
+ * a response has another key than its request.
  *
  * @example
  * const { valid, keys } = await checkLinearizable(history, { model: 'cas-register', init: 0, timeoutMs: 10_000 });
@@ -104,7 +106,35 @@ export async function checkLinearizable(
   history: HistorySource,
   options: CheckOptions,
 ): Promise<LinearizableResult> {
+  const loaded = await loadModel(options.model);
+  const responses = new ResponseCheck();
+  // A user's model gives keys its own meaning.
+  const source = isBuiltIn(loaded.model) ? observeResponses(history, responses) : history;
+  const { result } = await checkParts(source, loaded, options);
+  if (result.valid !== true || responses.violation === undefined) return result;
+  return { ...result, valid: 'unknown', why: responses.violation.explanation };
+}
+
+/** Like `checkLinearizable`, for a caller that compares the responses with their requests itself. */
+export async function decideLinearizability(
+  history: HistorySource,
+  options: CheckOptions,
+): Promise<LinearizableResult> {
   return (await checkParts(history, await loadModel(options.model), options)).result;
+}
+
+function observeResponses(history: HistorySource, responses: ResponseCheck): HistorySource {
+  if (Symbol.iterator in history) {
+    const entries = Array.from(history);
+    responses.add(entries);
+    return entries;
+  }
+  return (async function* () {
+    for await (const batch of history) {
+      responses.add(batch);
+      yield batch;
+    }
+  })();
 }
 
 /** The result, and the calls of each of its keys. */

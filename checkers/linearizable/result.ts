@@ -99,7 +99,7 @@ export interface LinearizableResult {
   readonly model: string;
   /** The algorithm that the options selected. The field `by` of each key names the algorithm that decided it. */
   readonly algorithm: Algorithm;
-  /** Describes a bug in the model that prevented the whole check. Otherwise null. */
+  /** Why the whole history has no verdict, such as a bug in the model. Otherwise null. */
   readonly why: string | null;
   /** The number of operations checked. It excludes operations that failed or that carry no information. */
   readonly operations: number;

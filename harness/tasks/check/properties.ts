@@ -78,8 +78,8 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
     accepts: ['--algorithm', '--init', '--key none', '--memory', '--model', '--nil-reads', '--witness'],
     honoursTimeout: true,
     async check(source, options, { onProgress }) {
-      const { checkLinearizable } = await import('../../../checkers/linearizable/index.ts');
-      const result = await checkLinearizable(source.operations, {
+      const { decideLinearizability } = await import('../../../checkers/linearizable/index.ts');
+      const result = await decideLinearizability(source.operations, {
         ...options,
         model: await resolveModel(source),
         init: source.init,

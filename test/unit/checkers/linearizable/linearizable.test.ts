@@ -32,6 +32,21 @@ describe('checkLinearizable', () => {
     assert.deepEqual({ valid, operations }, { valid: true, operations: 0 });
   });
 
+  it('should not accept a response that has another key than its request, also in batches', async () => {
+    const readAt = (key) =>
+      history(
+        ...keyed('a', [...alone(0, 'write', 1), [0, 'invoke', 'read']]),
+        ...keyed(key, [[0, 'ok', 'read', 1]]),
+      );
+    const inBatches = (entries) => ReadableStream.from(entries.map((entry) => [entry]));
+    for (const deliver of [(entries) => entries, inBatches]) {
+      assert.equal((await checkLinearizable(deliver(readAt('a')), { model: 'register' })).valid, true);
+      const { valid, why } = await checkLinearizable(deliver(readAt('b')), { model: 'register' });
+      assert.equal(valid, 'unknown');
+      assert.match(why, /has the key "b", but the request has "a"/);
+    }
+  });
+
   it('should accept a read of the old or the new value beside a write, and no other', async () => {
     const read = (value: Json): Promise<{ valid: unknown }> =>
       check([
