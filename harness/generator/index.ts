@@ -1,5 +1,5 @@
 /**
- * All generators and combinators. docs/guides/generators.md has examples.
+ * All generators and combinators. docs/guides/workloads.md has examples.
  */
 export * from './generator.ts';
 export { filter, fromFunction, limit, map, nothing, once, op, repeat } from './basic.ts';
