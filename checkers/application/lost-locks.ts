@@ -72,7 +72,9 @@ function explain({ value: key, report: { node = '', time, value }, grantedMs }: 
 /** Empty unless locks were lost before the first fault. */
 export function findLostLocks(history: History): Finding[] {
   const firstFaultNs = faultSpans(history).at(0)?.start ?? Infinity;
-  const losses = listLosses(backgroundEntries<Holding>(history, HOLDING).filter(({ time }) => time < firstFaultNs));
+  const losses = listLosses(
+    backgroundEntries<Holding>(history, HOLDING).filter(({ time }) => time < firstFaultNs),
+  );
   const isRepeated = losses.some(({ grantedMs }) => grantedMs > losses[0].report.value.atMs + SAME_STALL_MS);
   return isRepeated ? [finding('lost', losses, explain)] : [];
 }

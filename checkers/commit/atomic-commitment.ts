@@ -240,7 +240,13 @@ function findForgottenVote(transaction: Transaction): Violation | undefined {
 
 /** The first condition that the transaction violates. Further violations usually follow from it. */
 function findViolation(transaction: Transaction): Found | undefined {
-  for (const find of [findReversal, findDisagreement, findCommitWithoutVotes, findNeedlessAbort, findForgottenVote]) {
+  for (const find of [
+    findReversal,
+    findDisagreement,
+    findCommitWithoutVotes,
+    findNeedlessAbort,
+    findForgottenVote,
+  ]) {
     const violation = find(transaction);
     if (violation !== undefined) return { ...violation, transaction };
   }

@@ -55,7 +55,12 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         running.clear();
       }
       if (typeof id !== 'number') continue;
-      const transaction = all.getOrInsertComputed(id, () => ({ id, participants: 0, yesVotes: 0, doubts: [] }));
+      const transaction = all.getOrInsertComputed(id, () => ({
+        id,
+        participants: 0,
+        yesVotes: 0,
+        doubts: [],
+      }));
       if (event === 'began') running.add(transaction);
       if (event === 'decided') running.delete(transaction);
       if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {
@@ -64,7 +69,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
       }
       if (typeof inDoubtMs !== 'number') continue;
       transaction.doubts.push({ node, ms: inDoubtMs, until: time });
-      if (typeof why === 'string') transaction.isLed = true;
+      if (typeof why === 'string') transaction.wasDecidedByParticipant = true;
     }
   }
   return [...all.values()];
@@ -76,13 +81,23 @@ function findBlocked({ id, yesVotes, doubts }: Transaction, roundMs: number): Bl
   const crashed = Math.max(0, yesVotes - doubts.length);
   return doubts
     .toSorted((a, b) => a.ms - b.ms)
-    .map((doubt, decidedSooner) => ({ ...doubt, value: id, limitMs: roundMs * (1 + crashed + decidedSooner) }))
+    .map((doubt, decidedSooner) => ({
+      ...doubt,
+      value: id,
+      limitMs: roundMs * (1 + crashed + decidedSooner),
+    }))
     .filter(({ ms, limitMs }) => ms > limitMs)
     .slice(0, 1);
 }
 
 /** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
-function wasDecidedAlone({ participants, yesVotes, doubts, wasDecidedByParticipant, orphanedUntil }: Transaction): boolean {
+function wasDecidedAlone({
+  participants,
+  yesVotes,
+  doubts,
+  wasDecidedByParticipant,
+  orphanedUntil,
+}: Transaction): boolean {
   const isOrphan = orphanedUntil !== undefined && yesVotes === participants;
   return isOrphan && wasDecidedByParticipant === true && doubts.every(({ until }) => until < orphanedUntil);
 }
@@ -143,12 +158,16 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
       const all = transactionsIn(logs);
       const judged = all.reduce((sum, { doubts }) => sum + doubts.length, 0);
       const decidedAlone = all.filter(wasDecidedAlone).length;
-      const blocks = all.flatMap((transaction) => findBlocked(transaction, roundMs(transaction.participants)));
+      const blocks = all.flatMap((transaction) =>
+        findBlocked(transaction, roundMs(transaction.participants)),
+      );
       const alone = `${plural(decidedAlone, 'transaction')} decided without the coordinator`;
       const findings = [finding('blocked', blocks, explain), uncertainCommits(logs)];
       const remedy = 'Participants must log "decided" with "inDoubtMs". If they do, run longer.';
       const examined = { judged, what: 'votes to commit', remedy };
-      return requireEvidence(verdictOn(`${plural(judged, 'yes vote')}, ${alone}`, findings, { decidedAlone }, examined));
+      return requireEvidence(
+        verdictOn(`${plural(judged, 'yes vote')}, ${alone}`, findings, { decidedAlone }, examined),
+      );
     },
   };
 }

@@ -53,14 +53,20 @@ function judge(calls: readonly Call[], opening: number): Verdict {
     if (isCertain) judged++;
     const { from, to, amount } = invoke.value as JsonObject;
     for (const account of accounts) {
-      const change = (account.value === to ? Number(amount) : 0) - (account.value === from ? Number(amount) : 0);
+      const change =
+        (account.value === to ? Number(amount) : 0) - (account.value === from ? Number(amount) : 0);
       if (isCertain || change < 0) account.least += change;
       if (isCertain || change > 0) account.most += change;
     }
   }
   const wrong = accounts.filter(({ balance, least, most }) => !(least <= balance && balance <= most));
   const unexplained = finding('unexplained', wrong, (account) => explain(account, read));
-  return verdictOn(`The balances after ${plural(judged, 'committed transfer')}`, [unexplained], {}, { judged, what });
+  return verdictOn(
+    `The balances after ${plural(judged, 'committed transfer')}`,
+    [unexplained],
+    {},
+    { judged, what },
+  );
 }
 
 /** Whether a read succeeded that began after a transfer had committed. */

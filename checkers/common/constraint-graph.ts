@@ -68,7 +68,8 @@ export class ConstraintGraph<Reason> {
     if (order.length === this.#outgoing.length) return undefined;
     const placed = new Uint8Array(this.#outgoing.length);
     for (const node of order) placed[node] = 1;
-    const isUsable = ({ after, reason }: Constraint<Reason>): boolean => placed[after] === 0 && counts(reason);
+    const isUsable = ({ after, reason }: Constraint<Reason>): boolean =>
+      placed[after] === 0 && counts(reason);
     const lengthOf = (cycle: readonly Constraint<Reason>[]): number =>
       cycle.filter(({ reason }) => !free(reason)).length;
     let shortest = this.#shortestCycle(this.#findNodeOnCycle(placed, isUsable), isUsable, free);

@@ -46,7 +46,9 @@ export function firstProblems<Found extends Titled>(all: readonly Found[], most 
   return listed.map((problem) => {
     const omitted = omittedByKind.get(problemKind(problem)) ?? [];
     omittedByKind.delete(problemKind(problem));
-    return omitted.length === 0 ? problem : { ...problem, unlisted: countProblems([problem, ...omitted]) - 1 };
+    return omitted.length === 0
+      ? problem
+      : { ...problem, unlisted: countProblems([problem, ...omitted]) - 1 };
   });
 }
 

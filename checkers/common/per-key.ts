@@ -65,7 +65,8 @@ function mergeExamined(perKeyExamined: readonly Examined[], isViolated: boolean)
   }));
   return {
     // Take the remedy from a key whose left-out operations matter, if there is one.
-    ...(perKeyExamined.find((examined) => examined.leftOut?.some(({ matters }) => matters)) ?? perKeyExamined[0]),
+    ...(perKeyExamined.find((examined) => examined.leftOut?.some(({ matters }) => matters)) ??
+      perKeyExamined[0]),
     judged: perKeyExamined.reduce((sum, { judged }) => sum + judged, 0),
     ...(leftOut.length > 0 && { leftOut }),
   };

@@ -25,7 +25,12 @@ export interface Vocabulary {
 }
 
 /** Adds `examined` to the verdict, and makes the verdict `unknown` if that evidence is too weak. */
-export function examinedBy(vocabulary: Vocabulary, history: History, judged: number, verdict: Verdict): Verdict {
+export function examinedBy(
+  vocabulary: Vocabulary,
+  history: History,
+  judged: number,
+  verdict: Verdict,
+): Verdict {
   const { what, needed, excusing = [], others = [] } = vocabulary;
   const known = new Set([...needed.flat(), ...excusing, ...others]);
   const used = Map.groupBy(

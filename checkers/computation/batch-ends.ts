@@ -35,7 +35,8 @@ export const batchEnds: Checker = {
   check(history) {
     const jobs = callsByJob(history);
     const found = jobs.flatMap((calls) => judge(calls) ?? []);
-    const countSources = (calls: readonly Call[]): number => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size;
+    const countSources = (calls: readonly Call[]): number =>
+      new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size;
     const compared = jobs.filter((calls) => countSources(calls) > 1).length;
     const findings = findingsByKind(Object.keys(TITLES), found, explain);
     const examined = {
@@ -81,7 +82,9 @@ function judge(calls: readonly Call[]): Found | undefined {
   }
   const other = ends.find(({ state }) => state !== ends[0].state);
   if (other === undefined) return undefined;
-  const [firstClaim, otherClaim] = [ends[0], other].map(({ call, state }) => `"${call.invoke.f}" says ${canonical(state)}`);
+  const [firstClaim, otherClaim] = [ends[0], other].map(
+    ({ call, state }) => `"${call.invoke.f}" says ${canonical(state)}`,
+  );
   return {
     kind: 'ended twice',
     value,

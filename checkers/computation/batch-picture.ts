@@ -38,7 +38,9 @@ export function pictureOf(job: Job, partition: number | undefined): Partial<Prob
     .filter(isDisturbed)
     .sort((a, b) => commitsOf(b).length - commitsOf(a).length || runsOf(b) - runsOf(a));
   const lanes =
-    disturbed.length > 0 ? attemptLanes('Tasks that did not go as planned', disturbed) : attemptLanes('Tasks', tasks);
+    disturbed.length > 0
+      ? attemptLanes('Tasks that did not go as planned', disturbed)
+      : attemptLanes('Tasks', tasks);
   return { figures: [lanes, stageTable(stages)] };
 }
 
@@ -50,7 +52,10 @@ function drawSecondCommit(job: Job, stage: Stage, task: Task): Partial<Problem> 
   return {
     sentence: `${subject} of job ${show(job.id)} was committed ${by}. Only one attempt may commit.`,
     nodes,
-    figures: [attemptLanes(`${subject} in ${stageName(stage)}`, [task]), stageTable([...job.stages.values()])],
+    figures: [
+      attemptLanes(`${subject} in ${stageName(stage)}`, [task]),
+      stageTable([...job.stages.values()]),
+    ],
   };
 }
 

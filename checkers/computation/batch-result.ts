@@ -123,8 +123,12 @@ function hasOutput(read: Answered): boolean {
 
 /** A job may be forgotten if more than `jobsKept` jobs can have ended between its submission and the end of a read. */
 function makeMayForget(jobCalls: readonly (readonly Call[])[], jobsKept: number): MayForget {
-  const submitted = jobCalls.flatMap((calls) => submissionIn(calls)?.invoke.index ?? []).sort((a, b) => a - b);
-  const ended = jobCalls.flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? []).sort((a, b) => a - b);
+  const submitted = jobCalls
+    .flatMap((calls) => submissionIn(calls)?.invoke.index ?? [])
+    .sort((a, b) => a - b);
+  const ended = jobCalls
+    .flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? [])
+    .sort((a, b) => a - b);
   return (submit, read) =>
     lowerBound(submitted, read.completion.index) - lowerBound(ended, submit.invoke.index) > jobsKept;
 }
@@ -164,9 +168,12 @@ function judge(
     ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && expectedOf(submission, job) !== undefined;
   // The system may forget an old job, but not its output.
   const deniesJob = (read: Answered): boolean =>
-    resultOf(read).state === 'unknown' && (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput()));
+    resultOf(read).state === 'unknown' &&
+    (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput()));
   const provenAt = proof.completion.index;
-  const denial = answered(calls, 'result').findLast((read) => read.invoke.index > provenAt && deniesJob(read));
+  const denial = answered(calls, 'result').findLast(
+    (read) => read.invoke.index > provenAt && deniesJob(read),
+  );
   if (denial !== undefined) {
     const explanation = 'The system accepted the job, and later had no record of it.';
     return { kind: 'lost', explanation, value, calls: [proof, denial] };

@@ -151,7 +151,9 @@ export class JobBook {
     const job = this.#advanceJob(id, entry.time);
     const stage = enterStage(job, entry);
     const task = enterTask(stage, entry.task);
-    let attempt = task.attempts.findLast((known) => known.stageAttempt === stageAttempt && known.number === number);
+    let attempt = task.attempts.findLast(
+      (known) => known.stageAttempt === stageAttempt && known.number === number,
+    );
     // A restarted master may use the same numbers again.
     if (attempt === undefined || state === 'running') {
       const begun = { from: job.to, to: job.to, restarts: job.restarts, hasCommitted: false };
@@ -176,7 +178,10 @@ export class JobBook {
   }
 }
 
-function enterStage(job: Job, { stage: number, stageAttempt }: Record<'stage' | 'stageAttempt', number>): Stage {
+function enterStage(
+  job: Job,
+  { stage: number, stageAttempt }: Record<'stage' | 'stageAttempt', number>,
+): Stage {
   const stage = job.stages.getOrInsertComputed(number, () => {
     return { number, from: job.to, to: job.to, attempts: 1, tasks: new Map(), winners: new Map() };
   });

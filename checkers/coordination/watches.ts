@@ -119,7 +119,9 @@ function findContradictions({ known }: NodeHistory): Sketch[] {
         operations: entriesOf([...new Set([earlier.call, later.call])]),
         kind: 'contradicting versions',
         sentence: `Clients saw ${describeChange(earlier)} and ${describeChange(later)}, which fit no order of changes.`,
-        ...sketchCalls('The two changes', labelled(later, describeChange), [labelled(earlier, describeChange)]),
+        ...sketchCalls('The two changes', labelled(later, describeChange), [
+          labelled(earlier, describeChange),
+        ]),
       },
     ];
   });
@@ -141,7 +143,10 @@ function findWrongEvents({ notifications, known }: NodeHistory): Sketch[] {
         explanation:
           `Process ${process} watched ${node}, found ${describeChange(seen)}, and was notified of ${describeChange(event)}.` +
           skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
-        operations: entriesOf([...skipped.map((change) => change.call).filter((other) => other !== call), call]),
+        operations: entriesOf([
+          ...skipped.map((change) => change.call).filter((other) => other !== call),
+          call,
+        ]),
         kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
         sentence:
           `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
@@ -189,7 +194,9 @@ function findInventedChanges({ calls, acknowledged, notifications }: NodeHistory
     notifications.flatMap(({ seen, event }) => [seen, event]).map((change) => [change.zxid, change]),
   );
   // A node may have been created by an operation other than `set`.
-  const unacknowledged = [...observed.values()].filter(({ zxid, version }) => version > 0 && !acknowledgedZxids.has(zxid));
+  const unacknowledged = [...observed.values()].filter(
+    ({ zxid, version }) => version > 0 && !acknowledgedZxids.has(zxid),
+  );
   const unknownSets = calls.filter((call) => call.invoke.f === 'set' && hasUnknownOutcome(call));
   if (unacknowledged.length <= unknownSets.length) return [];
   const [first] = unacknowledged;
@@ -216,7 +223,11 @@ function findInventedChanges({ calls, acknowledged, notifications }: NodeHistory
 }
 
 /** Watches that gave up although another client's change began and ended while they were certainly set. */
-function findLostWatches({ calls, acknowledged }: NodeHistory, recoveredNs: number, limitNs: number): Sketch[] {
+function findLostWatches(
+  { calls, acknowledged }: NodeHistory,
+  recoveredNs: number,
+  limitNs: number,
+): Sketch[] {
   const changes = acknowledged.toSorted((a, b) => a.call.invoke.time - b.call.invoke.time);
   /** For each i, the change that ends first among `changes[i]` and all that begin later. */
   const soonest: Change[] = [];
@@ -279,7 +290,7 @@ function recoveredAt(history: History, { recoveredWithinMs }: WatchBounds): numb
 
 function check(history: History, bounds: WatchBounds): Verdict {
   const nodes = byKey(pairCalls(history)).map(nodeHistoryOf);
-  const notified = nodes.reduce((sum, node) => sum + node.told.length, 0);
+  const notified = nodes.reduce((sum, node) => sum + node.notifications.length, 0);
   const abandoned = nodes.reduce((sum, { calls }) => sum + calls.filter(gaveUp).length, 0);
   const from = recoveredAt(history, bounds);
   const problems = nodes.flatMap((node) => [

@@ -41,7 +41,11 @@ export interface DeviceRules {
 }
 
 /** `unread` names the devices that have no read for which `canBeLast` holds. */
-function parse(history: History, f: string, canBeLast: (read: Read) => boolean): DeviceHistory & { unread: string[] } {
+function parse(
+  history: History,
+  f: string,
+  canBeLast: (read: Read) => boolean,
+): DeviceHistory & { unread: string[] } {
   const calls = pairCalls(history);
   const readCalls = calls.filter(({ invoke }) => invoke.f === f);
   const writes = calls.filter(({ invoke }) => invoke.f !== f);
@@ -51,7 +55,9 @@ function parse(history: History, f: string, canBeLast: (read: Read) => boolean):
   });
   const named = [...calls.map(nodeOf), ...readCalls.map(({ invoke }) => invoke.value)];
   const devices = [...new Set(named.filter((name) => typeof name === 'string'))].sort();
-  const last = devices.flatMap((name) => reads.findLast((read) => read.device === name && canBeLast(read)) ?? []);
+  const last = devices.flatMap(
+    (name) => reads.findLast((read) => read.device === name && canBeLast(read)) ?? [],
+  );
   const unread = devices.filter((name) => !last.some(({ device }) => device === name));
   return { writes, reads, last, unread, restarts: backgroundEntries(history, NEW_PROCESS) };
 }

@@ -49,8 +49,7 @@ export function convergenceRules(survivesRestart: boolean): DeviceRules {
 type Part = Json | undefined;
 
 const isList = (part: Part): part is readonly Json[] => Array.isArray(part);
-const isSame = (a: Part, b: Part): boolean =>
-  a === undefined || b === undefined ? a === b : equal(a, b);
+const isSame = (a: Part, b: Part): boolean => (a === undefined || b === undefined ? a === b : equal(a, b));
 
 /** The first place at which two states differ, and what each has there. */
 function locateDifference(a: Part, b: Part, path: string): { path: string; words: string[] } {

@@ -33,6 +33,7 @@ export function lossesInRegister(
     call.invoke.index > shown.settled &&
     returnOf(call) < last.invoke.index &&
     values.of(call.completion.value) !== shown;
-  if (missed === null || calls.some(showsItGone)) return [{ ...evidence, kind: 'resurrected', value: shown.value }];
+  if (missed === null || calls.some(showsItGone))
+    return [{ ...evidence, kind: 'resurrected', value: shown.value }];
   return [{ ...evidence, kind: 'stale', value: missed }];
 }

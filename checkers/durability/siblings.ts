@@ -50,10 +50,11 @@ export function lossesAmongSiblings(
   const writers = Map.groupBy(writes, ({ value }) => value);
   const deleted = writes.flatMap(({ call, replaces }) => (call.invoke.f === 'delete' ? replaces : []));
   /** Values that the read shows, or that were replaced by a write that took effect. */
-  const kept = new Set([...shown, ...deleted]);
+  const accountedFor = new Set([...shown, ...deleted]);
   // The loop also visits the values that it adds, so it follows chains of replacements in any order of the writes.
   for (const value of accountedFor)
-    for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) accountedFor.add(sibling);
+    for (const { replaces } of writers.get(value) ?? [])
+      for (const sibling of replaces) accountedFor.add(sibling);
   const losses: LossFound[] = [];
   for (const { call, value, replaces } of writes) {
     if (returnOf(call) >= last.invoke.index) continue;

@@ -119,7 +119,8 @@ function findStarvedSubscribers(polls: readonly Call[]): string | undefined {
     .filter(([{ invoke }]) => isJsonObject(invoke.value) && Number(invoke.value['subscribers']) > 1)
     .map((sharedPolls) => new Set(sharedPolls.flatMap((poll) => readPoll(poll).events.map(subscriberOf))))
     .filter((served) => served.size > 0);
-  if (servedSets.length < SHARED_SUBSCRIPTIONS_MIN || servedSets.some(({ size }) => size > 1)) return undefined;
+  if (servedSets.length < SHARED_SUBSCRIPTIONS_MIN || servedSets.some(({ size }) => size > 1))
+    return undefined;
   return `On each of ${plural(servedSets.length, 'shared connection')}, only one subscriber got any event`;
 }
 

@@ -106,7 +106,10 @@ function lostLocks(history: History, streaks: readonly Streak[], withinMs: numbe
   const grants = Map.groupBy(granted, lockOf);
   return streaks.map((streak) => {
     const lanes = lanesOf(streak, grants.get(lockOf(streak.calls[0])));
-    return { ...lostLock(streak, withinMs), figures: [{ shape: 'lanes', title: 'Waiting for the lock', lanes }] };
+    return {
+      ...lostLock(streak, withinMs),
+      figures: [{ shape: 'lanes', title: 'Waiting for the lock', lanes }],
+    };
   });
 }
 
@@ -146,7 +149,8 @@ function check(history: History, withinMs: number): Verdict {
   const summary = `${locks.length} locks requested after the faults: the longest wait was ${longest}.`;
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
   const valid = problems.length === 0;
-  if (!valid || undecided === 0) return examinedBy(WORDS, history, locks.length, { valid, summary, problems, details });
+  if (!valid || undecided === 0)
+    return examinedBy(WORDS, history, locks.length, { valid, summary, problems, details });
   const explanation = `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }

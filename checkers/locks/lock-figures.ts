@@ -88,7 +88,10 @@ export function writesDrawer(history: History): DrawWrites {
   };
 }
 
-function drawFigure({ title, writes, wrong, others = [] }: WritesFigure, found: readonly Hold[]): LanesFigure {
+function drawFigure(
+  { title, writes, wrong, others = [] }: WritesFigure,
+  found: readonly Hold[],
+): LanesFigure {
   const holds = [...new Map(found.map((hold) => [hold.call, hold])).values()].sort((a, b) => a.from - b.from);
   const lanes = mergedLanes([...holds.map((hold) => holderLane(hold)), ...others]);
   const marks = writes.map(([write, remark]): Mark => ({

@@ -157,7 +157,8 @@ function findRepeatedUpdate({ reads }: ResourceHistory): Sketch[] {
 function findUnexplainedVersion({ acknowledged, unsure }: ResourceHistory): Sketch[] {
   const byVersion = acknowledged.toSorted((a, b) => a.version - b.version);
   // Each version between two acknowledged ones needs an update with an unknown outcome.
-  const countGapsUpTo = (position: number): number => byVersion[position].version - byVersion[0].version - position;
+  const countGapsUpTo = (position: number): number =>
+    byVersion[position].version - byVersion[0].version - position;
   const at = byVersion.findIndex((_, position) => countGapsUpTo(position) > unsure);
   if (at < 0) return [];
   const before = byVersion[at - 1];

@@ -82,7 +82,9 @@ function lanesOf(
     const { token } = answerOf(call);
     const write = writes
       .get(holderOf(call))
-      ?.findLast((effect) => effect.call.invoke.time < to && (effect.token === null || effect.token === token));
+      ?.findLast(
+        (effect) => effect.call.invoke.time < to && (effect.token === null || effect.token === token),
+      );
     return write === undefined || write.call.invoke.time < from ? [] : [writeMark(write)];
   });
   const released = processLanes(stray === undefined ? [] : [stray], (call) =>

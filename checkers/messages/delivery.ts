@@ -70,7 +70,8 @@ function findBlindAcks(calls: readonly Call[]): Set<Call> {
     const before = previous.get(process)?.completion;
     previous.set(process, call);
     if (f !== 'ack' || !mayHaveActed(call)) continue;
-    const followsDelivery = before?.f === 'dequeue' && equal([before.key ?? null, before.value], [key, value]);
+    const followsDelivery =
+      before?.f === 'dequeue' && equal([before.key ?? null, before.value], [key, value]);
     if (!followsDelivery) blind.add(call);
   }
   return blind;
@@ -148,7 +149,9 @@ function judgeKey(calls: readonly Call[], atLeastOnce: boolean, acks: Acks): Key
   return {
     anomalies: [
       ...(isLost ? explainLosses(missing, empty) : []),
-      ...allMessages.map((message) => findUnexpected(message) ?? (atLeastOnce ? undefined : findDuplicate(message))),
+      ...allMessages.map(
+        (message) => findUnexpected(message) ?? (atLeastOnce ? undefined : findDuplicate(message)),
+      ),
     ].filter((anomaly) => anomaly !== undefined),
     judged: due.length - excused,
     excused,

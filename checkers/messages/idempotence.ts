@@ -46,7 +46,9 @@ function makePrefixSums(
   requests: readonly Request[],
   momentOf: (request: Request) => number,
 ): (before: number) => number {
-  const sorted = requests.filter((request) => momentOf(request) < Infinity).sort((a, b) => momentOf(a) - momentOf(b));
+  const sorted = requests
+    .filter((request) => momentOf(request) < Infinity)
+    .sort((a, b) => momentOf(a) - momentOf(b));
   const sums = [0];
   for (const [place, { value }] of sorted.entries()) sums.push(sums[place] + Number(value));
   return (before) => sums[firstIndexWhere(0, sorted.length, (place) => momentOf(sorted[place]) >= before)];
@@ -67,7 +69,13 @@ function explainExcess(read: Answered, most: number, requests: readonly Request[
   const common = { culprit: read, mismatch: { expected: `at most ${most}`, got: String(total) } };
   if (suspect === undefined) {
     const witnesses = requests.flatMap(({ begun, failed }) => begun ?? failed ?? []).filter(isEarlier);
-    return { ...common, kind: 'unexpected effect', value: total, did, witnesses: witnesses.slice(-SHOWN_MAX) };
+    return {
+      ...common,
+      kind: 'unexpected effect',
+      value: total,
+      did,
+      witnesses: witnesses.slice(-SHOWN_MAX),
+    };
   }
   const { value, sent } = suspect;
   const how = `${did}; request ${value} had been sent ${sent.length} times`;

@@ -80,7 +80,9 @@ export function checkerOf<Name extends string, Kind extends string>(
     );
     const findings = Object.entries<string>(rules).map(([kind, rule]) => {
       const sameKind = found.get(kind) ?? [];
-      return finding(sameKind.length === 1 ? kind : `${kind}s`, sameKind, (anomaly) => explain(anomaly, rule));
+      return finding(sameKind.length === 1 ? kind : `${kind}s`, sameKind, (anomaly) =>
+        explain(anomaly, rule),
+      );
     });
     const judged = sum(keys.map((key) => key.judged));
     const excused = sum(keys.map((key) => key.excused ?? 0));
@@ -118,7 +120,10 @@ export function checkerOf<Name extends string, Kind extends string>(
 }
 
 /** A run stops early if its client never returns the right type. So a malformed response here means corrupt data. */
-function findMalformed(calls: readonly Call[], answer: KeyRules<string, string>['answer']): Anomaly<string>[] {
+function findMalformed(
+  calls: readonly Call[],
+  answer: KeyRules<string, string>['answer'],
+): Anomaly<string>[] {
   return succeeded(calls, answer.f).flatMap((culprit) => {
     const value = resultOf(culprit.completion);
     if (value === null || answer.fits(value)) return [];
@@ -145,7 +150,9 @@ function explain(
   label = callWords,
 ): Problem {
   const { f, index } = culprit.invoke;
-  const others = [...new Set(witnesses)].filter((call) => call !== undefined).filter((call) => call !== culprit);
+  const others = [...new Set(witnesses)]
+    .filter((call) => call !== undefined)
+    .filter((call) => call !== culprit);
   const calls = [...others, culprit];
   const labelled = calls.map((call) => [call, labels?.[call.invoke.index] ?? label(call)] as const);
   return {
@@ -161,7 +168,9 @@ function explain(
 
 /** The calls of this function that succeeded, also with nil, in the order of their responses. */
 export function succeeded(calls: readonly Call[], f: string): Answered[] {
-  const successes = calls.filter((call): call is Answered => call.invoke.f === f && returnOf(call) < Infinity);
+  const successes = calls.filter(
+    (call): call is Answered => call.invoke.f === f && returnOf(call) < Infinity,
+  );
   return successes.sort((a, b) => returnOf(a) - returnOf(b));
 }
 

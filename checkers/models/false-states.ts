@@ -56,7 +56,8 @@ function followsOnlyWrongResults(model: Model, { before, operation, after }: Ste
   const wrong = listOtherResults(operation.result).filter((result) => !equal(result, before as Json));
   if (wrong.length === 0 || wrong.some((result) => stepWith(result) !== after)) return false;
   const afterUnknown = stepWith(undefined);
-  const isOtherState = afterUnknown !== after && afterUnknown !== undefined && !(afterUnknown instanceof Choice);
+  const isOtherState =
+    afterUnknown !== after && afterUnknown !== undefined && !(afterUnknown instanceof Choice);
   // The correct result of a read is usually the state itself.
   return isOtherState || stepWith(before as Json) === before;
 }

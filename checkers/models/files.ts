@@ -35,7 +35,10 @@ function listRefusalReasons(files: Files, f: string, { path, moves }: Argument):
   return moves.flatMap(([from, to], at) => {
     const earlier = moves.slice(0, at);
     const isThere = paths.includes(from) && earlier.every(([moved]) => moved !== from);
-    return [...(isThere ? [] : ['missing']), ...listClashes(to, [...paths, ...earlier.map((move) => move[1])])];
+    return [
+      ...(isThere ? [] : ['missing']),
+      ...listClashes(to, [...paths, ...earlier.map((move) => move[1])]),
+    ];
   });
 }
 

@@ -61,8 +61,7 @@ class Lists {
 
   hasPrefix(prefix: readonly Json[]): boolean {
     let node = this.#root;
-    for (let at = 0; node !== undefined && at < prefix.length; at++)
-      node = node.get(nameElement(prefix[at]));
+    for (let at = 0; node !== undefined && at < prefix.length; at++) node = node.get(nameElement(prefix[at]));
     return node !== undefined;
   }
 }

@@ -45,7 +45,9 @@ function foresee(operations: readonly ModelOperation[]): Foresight<JsonObject> {
   return {
     admits: (lists) => Object.entries(lists).every(([list, held]) => foresightOf(list).admits(held)),
     standIn: (lists) =>
-      Object.fromEntries(Object.entries(lists).map(([list, held]) => [list, foresightOf(list).standIn?.(held) ?? held])),
+      Object.fromEntries(
+        Object.entries(lists).map(([list, held]) => [list, foresightOf(list).standIn?.(held) ?? held]),
+      ),
   };
 }
 

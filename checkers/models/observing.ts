@@ -55,7 +55,8 @@ export function countObserving(
     }
     const known = trials.get(operation.f);
     // A count of zero makes the verdict `unknown`, so it must never rest on a sample.
-    const canSkipTrial = known !== undefined && known.allAgree && known.count >= AGREED_MIN && sample.count > 0;
+    const canSkipTrial =
+      known !== undefined && known.allAgree && known.count >= AGREED_MIN && sample.count > 0;
     const observes = canSkipTrial ? known.observes : canBeRefused(model, getStates(), operation);
     if (known === undefined) trials.set(operation.f, { observes, count: 1, allAgree: true });
     else if (observes === known.observes) known.count++;

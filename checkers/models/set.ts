@@ -70,7 +70,9 @@ export const set = defineModel<Elements>({
   init: (value = null) => elementsOf(requireElements(value)),
   step(elements, { f, argument, result }) {
     if (f === 'read') {
-      return result === undefined || areEqual(elements, elementsOf(requireElements(result))) ? elements : undefined;
+      return result === undefined || areEqual(elements, elementsOf(requireElements(result)))
+        ? elements
+        : undefined;
     }
     const element = canonical(argument);
     const present = elements.includes(element);

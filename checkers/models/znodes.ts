@@ -85,7 +85,8 @@ function create(parent: Parent, operation: ModelOperation, request: Request): Pa
   const name = sequential ? `${request.name}${number}` : request.name;
   const zxid = zxidOf(operation);
   const returnedName = fieldsOf(operation)?.['name'] ?? name;
-  if (!canComeNext(parent, operation) || returnedName !== name || nodeOf(parent, name) !== undefined) return undefined;
+  if (!canComeNext(parent, operation) || returnedName !== name || nodeOf(parent, name) !== undefined)
+    return undefined;
   return {
     numbered: parent.numbered + (sequential ? 1 : 0),
     last: zxid ?? parent.last,

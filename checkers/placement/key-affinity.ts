@@ -38,7 +38,11 @@ interface PinnedRequest {
 }
 
 /** The requests of one balancer whose preferred backend had capacity, and was not the only backend. */
-function listPinnedRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf }: Options): PinnedRequest[] {
+function listPinnedRequests(
+  name: string,
+  log: readonly LogEntry[],
+  { epsilon, ringOf }: Options,
+): PinnedRequest[] {
   const balancer = new Balancer(name, epsilon);
   const pinned: PinnedRequest[] = [];
   let ring: Ring | undefined;
@@ -75,7 +79,10 @@ function explainMisplaced({ value: key, balancer, owner, backend, time }: Pinned
 }
 
 /** The responses whose key and backend are not in the log of their balancer. */
-function findUnlogged(history: History, logs: CheckContext['logs']): (Problem & { readonly value: string })[] {
+function findUnlogged(
+  history: History,
+  logs: CheckContext['logs'],
+): (Problem & { readonly value: string })[] {
   const assigned = Object.entries(logs).flatMap(([node, log]) =>
     log
       .filter(({ event }) => event === 'assigned')

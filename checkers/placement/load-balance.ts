@@ -120,7 +120,11 @@ export class Balancer {
       return { name: node, node, marks };
     });
     const title = `The backends of balancer ${this.#name}`;
-    this.problems.push({ ...problem, nodes: [this.#name, backend], figures: [{ shape: 'lanes', title, lanes }] });
+    this.problems.push({
+      ...problem,
+      nodes: [this.#name, backend],
+      figures: [{ shape: 'lanes', title, lanes }],
+    });
   }
 
   #drawLoad(backend: string): Mark {

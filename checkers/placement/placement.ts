@@ -42,7 +42,8 @@ function placementsIn(logs: Readonly<Record<string, readonly LogEntry[]>>): Plac
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry): Placement[] => {
       const { event, time, epoch, members, owners } = entry;
-      if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners)) return [];
+      if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners))
+        return [];
       return [{ node, time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) }];
     }),
   );
@@ -215,7 +216,9 @@ export const placement: Checker = {
   name: 'placement',
   check(_history, { logs }) {
     const placements = placementsIn(logs).filter(({ owners }) => owners.size > 0);
-    const epochs = [...Map.groupBy(placements, ({ epoch }) => epoch).values()].sort(([a], [b]) => a.epoch - b.epoch);
+    const epochs = [...Map.groupBy(placements, ({ epoch }) => epoch).values()].sort(
+      ([a], [b]) => a.epoch - b.epoch,
+    );
     const firsts = epochs.map(([first]) => first);
     const problems = [
       ...epochs.flatMap(findDisagreements),

@@ -48,7 +48,11 @@ function explainKey(
     title: titleOf('Unexpected value', key),
     explanation: `Operation ${invoked} is a ${text}, but no client had begun to write that value.`,
     operations: [invoked],
-    ...blame('unexpected value', callAt(invoked, history), 'returned a value that no client had begun to write'),
+    ...blame(
+      'unexpected value',
+      callAt(invoked, history),
+      'returned a value that no client had begun to write',
+    ),
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;

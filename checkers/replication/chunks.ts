@@ -38,13 +38,19 @@ export const chunkReplication: Checker = {
     const written = lengthsIn(logs);
     const chunks = pairCalls(history).flatMap((call) =>
       receiptsOf(call).map(({ id, version, length }): Acknowledged => {
-        const servers = [...(written.get(`${id}/${version}`) ?? [])].filter(([, writtenLength]) => writtenLength >= length);
+        const servers = [...(written.get(`${id}/${version}`) ?? [])].filter(
+          ([, writtenLength]) => writtenLength >= length,
+        );
         return { value: id, call, servers: servers.map(([server]) => server) };
       }),
     );
     const short = chunks.filter(({ servers }) => servers.length < needed);
     const findings = [finding('on too few disks', short, (chunk) => explain(chunk, needed))];
-    const examined = { judged: chunks.length, what: 'acknowledged chunks', remedy: 'A write or an append must succeed.' };
+    const examined = {
+      judged: chunks.length,
+      what: 'acknowledged chunks',
+      remedy: 'A write or an append must succeed.',
+    };
     const checked = plural(chunks.length, 'acknowledged chunk');
     return requireEvidence(verdictOn(checked, findings, { chunks: chunks.length }, examined));
   },

@@ -156,7 +156,9 @@ function findDisagreement({ key, proposals, sightings }: Instance, startedMs: nu
 function explainInvalid(proposals: readonly Call[]): string {
   if (proposals.length === 0) return 'it was never proposed';
   const haveAllFailed = proposals.every(({ completion }) => completion?.type === 'fail');
-  return haveAllFailed ? 'its proposal failed, so it certainly did not take part' : 'its proposal began later';
+  return haveAllFailed
+    ? 'its proposal failed, so it certainly did not take part'
+    : 'its proposal began later';
 }
 
 /** Validity: a value that was learned had been proposed before, by a proposal that did not fail. */

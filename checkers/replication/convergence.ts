@@ -114,7 +114,8 @@ function findDifference(comparisons: readonly Call[]): Flaw[] {
 /** Names the siblings that only one of two nodes has, or else both copies. */
 function differenceWords(snapshot: Snapshot, [a, b]: readonly [string, string]): string {
   const copies = siblingsIn(snapshot);
-  const namesOn = (node: string): string[] => copies.find((copy) => copy.node === node)?.siblings.map(named) ?? [];
+  const namesOn = (node: string): string[] =>
+    copies.find((copy) => copy.node === node)?.siblings.map(named) ?? [];
   const describeExtra = (node: string, other: string): string[] => {
     const extra = namesOn(node).filter((name) => !namesOn(other).includes(name));
     return extra.length === 0 ? [] : [`${node} has ${formatList(extra)}, which ${other} lacks.`];
@@ -150,7 +151,9 @@ function findSuperseded({ call, node, siblings }: Copy): Flaw[] {
 }
 
 function covers(past: Sibling['past'], [source, number]: Sibling['dot']): boolean {
-  const ranges = Object.entries(past).flatMap(([name, sourceRanges]) => (name === source ? sourceRanges : []));
+  const ranges = Object.entries(past).flatMap(([name, sourceRanges]) =>
+    name === source ? sourceRanges : [],
+  );
   return ranges.some(([first, last]) => number >= first && number <= last);
 }
 

@@ -76,7 +76,10 @@ function drawVotes(votes: readonly TermEvent[]): NodeMark[] {
 function lanesOf(leaders: readonly TermEvent[], votes: readonly TermEvent[]): Lane[] {
   const byVoter = [...Map.groupBy(votes, ({ node }) => node).values()].map(drawVotes);
   const doubleVotes = byVoter.filter(({ length }) => length > 1).slice(0, VOTERS_SHOWN);
-  const marks = [...leaders.map((leader) => ({ node: leader.node, mark: drawTenure(leader) })), ...doubleVotes.flat()];
+  const marks = [
+    ...leaders.map((leader) => ({ node: leader.node, mark: drawTenure(leader) })),
+    ...doubleVotes.flat(),
+  ];
   return [...Map.groupBy(marks, ({ node }) => node)].map(([node, onNode]) => {
     return { name: node, node, marks: onNode.map(({ mark }) => mark) };
   });

@@ -73,7 +73,8 @@ export const interruption: Checker = {
     const { longest, keys, neverServed } = findInterruptions(history);
     const pass = { valid: true, problems: [], examined: { judged: keys, what: 'keys' } };
     const unserved = neverServed.length === 0 ? '' : ` ${neverServed.length} keys never got a response.`;
-    if (longest === undefined) return { ...pass, summary: `No key was interrupted.${unserved}`, details: { neverServed } };
+    if (longest === undefined)
+      return { ...pass, summary: `No key was interrupted.${unserved}`, details: { neverServed } };
     const { key, from, to } = longest;
     const lengthMs = (to - from) / NANOS_PER_MS;
     const summary =

@@ -50,8 +50,11 @@ function drawStandstill({ start, window: [from, to] }: ProgressPhase, attempts: 
     marks: [{ from, to, label, look }],
   });
   const lanes = [lane(start.alone.join(', '), 'running and connected', 'state')];
-  if (start.kind !== null) lanes.push(lane(start.away.join(', '), `made unavailable (${start.kind})`, 'refused'));
-  lanes.push(lane('clients', `${plural(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'));
+  if (start.kind !== null)
+    lanes.push(lane(start.away.join(', '), `made unavailable (${start.kind})`, 'refused'));
+  lanes.push(
+    lane('clients', `${plural(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'),
+  );
   return { shape: 'lanes', title: 'Which nodes were connected', lanes };
 }
 
@@ -118,7 +121,10 @@ function judge(phase: ProgressPhase): Verdict {
   const tried = [...new Set(calls.map(({ invoke }) => invoke.f))];
   const stuck = tried.filter((f) => !calls.some((call) => call.invoke.f === f && isDone(call)));
   if (stop === undefined)
-    return unknown('Interrupted', `The test ended before ${majority}, a healthy majority, could make progress.`);
+    return unknown(
+      'Interrupted',
+      `The test ended before ${majority}, a healthy majority, could make progress.`,
+    );
   if (tried.length === 0)
     return unknown(
       'Nothing tried',

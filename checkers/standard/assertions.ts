@@ -56,7 +56,10 @@ function explainLogged(node: string, entry: AssertionEntry, startedMs: number | 
 }
 
 /** Explains a violation that the harness recorded in the history: of one node's `always`, or over all nodes. */
-function explainRecorded({ time, value: { broken, node, statuses = {}, unconfirmed } }: Marked<Broken>): Problem {
+function explainRecorded({
+  time,
+  value: { broken, node, statuses = {}, unconfirmed },
+}: Marked<Broken>): Problem {
   const what = `invariant "${broken}" after ${formatDuration(time / NANOS_PER_MS)}`;
   const window = [time, time] as const;
   if (node !== undefined) {
@@ -129,7 +132,8 @@ export const assertions: Checker = {
       ...failed.map(({ node, entry }) => explainLogged(node, entry, startedMs)),
       ...findClientFailures(history),
     ];
-    const problems = broken.length > 0 ? broken : [...unconfirmed.map(explainRecorded), ...findUnreadable(logs)];
+    const problems =
+      broken.length > 0 ? broken : [...unconfirmed.map(explainRecorded), ...findUnreadable(logs)];
     const names = [...logged.map(({ entry }) => entry.name), ...recorded.map(({ value }) => value.broken)];
     const tested = new Set([...names, ...watched]).size;
     return {

@@ -101,7 +101,11 @@ function groupErrors(history: History): ErrorGroup[] {
     const { type, error } = operation;
     if (!isClient(operation) || error === undefined || (type !== 'fail' && type !== 'info')) continue;
     const kind = kindOf(error);
-    const group = groups.getOrInsertComputed(`${type} ${kind}`, () => ({ error: kind, type, operations: [] }));
+    const group = groups.getOrInsertComputed(`${type} ${kind}`, () => ({
+      error: kind,
+      type,
+      operations: [],
+    }));
     group.operations.push(operation);
   }
   return [...groups.values()].sort((a, b) => b.operations.length - a.operations.length);
@@ -147,7 +151,8 @@ function groupCalmCalls(history: History, isByNode: boolean): Map<string, EndedC
   const everSucceeded = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The errors of an instance that did not recover are a finding of the check `recovery`.
   const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
-  const isUnrecovered = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
+  const isUnrecovered = ({ f, time }: Operation): boolean =>
+    time >= healed && lags.some((lag) => lag.f === f);
   const isFromCrash = explainByCrashes(history);
   const calls = calmParts(history).flatMap((part, faultsBefore) => {
     const followsFault = faultsBefore > 0;
@@ -188,7 +193,9 @@ function listCalmCalls(history: History, answers: Answers, { logs, isExternal }:
   };
   return [...groupCalmCalls(history, isExternal === true)].map(([f, calls]) => {
     const outcomes = calls.map(({ completion }) => completion);
-    const failures = outcomes.filter((outcome) => isError(outcome) && !isClientBug(outcome) && !answers.has(outcome));
+    const failures = outcomes.filter(
+      (outcome) => isError(outcome) && !isClientBug(outcome) && !answers.has(outcome),
+    );
     const burst = findLargestBurst(calls, new Set(failures));
     return { f, outcomes, failures, systemErrors: failures.filter(isSystemError), burst, isApplication };
   });
@@ -242,9 +249,12 @@ function explainErrors(calls: CalmCalls, valid: Validity, logs: CheckContext['lo
     systemErrors.length > 0 && last.time - first.time < BURST_NS
       ? 'They may be one brief outage, but its end was not seen: raise --time-limit.'
       : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
-  const remedy = valid === false ? "The nodes report these errors themselves: see the nodes' logs." : whyUnknown;
+  const remedy =
+    valid === false ? "The nodes report these errors themselves: see the nodes' logs." : whyUnknown;
   const kinds = new Set(systemErrors.map(({ error = '' }) => kindOf(error)));
-  const logged = listFailedRequests(logs).find((entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])));
+  const logged = listFailedRequests(logs).find(
+    (entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])),
+  );
   const stack = logged?.['stack'];
   return {
     ...(typeof stack === 'string' && { stack }),
@@ -261,7 +271,10 @@ function explainErrors(calls: CalmCalls, valid: Validity, logs: CheckContext['lo
 }
 
 /** The simulator loses the messages of node programs without any fault, which explains their timeouts. */
-function noteErrors({ f, outcomes, failures, systemErrors }: CalmCalls, { isExternal }: CheckContext): string[] {
+function noteErrors(
+  { f, outcomes, failures, systemErrors }: CalmCalls,
+  { isExternal }: CheckContext,
+): string[] {
   const notable = isExternal === true ? failures : systemErrors;
   if (notable.length === 0) return [];
   const share = `${formatCount(notable.length)} of ${formatCount(outcomes.length)}`;

@@ -35,9 +35,15 @@ function areSimilarNames(a: string, b: string): boolean {
 
 /** The number of values that the call shares with the row. */
 function countShared({ invoke, completion }: Call, row: Json): number {
-  const scalars = listScalars({ key: invoke.key ?? null, value: invoke.value, result: completion?.value ?? null });
+  const scalars = listScalars({
+    key: invoke.key ?? null,
+    value: invoke.value,
+    result: completion?.value ?? null,
+  });
   return listScalars(row).filter(([column, text]) =>
-    scalars.some(([name, value]) => value === text && (!isCommonValue(text) || areSimilarNames(column, name))),
+    scalars.some(
+      ([name, value]) => value === text && (!isCommonValue(text) || areSimilarNames(column, name)),
+    ),
   ).length;
 }
 

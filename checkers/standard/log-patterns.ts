@@ -136,7 +136,11 @@ interface Match {
   readonly entry: LogEntry;
 }
 
-const markOf = ({ entry }: Match): Mark => ({ from: { logged: entry.time }, label: entry.event, look: 'wrong' });
+const markOf = ({ entry }: Match): Mark => ({
+  from: { logged: entry.time },
+  label: entry.event,
+  look: 'wrong',
+});
 
 function findMatches(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
   const found = log.flatMap((entry, position): Match[] => {
@@ -216,7 +220,11 @@ export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS):
       const notes = isStandard && problems.length === 0 ? describeTraces(nodes) : [];
       if (lines === 0) {
         const explanation = "The nodes' logs are empty or were not collected, so there is nothing to check.";
-        return { valid: 'unknown', summary: 'There are no logs.', problems: [{ title: 'No logs', explanation }] };
+        return {
+          valid: 'unknown',
+          summary: 'There are no logs.',
+          problems: [{ title: 'No logs', explanation }],
+        };
       }
       const found =
         problems.length === 0

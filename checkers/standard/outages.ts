@@ -60,7 +60,9 @@ function explainOutages(
       : ` At least these keys are stuck: the audit could not try ${formatCount(otherKeyCount)} more.`;
   const lanes = firstOfEach
     .map(({ node, f, error: nodeError, failedNs }): Lane => {
-      const marks = [{ from: failedNs, to: time, label: `${f}: ${shorten(nodeError)}`, look: 'wrong' } as const];
+      const marks = [
+        { from: failedNs, to: time, label: `${f}: ${shorten(nodeError)}`, look: 'wrong' } as const,
+      ];
       return node === undefined ? { name: 'clients', marks } : { name: node, node, marks };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -7,7 +7,13 @@
 import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/external/background.ts';
 import { type Checker, type Verdict, worst } from '../../harness/history/checker.ts';
 import type { Lane } from '../../harness/history/figure.ts';
-import { type Call, type History, type Operation, isClient, pairCalls } from '../../harness/history/operation.ts';
+import {
+  type Call,
+  type History,
+  type Operation,
+  isClient,
+  pairCalls,
+} from '../../harness/history/operation.ts';
 import {
   type AuditResult,
   findAudit,
@@ -75,7 +81,8 @@ function findOnset(failures: History, history: History, inRow = 1): string {
     if (successes >= inRow) servedNs = time;
   }
   const message = describeErrorMessage(last);
-  const first = completions.find((entry) => entry.time > servedNs && describeErrorMessage(entry) === message) ?? last;
+  const first =
+    completions.find((entry) => entry.time > servedNs && describeErrorMessage(entry) === message) ?? last;
   return describeOnset({ servedNs, failedNs: first.time }, faultSpans(history));
 }
 
@@ -109,7 +116,9 @@ function explainStuck(mark: Marked<Wait>, history: History): Finding {
     { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
     {
       name: 'clients',
-      marks: [{ ...wait, label: `${plural(calls.length, 'attempt')}: ${errorWords(failures)}`, look: 'wrong' }],
+      marks: [
+        { ...wait, label: `${plural(calls.length, 'attempt')}: ${errorWords(failures)}`, look: 'wrong' },
+      ],
     },
   ];
   const problem = {
@@ -215,7 +224,9 @@ export const recovery: Checker = {
     const audit = findCompletedAudit(history);
     const findings = unhealthy === undefined ? [] : [explainUnhealthy(unhealthy)];
     for (const wait of waits.filter(({ value }) => value.stuck !== undefined))
-      findings.push(wait.value.lags === undefined ? explainStuck(wait, history) : explainLagging(wait, history));
+      findings.push(
+        wait.value.lags === undefined ? explainStuck(wait, history) : explainLagging(wait, history),
+      );
     if (audit !== undefined) findings.push(...explainAudit(audit, history));
     // Only a server's silent node is suspect. The run has waited for each instance of an application, and a node
     // program's final reads go to any node.
@@ -236,7 +247,8 @@ function summarizeRecovery(waits: readonly Marked<Wait>[], audit: AuditResult | 
   const minorities = audit?.servedWithout.map((away) => formatList(away)) ?? [];
   const without = minorities.length === 0 ? '' : `, also without ${minorities.join(', and without ')}`;
   const sentences: string[] = [];
-  if (waits.length > 0) sentences.push(`With all faults healed, the slowest recovery took ${spanWords(longest)}.`);
+  if (waits.length > 0)
+    sentences.push(`With all faults healed, the slowest recovery took ${spanWords(longest)}.`);
   if (audit !== undefined) sentences.push(`The audit found no outage${without}.`);
   return sentences.join(' ');
 }

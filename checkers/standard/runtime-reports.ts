@@ -76,7 +76,9 @@ export function* findBugReports(log: readonly LogEntry[]): Generator<BugReport> 
     const heading = (GO_RACE.exec(text) ?? SANITIZER.exec(text))?.[0];
     if (heading === undefined || (entry['mayAbort'] === true && ABORT.test(heading))) continue;
     const lines = readReport(log, position);
-    const summary = GO_RACE.test(text) ? summarizeGoRace(lines) : (SUMMARY.exec(lines.at(-1) ?? '')?.[1] ?? heading);
+    const summary = GO_RACE.test(text)
+      ? summarizeGoRace(lines)
+      : (SUMMARY.exec(lines.at(-1) ?? '')?.[1] ?? heading);
     const what = /data race/i.test(heading) ? 'a data race' : 'a sanitizer report';
     yield { position, what, summary, lines };
   }

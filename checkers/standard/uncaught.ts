@@ -36,7 +36,9 @@ function explain([{ node, time, value }, ...others]: ReturnType<typeof listError
     ...(others.length > 0 && { unlisted: others.length }),
   };
   if (node === undefined) return problem;
-  const lanes = [{ name: node, node, marks: [{ from: time, label: 'uncaught error', look: 'wrong' } as const] }];
+  const lanes = [
+    { name: node, node, marks: [{ from: time, label: 'uncaught error', look: 'wrong' } as const] },
+  ];
   return { ...problem, nodes: [node], figures: [{ shape: 'lanes', title: 'The crash', lanes }] };
 }
 

@@ -106,7 +106,10 @@ function nextCalls(problem: SequentialProblem, order: readonly number[]): Client
   });
 }
 
-function describeOutcome(problem: SequentialProblem, { end, order, configurations }: SequentialOutcome): Found {
+function describeOutcome(
+  problem: SequentialProblem,
+  { end, order, configurations }: SequentialOutcome,
+): Found {
   const invocations = order.map((call) => problem.calls[call].invoked);
   const found = { ...NOTHING_FOUND, order: invocations, configurations };
   if (end === 'found') return { ...found, valid: true };
@@ -205,7 +208,8 @@ function decideInTurns(
   };
 
   const turns = new Turns();
-  for (const method of [linearizeKeys, refuteSingleKeys, searchWholeHistory]) turns.add(firstSliceMs(calls.length), method);
+  for (const method of [linearizeKeys, refuteSingleKeys, searchWholeHistory])
+    turns.add(firstSliceMs(calls.length), method);
   turns.run(totalMs, isSettled);
   return { found, key };
 }

@@ -157,7 +157,10 @@ class SessionWalk {
     const known = this.#readBack.get(place) ?? place;
     for (let later = known + 1; later < this.#ownWrites.length && !this.#contradicted; later++) {
       const laterWrite = this.#ownWrites[later];
-      this.#graph.add(laterWrite.version, version, { guarantee: 'read your writes', operations: [laterWrite.call, call] });
+      this.#graph.add(laterWrite.version, version, {
+        guarantee: 'read your writes',
+        operations: [laterWrite.call, call],
+      });
       this.#overtaken.add(later);
       this.#contradicted = this.#readBack.has(later);
     }
@@ -220,7 +223,9 @@ function conflictsOf({ key, versions }: VersionedKey): SessionConflict[] {
   if (graph.cycle() === undefined) return [];
   const conflicts: SessionConflict[] = [];
   for (const guarantees of SUBSETS) {
-    const hasConflictingSubset = conflicts.some((smaller) => smaller.guarantees.every((name) => guarantees.includes(name)));
+    const hasConflictingSubset = conflicts.some((smaller) =>
+      smaller.guarantees.every((name) => guarantees.includes(name)),
+    );
     if (hasConflictingSubset) continue;
     const counts = ({ guarantee }: Reason): boolean => guarantee === null || guarantees.includes(guarantee);
     const cycle = graph.cycle({ counts });

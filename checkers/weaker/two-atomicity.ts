@@ -66,7 +66,8 @@ class Ranking {
     this.#next = new Int32Array(size + 1);
     this.#previous = new Int32Array(size + 1);
     // Moments may be infinite, so their difference may be NaN.
-    const latestFirst = (a: number, b: number): number => (moments[a] === moments[b] ? 0 : moments[b] - moments[a]);
+    const latestFirst = (a: number, b: number): number =>
+      moments[a] === moments[b] ? 0 : moments[b] - moments[a];
     let previous = size;
     for (const zone of [...Int32Array.from(moments.keys()).sort(latestFirst), size]) {
       this.#next[previous] = zone;

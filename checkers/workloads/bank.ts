@@ -147,10 +147,7 @@ type Total = Pick<Statement, 'total' | 'rounding'>;
 
 function agree(a: Total, b: Total): boolean {
   const rounding = Math.max(a.rounding, b.rounding);
-  return (
-    a.total === b.total ||
-    (rounding > 0 && Math.abs(Number(a.total) - Number(b.total)) <= rounding)
-  );
+  return a.total === b.total || (rounding > 0 && Math.abs(Number(a.total) - Number(b.total)) <= rounding);
 }
 
 /**

@@ -90,7 +90,7 @@ class ReadComparison {
     const number = this.#count++;
     const shown = elementsIn(read)
       .map((value) => this.#writes.of(value))
-      .filter((write) => write.take(read, number));
+      .filter((write) => write.recordRead(read, number));
     // `later` is the write that began last among those seen so far in the read's list.
     let later = shown.at(0);
     if (later === undefined) return;

@@ -35,7 +35,8 @@ export function finalReads(adds: readonly Call[], reads: readonly Answered[]): r
     );
   const hasSettled = last.invoke.time - lastAddEntry.time >= PAUSE_NS;
   // Reads without a node or a process to tell them apart all count as those of one reader.
-  const readerOf = (read: Answered): unknown => nodeOf(read) ?? (hasSettled ? caller(read.invoke) : undefined);
+  const readerOf = (read: Answered): unknown =>
+    nodeOf(read) ?? (hasSettled ? caller(read.invoke) : undefined);
   const lastBegun = new Map(reads.map((read) => [readerOf(read), read.invoke.index]));
   const isFinal = (read: Answered): boolean => {
     const followsAdds = read.invoke.index > lastAddEntry.index;
@@ -73,7 +74,9 @@ export class FinalReads {
       const { value, proof, unexpectedIn } = element;
       const read = this.#lacking(element, proof).at(-1);
       if (proof === undefined || read === undefined || unexpectedIn !== undefined) return [];
-      return [{ value, element, proof, read, showing: this.#shown.filter((shown) => shown.has(element)).length }];
+      return [
+        { value, element, proof, read, showing: this.#shown.filter((shown) => shown.has(element)).length },
+      ];
     });
   }
 

@@ -151,7 +151,12 @@ class Log {
     const backwards = offsets.findIndex((offset, place) => offset < leastAt(place));
     if (backwards >= 0) {
       const why = backwards === 0 ? `though it began at ${from}` : `after offset ${offsets[backwards - 1]}`;
-      this.#report('nonmonotonic poll', offsets[backwards], call, `returned ${this.#describeOffset(offsets[backwards])} ${why}`);
+      this.#report(
+        'nonmonotonic poll',
+        offsets[backwards],
+        call,
+        `returned ${this.#describeOffset(offsets[backwards])} ${why}`,
+      );
       return;
     }
     for (const [place, offset] of offsets.entries()) {

@@ -96,7 +96,8 @@ const sizeOf = ({ shown, lacking }: Snapshot): number => shown.length + lacking.
 function snapshotOf(read: Answered, keys: Values): Snapshot {
   const shown: number[] = [];
   const lacking: number[] = [];
-  for (const [, key, value] of readsIn(read.completion)) (value === null ? lacking : shown).push(keys.idOf(key));
+  for (const [, key, value] of readsIn(read.completion))
+    (value === null ? lacking : shown).push(keys.idOf(key));
   return { read, shown, lacking };
 }
 
@@ -219,9 +220,16 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
   const forks = fork === undefined ? [] : [{ value: fork.map(({ shown }) => shown), fork }];
   const findings = [
     finding('long fork', forks, explainFork),
-    finding('unexpected', unexpectedWrites(calls, reads, keys), (write) => unexpected('Key and value', write)),
+    finding('unexpected', unexpectedWrites(calls, reads, keys), (write) =>
+      unexpected('Key and value', write),
+    ),
   ];
-  const verdict = verdictOn(plural(snapshots.length, 'read'), findings, { reads: snapshots.length }, examined);
+  const verdict = verdictOn(
+    plural(snapshots.length, 'read'),
+    findings,
+    { reads: snapshots.length },
+    examined,
+  );
   const remedy =
     'These transactions succeeded without the results of their reads. Record the steps with the values that were ' +
     'read, or else record the transaction as failed.';

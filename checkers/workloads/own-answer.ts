@@ -49,7 +49,10 @@ export function ownAnswer(beginningOf: (value: Json) => string): Checker {
       const judged = hasLogs ? answered : [];
       const wrong = answered.filter(({ value, got }) => !equal(value, got));
       const unprocessed = judged.filter(({ value }) => !worked.has(beginningOf(value)));
-      const findings = [finding('wrong', wrong, wrongAnswer), finding('not passed on', unprocessed, notPassedOn)];
+      const findings = [
+        finding('wrong', wrong, wrongAnswer),
+        finding('not passed on', unprocessed, notPassedOn),
+      ];
       const examined = {
         judged: judged.length,
         what: 'responses',

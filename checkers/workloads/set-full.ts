@@ -124,7 +124,7 @@ export function membersOf(adds: readonly Call[], latestFirst: readonly Answered[
   const elements = new Elements(Member);
   for (const add of adds) elements.of(add.invoke.value).attempt(add);
   for (const [number, read] of latestFirst.entries()) {
-    for (const value of elementsIn(read)) elements.of(value).take(read, number);
+    for (const value of elementsIn(read)) elements.of(value).recordRead(read, number);
   }
   return elements;
 }

@@ -100,7 +100,9 @@ function readLedger(audit: Operation, at: string, ledger: JsonObject, logged: re
   const present = effectsIn(audit, at, entries);
   // Forgotten effects are keyed by clock, because a service that crashes while archiving logs an entry twice. Those
   // that the ledger still has, or that came after it, were archived only after the audit.
-  const forgotten = new Map(logged.filter((old) => old.clock <= Number(clock)).map((old) => [old.clock, old]));
+  const forgotten = new Map(
+    logged.filter((old) => old.clock <= Number(clock)).map((old) => [old.clock, old]),
+  );
   for (const effect of present) forgotten.delete(effect.clock);
   const missing = Math.max(0, Number(archived) - forgotten.size);
   const isWhole = missing === 0;

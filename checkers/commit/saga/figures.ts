@@ -100,7 +100,9 @@ export function drawSaga(
   const request = requestLane(saga.call, flaw.kind === 'reported wrongly');
   const blamed = [request.node, ...flaw.wrong.map((effect) => lineOf(effect, lines)?.node)];
   const nodes = [...new Set(blamed.filter((node) => node !== undefined))];
-  const areAllLogged = [...saga.effects.values()].flat().every((effect) => lineOf(effect, lines) !== undefined);
+  const areAllLogged = [...saga.effects.values()]
+    .flat()
+    .every((effect) => lineOf(effect, lines) !== undefined);
   if (!areAllLogged) {
     const requestFigure: Figure = { shape: 'lanes', title: 'The request', lanes: [request] };
     return { nodes, figures: [ledgerTable(saga, flaw, title), requestFigure] };

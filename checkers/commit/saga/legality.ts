@@ -63,7 +63,9 @@ export function flawOf(saga: Saga): Flaw | undefined {
   if (wrongEffect !== undefined) return wrongEffect;
   const state = stateOf(saga, saga.plan);
   if (state === 'half') return explainHalfDone(saga);
-  return findDisorder(saga, saga.plan) ?? findCompensatedPivot(saga, transactions) ?? findMisreport(saga, state);
+  return (
+    findDisorder(saga, saga.plan) ?? findCompensatedPivot(saga, transactions) ?? findMisreport(saga, state)
+  );
 }
 
 const named = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;

@@ -46,6 +46,8 @@ function findEnd({ saga, flaw }: Flawed, lines: readonly Line[], timeOf: (line?:
   const calls = flaw.call === undefined ? [saga.call, ...saga.calls] : [flaw.call];
   if (!calls.some(hasUnknownOutcome)) return Math.max(lastStep, ...calls.map(lastTimeOf));
   // Without a response the saga may continue, unless a service has refused a step that it had done before.
-  const wasRefusedLater = wrong.some(({ step }) => isRefusal(lines.findLast(({ entry }) => entry['step'] === step)));
+  const wasRefusedLater = wrong.some(({ step }) =>
+    isRefusal(lines.findLast(({ entry }) => entry['step'] === step)),
+  );
   return wasRefusedLater ? lastStep : Infinity;
 }

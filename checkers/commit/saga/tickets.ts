@@ -13,7 +13,9 @@ export function wrongTickets(
   sagas: ReadonlyMap<string, readonly Request[]>,
   effects: ReadonlyMap<string, readonly Effect[]>,
 ): Finding {
-  const effectsByFirstRequest = new Map([...sagas].map(([id, [first]]) => [first.call.invoke.index, effects.get(id) ?? []]));
+  const effectsByFirstRequest = new Map(
+    [...sagas].map(([id, [first]]) => [first.call.invoke.index, effects.get(id) ?? []]),
+  );
   /** The loop goes backwards. For each node, this is the lowest-numbered saga that was requested after `entry`. */
   const lowest = new Map<unknown, Effect>();
   const wrong: (Operation & { readonly why: string })[] = [];
@@ -34,6 +36,12 @@ export function wrongTickets(
   }
   return finding('with a wrong ticket', wrong.reverse(), ({ index, value, why }): Problem => {
     const sentence = `The ticket ${show(value)} ${why}.`;
-    return { title: 'Wrong ticket', explanation: sentence, sentence, kind: 'wrong ticket', operations: [index] };
+    return {
+      title: 'Wrong ticket',
+      explanation: sentence,
+      sentence,
+      kind: 'wrong ticket',
+      operations: [index],
+    };
   });
 }

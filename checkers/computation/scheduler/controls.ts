@@ -38,8 +38,13 @@ const keyOf = ({ request, id, moment }: Change): string => `${request} ${moment.
 function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> {
   const { decided, unknownDecisions, requests } = evidence;
   const accepted = decided.filter(({ call, result }) => call.invoke.f === request && result.accepted);
-  const unknown = unknownDecisions.filter(({ invoke }) => invoke.f === request).map(({ invoke }) => invoke.value);
-  const ids = [...accepted.map(({ result }) => result.id), ...unknown.filter(isJsonObject).map(({ id }) => id)];
+  const unknown = unknownDecisions
+    .filter(({ invoke }) => invoke.f === request)
+    .map(({ invoke }) => invoke.value);
+  const ids = [
+    ...accepted.map(({ result }) => result.id),
+    ...unknown.filter(isJsonObject).map(({ id }) => id),
+  ];
   const unusedById = Map.groupBy(ids, (id) => id);
   // The argument of `retry` names no job, so one with an unknown outcome can explain a change of any job.
   let unusedAnonymous = unknown.filter((value) => !isJsonObject(value)).length;
@@ -92,7 +97,12 @@ function controlChecker(
         if (why === undefined) continue;
         const did = decisionWords({ call, result });
         const focus = { calls: [call], at: [call], marks: [wrongAt(moment.time, did)] };
-        yield flaw(accepted ? 'wrongly accepted' : 'wrongly refused', id, `The queue ${did}, but ${why}.`, focus);
+        yield flaw(
+          accepted ? 'wrongly accepted' : 'wrongly refused',
+          id,
+          `The queue ${did}, but ${why}.`,
+          focus,
+        );
       }
       for (const request of functions) yield* findUnrequested(request, evidence);
       yield* findOtherFlaws(evidence);
@@ -117,7 +127,11 @@ function* findUnstopped({ jobs }: Evidence): Generator<Flaw> {
     const keptRunning = attempts.some((attempt) => (attempt.ended?.index ?? Infinity) > index);
     const hasCommitted = committed !== null || attempts.some((attempt) => attempt.state === 'committed');
     if (keptRunning || hasCommitted || effect !== null)
-      yield flaw('not stopped', id, 'The job was cancelled, but it has an effect, or an attempt kept running.');
+      yield flaw(
+        'not stopped',
+        id,
+        'The job was cancelled, but it has an effect, or an attempt kept running.',
+      );
   }
 }
 
@@ -131,7 +145,9 @@ export const jobRetry = controlChecker('job-retry', ['retry'], ({ byId, forgotte
     const job = byId.get(id);
     if (job === undefined || (forgottenAt.get(job) ?? Infinity) <= moment.index) return undefined;
     const isDead = phaseAt(moment.index, job) === 'dead';
-    const canRun = job.spec.after.every((other) => ['open', 'done'].includes(phaseAt(moment.index, byId.get(other))));
+    const canRun = job.spec.after.every((other) =>
+      ['open', 'done'].includes(phaseAt(moment.index, byId.get(other))),
+    );
     return isDead && canRun ? 'the job was dead-lettered and could be requeued' : undefined;
   };
 });
@@ -154,7 +170,9 @@ function* findWrongOccurrences({ requests, schedules, jobs, horizon, fullAt }: E
     for (const { id, submitted } of jobsBySchedule.get(name) ?? []) {
       const wasDue = due.delete(id);
       if (!wasDue && submitted.index <= horizon.index)
-        yield flaw('invented', id, `${subject} had been removed or had ended by that time.`, { at: [submitted] });
+        yield flaw('invented', id, `${subject} had been removed or had ended by that time.`, {
+          at: [submitted],
+        });
     }
     for (const [id, { mayBeMissing }] of due)
       if (!mayBeMissing) yield flaw('lost', id, `${subject} was active, but did not create this job.`);
@@ -172,7 +190,12 @@ function judgeSchedules({ schedules }: Evidence): Judge {
   };
 }
 
-export const jobSchedules = controlChecker('job-schedules', ['schedule', 'unschedule'], judgeSchedules, findWrongOccurrences);
+export const jobSchedules = controlChecker(
+  'job-schedules',
+  ['schedule', 'unschedule'],
+  judgeSchedules,
+  findWrongOccurrences,
+);
 
 /** A resent request changes no record. A resent `take` may succeed only while the attempt with its token runs. */
 export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, changes) => {
@@ -180,7 +203,8 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
   const byToken = Map.groupBy(attempts, ({ token }) => token);
   return (decision) => {
     const { request, id, moment, accepted } = decision;
-    if (request !== 'take') return changes.has(keyOf(decision)) ? 'the request had already taken effect' : undefined;
+    if (request !== 'take')
+      return changes.has(keyOf(decision)) ? 'the request had already taken effect' : undefined;
     const isRunning = (byToken.get(id) ?? []).some(
       ({ started, ended }) => started.index < moment.index && (ended?.index ?? Infinity) > moment.index,
     );
@@ -191,7 +215,8 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
 /** A `reuse` is always refused: as `id-in-use` while the queue has the id, and as an outdated request afterwards. */
 export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, forgottenAt }) => {
   const isInUse = ({ request, id, moment: { index } }: Decided): boolean => {
-    if (request === 'schedule') return schedules.some((schedule) => schedule.id === id && isActiveAt(index, schedule));
+    if (request === 'schedule')
+      return schedules.some((schedule) => schedule.id === id && isActiveAt(index, schedule));
     const job = byId.get(id);
     return job !== undefined && (forgottenAt.get(job) ?? Infinity) > index;
   };

@@ -57,7 +57,8 @@ function waitsOf(job: Job, { byId, fullAt }: Evidence, acceptedAt: ReadonlyMap<s
   // An occurrence waits from the submission of its schedule on. So it counts as late if the queue creates it late,
   // unless the queue was full until then.
   const wasQueueFull =
-    isOccurrence(id) && fullAt.values().some(({ index, time }) => index < submitted.index && time >= dueAfter(0, job));
+    isOccurrence(id) &&
+    fullAt.values().some(({ index, time }) => index < submitted.index && time >= dueAfter(0, job));
   const accepted = wasQueueFull ? submitted.index : (acceptedAt.get(requestIdOf(id)) ?? submitted.index);
   const released = Math.max(accepted, ...spec.after.map((other) => indexOfDone(byId.get(other))));
   // Likewise, the clock alone decides when an attempt expires, however late the queue records the expiry.

@@ -223,7 +223,8 @@ function explain(found: Flaw, evidence: Evidence, rule: string, startedMs: numbe
   const node = culprit && nodeOf(culprit);
   // A report extends the period to the end of the culprit, so a call that outlasts the violation is not named as one.
   const isBlamed = culprit !== undefined && kind !== 'lost' && lastTimeOf(culprit) <= end;
-  const picture = job === undefined ? requestsFigure(found, evidence) : { figures: [jobLanes(drawn, evidence.shifts)] };
+  const picture =
+    job === undefined ? requestsFigure(found, evidence) : { figures: [jobLanes(drawn, evidence.shifts)] };
   return {
     title: `${quoted(id)}: ${kind}`,
     explanation: found.sentence === undefined ? rule : `${explanation} ${rule}`,
@@ -261,7 +262,10 @@ export function queueChecker({ name, rule, subjects, count, appliesTo, flaws }: 
     check(history, { logs, startedMs }) {
       const evidence = collectEvidence(history, logs);
       if (evidence === undefined)
-        return undecided('No audit succeeded', 'The check needs the records of all jobs from the healed cluster.');
+        return undecided(
+          'No audit succeeded',
+          'The check needs the records of all jobs from the healed cluster.',
+        );
       const checked = count(evidence);
       const findings = [...Map.groupBy(flaws(evidence), ({ kind }) => kind)].map(([kind, sameKind]) =>
         finding(kind, sameKind, (found) => explain(found, evidence, rule, startedMs)),

@@ -25,7 +25,8 @@ function* compare<Part extends keyof Inspected, Kept extends Job | Schedule>(
   let held: Kept[] = [];
   for (const read of inspected.toSorted((a, b) => indexOf(a) - indexOf(b))) {
     const index = indexOf(read);
-    while (next < bySubmission.length && bySubmission[next].submitted.index <= index) held.push(bySubmission[next++]);
+    while (next < bySubmission.length && bySubmission[next].submitted.index <= index)
+      held.push(bySubmission[next++]);
     held = held.filter((record) => (forgottenAt.get(record) ?? Infinity) > index);
     const { got, expected } = project(read.result[part], held, index);
     if (equal(got, expected)) continue;
@@ -56,7 +57,12 @@ export const jobLists = queueChecker({
       const count = (phase: Phase): number => held.filter((job) => phaseAt(index, job) === phase).length;
       return {
         got: { open: blocked + delayed + ready + running, ...ended },
-        expected: { open: count('open'), done: count('done'), dead: count('dead'), cancelled: count('cancelled') },
+        expected: {
+          open: count('open'),
+          done: count('done'),
+          dead: count('dead'),
+          cancelled: count('cancelled'),
+        },
       };
     });
   },

@@ -36,7 +36,12 @@ export const jobDependencies = queueChecker({
           const when = done === Infinity ? 'is not done' : `was done only at command ${done}`;
           const explanation = `The job started at command ${start}, but its dependency ${quoted(other)} ${when}.`;
           const sentence = `${quoted(id)} started although ${quoted(other)}, which it depends on, was not done.`;
-          yield flaw('started too soon', id, explanation, { ...focus, sentence, wrong: [1], at: [attempts[0].started] });
+          yield flaw('started too soon', id, explanation, {
+            ...focus,
+            sentence,
+            wrong: [1],
+            at: [attempts[0].started],
+          });
         } else if (isStranded) {
           const explanation = `Dependency ${quoted(other)} was dead-lettered or cancelled, but the job kept waiting.`;
           yield flaw('stranded', id, explanation, focus);

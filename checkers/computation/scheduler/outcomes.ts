@@ -20,7 +20,10 @@ function* findUnkept(evidence: Evidence): Generator<Flaw> {
     yield flaw('invented', id, unrequested, { at: [submitted] });
   for (const { call, result } of accepted) {
     const { value } = call.invoke;
-    const fields: JsonObject = { ...(value as JsonObject), ...(result.at !== undefined && { at: result.at }) };
+    const fields: JsonObject = {
+      ...(value as JsonObject),
+      ...(result.at !== undefined && { at: result.at }),
+    };
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids) {
       const mayWaitForRoom = isOccurrence(id) && fullAt.has(horizon.index);
@@ -95,7 +98,9 @@ function* findWrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
     }
     if (attempts.length > spec.attemptsMax || (died === null && spent === spec.attemptsMax)) {
       const at = [attempts.at(spec.attemptsMax)?.started];
-      yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`, { at });
+      yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`, {
+        at,
+      });
     }
   }
 }
@@ -137,7 +142,8 @@ function* findWrongResponses({ worked, byId }: Evidence): Generator<Flaw> {
 
 /** The effect that the attempt with this token produced: its token, or the result of the job's function. */
 function findProducedEffect({ id, spec }: Job, token: string | null, evidence: Evidence): Json | undefined {
-  if (spec.function !== null) return (requestOf(id, evidence)?.invoke.value as Submission | undefined)?.returns;
+  if (spec.function !== null)
+    return (requestOf(id, evidence)?.invoke.value as Submission | undefined)?.returns;
   const shift = evidence.shifts.get(token)?.invoke.value as Shift | undefined;
   return shift === undefined || shift.end === 'ack' ? token : undefined;
 }
@@ -155,7 +161,12 @@ function* findWrongEffect(job: Job, evidence: Evidence): Generator<Flaw> {
     const focus = { wrong: [attempt] };
     if (attempt !== attempts.length || attempt !== committed) {
       const recorded = `the job records ${String(committed)} as committed`;
-      yield flaw('not fenced', id, `Attempt ${attempt} of ${attempts.length} committed, and ${recorded}.`, focus);
+      yield flaw(
+        'not fenced',
+        id,
+        `Attempt ${attempt} of ${attempts.length} committed, and ${recorded}.`,
+        focus,
+      );
     }
     const produced = findProducedEffect(job, token, evidence);
     if (produced !== undefined && equal(produced, effect)) continue;

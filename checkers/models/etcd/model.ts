@@ -29,7 +29,9 @@ function actionWords(action: Action, result: ActionResult | undefined): string {
 
 function conditionWords({ conditions }: Request, response: Response | undefined): string {
   if (conditions.length === 0) return '';
-  const tests = conditions.map(({ key, field, expected }) => `${key} ${field === 'version' ? 'v' : '@'}${expected}`);
+  const tests = conditions.map(
+    ({ key, field, expected }) => `${key} ${field === 'version' ? 'v' : '@'}${expected}`,
+  );
   return `if ${tests.join(' and ')}${response?.hasSucceeded === false ? ' (no)' : ''}: `;
 }
 
@@ -38,7 +40,8 @@ export function describe(operation: ModelOperation): string {
   if (f === 'defragment') return f;
   const request = requestOf(operation);
   const response = responseOf(operation);
-  if (f === 'compact') return `compact ${request.revision} → ${response === undefined ? '?' : response.refusal || 'ok'}`;
+  if (f === 'compact')
+    return `compact ${request.revision} → ${response === undefined ? '?' : response.refusal || 'ok'}`;
   const outcome = response === undefined ? '?' : `revision ${response.revision}`;
   if (f !== 'range' && f !== 'txn') return `${f} ${request.lease} → ${outcome}`;
   const actions = response === undefined ? request.onSuccess : actionsOf(request, response);

@@ -72,7 +72,9 @@ export class Past {
             return blameRead(read, `The put of ${key} came after revision ${revision}`);
           // The entry is outdated if its key has another acknowledged change up to the revision that was read.
           const changes = byKey.get(key) ?? [];
-          const next = changes.at(firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified));
+          const next = changes.at(
+            firstIndexWhere(0, changes.length, (at) => changes[at].revision > modified),
+          );
           if (next !== undefined && next.revision <= revision)
             return blameRead(read, `It missed the ${describeChange(next)}`);
         }
@@ -149,15 +151,22 @@ export class Past {
       const old = entryOf(before, event.key);
       const current = entryOf(after, event.key);
       const { previous, isCreate = false } = event;
-      const blameEvent = (flaw: string): string => `${describeWatch(watch)} got the ${describeChange(event)}, but ${flaw}.`;
+      const blameEvent = (flaw: string): string =>
+        `${describeWatch(watch)} got the ${describeChange(event)}, but ${flaw}.`;
       if (old === current || current?.value !== event.value)
-        return () => blameEvent(`that revision has the ${listChanges(before, after).map(describeChange).join(' and the ')}`);
+        return () =>
+          blameEvent(
+            `that revision has the ${listChanges(before, after).map(describeChange).join(' and the ')}`,
+          );
       const isNew = old === undefined;
       if (this.#audience.knowsCreation && isCreate !== isNew)
         return () => blameEvent(`IsCreate is ${isCreate}, and the key ${isNew ? 'was new' : 'existed'}`);
       if (previous !== undefined && !isSameEntry(previous, old)) {
         const claimed = [{ ...previous, key: event.key }];
-        return () => blameEvent(`PrevValue is ${entryWords(claimed)}, and the store had ${entryWords(isNew ? [] : [old])}`);
+        return () =>
+          blameEvent(
+            `PrevValue is ${entryWords(claimed)}, and the store had ${entryWords(isNew ? [] : [old])}`,
+          );
       }
     }
     return undefined;

@@ -49,7 +49,9 @@ const nameOf = ({ key, value }: Omit<Change, 'modified'>): string => `${value ??
 /** Admits a store only if its latest revision has the changes that responses prove, and no value of another revision. */
 export function foresee(allOperations: readonly ModelOperation[]): Foresight<Store> {
   const operations = allOperations.filter(usesKeys);
-  const actions = operations.map(requestOf).flatMap(({ onSuccess, onFailure }) => [...onSuccess, ...onFailure]);
+  const actions = operations
+    .map(requestOf)
+    .flatMap(({ onSuccess, onFailure }) => [...onSuccess, ...onFailure]);
   const putActions = actions.filter((action) => action.does === 'put');
   const puts = Map.groupBy(putActions, nameOf);
   const byRevision = new Map<number, Change[]>();
@@ -57,7 +59,9 @@ export function foresee(allOperations: readonly ModelOperation[]): Foresight<Sto
   const revisions = new Map<string, number>();
   for (const change of operations.flatMap(changesIn)) {
     const { key, value, modified } = change;
-    const isKnown = (byRevision.get(modified) ?? []).some((known) => known.key === key && known.value === value);
+    const isKnown = (byRevision.get(modified) ?? []).some(
+      (known) => known.key === key && known.value === value,
+    );
     if (isKnown) continue;
     addTo(byRevision, modified, change);
     if (puts.get(nameOf(change))?.length === 1) revisions.set(nameOf(change), modified);
@@ -90,7 +94,10 @@ function refute(calls: Calls): MonitorVerdict {
     const { revision } = response;
     const highestBefore = records.findLast((each) => returned[each.call] < invoked[call]);
     if (highestBefore !== undefined && highestBefore.revision > revision)
-      return invalid([highestBefore.call, call], `the revision went back from ${highestBefore.revision} to ${revision}`);
+      return invalid(
+        [highestBefore.call, call],
+        `the revision went back from ${highestBefore.revision} to ${revision}`,
+      );
     if (revision > (records.at(-1)?.revision ?? 0)) records.push({ call, revision });
     if (actionsOf(requestOf(operation), response).some(({ does }) => does === 'put')) {
       const other = writers.get(revision);
