@@ -68,9 +68,10 @@ function attemptLanes(subject: string, tasks: readonly Task[]): LanesFigure {
     [...new Set([...commitsOf(task), ...task.attempts])].map((attempt) => ({ task, attempt })),
   );
   const shown = attempts.slice(0, ATTEMPTS_SHOWN).sort((a, b) => a.attempt.from - b.attempt.from);
+  const share = shown.length < attempts.length ? `${shown.length} of ${attempts.length} ` : '';
   return {
     shape: 'lanes',
-    title: `${subject}: ${shown.length < attempts.length ? `${shown.length} of ${attempts.length} ` : ''}attempts by worker`,
+    title: `${subject}: ${share}attempts by worker`,
     lanes: [...Map.groupBy(shown, ({ attempt }) => attempt.worker)].map(([node, onWorker]) => ({
       name: node,
       node,

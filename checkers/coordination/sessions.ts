@@ -249,7 +249,8 @@ function findListedTwice({ lists }: Directory): Sketch[] {
 function findSharedNames({ registrations }: Directory): Sketch[] {
   const problems: Sketch[] = [];
   for (const sameName of Map.groupBy(registrations, ({ name }) => name).values()) {
-    let [longest, ...later] = sameName.toSorted((a, b) => existsFrom(a) - existsFrom(b));
+    const [first, ...later] = sameName.toSorted((a, b) => existsFrom(a) - existsFrom(b));
+    let longest = first;
     for (const next of later) {
       const overlaps = Math.min(existsUntil(longest), existsUntil(next)) > existsFrom(next);
       if (overlaps && longest.session !== next.session) problems.push(sharedProblem(longest, next));

@@ -141,7 +141,8 @@ function findWrongEvents({ notifications, known }: NodeHistory): Sketch[] {
       {
         title: `A watch of ${node} ${what}`,
         explanation:
-          `Process ${process} watched ${node}, found ${describeChange(seen)}, and was notified of ${describeChange(event)}.` +
+          `Process ${process} watched ${node}, found ${describeChange(seen)}, ` +
+          `and was notified of ${describeChange(event)}.` +
           skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
         operations: entriesOf([
           ...skipped.map((change) => change.call).filter((other) => other !== call),

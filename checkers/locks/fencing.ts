@@ -84,8 +84,8 @@ function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
   return {
     title: `Tokens of ${lock} do not increase: ${later.token} after ${earlier.token}`,
     explanation:
-      `Process ${first} was granted ${lock} with token ${earlier.token}. ${when}, process ${second} was granted it with ` +
-      `token ${later.token}. So a resource cannot recognise requests of an earlier holder.`,
+      `Process ${first} was granted ${lock} with token ${earlier.token}. ${when}, process ${second} was granted ` +
+      `it with token ${later.token}. So a resource cannot recognise requests of an earlier holder.`,
     operations: entriesOf([earlier.call, later.call]),
     kind: 'fencing token did not increase',
     sentence: isLater

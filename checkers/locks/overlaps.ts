@@ -124,7 +124,7 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
       : `Process ${stray.invoke.process} sent a ${stray.invoke.f} without having ${got}, and was not rejected. `;
   return {
     title: `Processes ${firstProcess} and ${secondProcess} held ${lock} at once`,
-    explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${describeHold(first)}; ${describeHold(second)}.`,
+    explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${overlap.map(describeHold).join('; ')}.`,
     operations: entriesOf([first.call, stray ?? [], second.call].flat()),
     // The second grant completes the violation, however long the overlap lasts.
     window: [first.from, second.from],

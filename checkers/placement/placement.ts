@@ -133,9 +133,9 @@ function findNeedlessMoves(before: Placement, after: Placement): Problem[] {
     {
       title: `Keys moved between old members from epoch ${before.epoch} to ${after.epoch}`,
       explanation:
-        `The members changed from ${listMembers(before)} (by ${before.node}) to ${listMembers(after)} (by ${after.node}). This ` +
-        `moved ${describeKeys(keys, [before, after])}. A join may move keys only to the newcomer, and a leave only the keys ` +
-        'of the member that left.',
+        `The members changed from ${listMembers(before)} (by ${before.node}) to ${listMembers(after)} ` +
+        `(by ${after.node}). This moved ${describeKeys(keys, [before, after])}. ` +
+        'A join may move keys only to the newcomer, and a leave only the keys of the member that left.',
       kind: 'needless moves',
       sentence: `A membership change moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
       ...sideBySide(keys, [before, after]),
@@ -152,8 +152,8 @@ function findUnowned(placement: Placement): Problem[] {
     {
       title: `Keys without an owner in epoch ${epoch}, on ${node}`,
       explanation:
-        `${node} finds no member for ${describeKeys(keys, [placement])}. Every key must belong to a member. After the last ` +
-        'point, the hash ring must wrap around.',
+        `${node} finds no member for ${describeKeys(keys, [placement])}. Every key must belong to a member. ` +
+        'After the last point, the hash ring must wrap around.',
       kind: 'keys without an owner',
       sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
       ...sideBySide(keys, [placement]),

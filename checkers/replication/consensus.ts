@@ -68,7 +68,7 @@ class Instances extends Map<string, Instance> {
   }
 
   addEntry(node: string, entry: LogEntry): void {
-    const { event, instance: key, value }: Partial<LogEntry> = entry;
+    const { event, instance: key, value } = entry as Partial<LogEntry>;
     if (event !== EVENT || key === undefined || value === undefined) return;
     const logged = { node, time: entry.time };
     addTo(this.at(key).sightings, canonical(value), { who: `${node} (its log)`, value, logged });

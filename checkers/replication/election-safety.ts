@@ -38,7 +38,7 @@ interface TermEvent {
 function termEventsIn(logs: Readonly<Record<string, readonly LogEntry[]>>, event: string): TermEvent[] {
   return Object.entries(logs).flatMap(([node, log]) =>
     log.flatMap((entry, position) => {
-      const { term, service = null }: Partial<LogEntry> = entry;
+      const { term, service = null } = entry as Partial<LogEntry>;
       if (entry.event !== event || term === undefined) return [];
       return { node, service, term, time: entry.time, log, position };
     }),

@@ -66,8 +66,8 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const headline = `${majority}, a healthy majority, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const errors = errorWords(failed.map(({ completion }) => completion));
   const explanation =
-    `At ${seconds(from)} no fault was active and all nodes were healthy. Then ${describeRemoval(start)}. The majority that ` +
-    `was left, ${majority}, was running and connected, ` +
+    `At ${seconds(from)} no fault was active and all nodes were healthy. Then ${describeRemoval(start)}. ` +
+    `The majority that was left, ${majority}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
     `Clients tried ${formatList(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
     `At ${seconds(to)} ${describeStatuses(phase)}.`;

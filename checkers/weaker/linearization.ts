@@ -13,7 +13,7 @@ import { ILLEGAL, StateMachine } from '../linearizable/state-machine.ts';
 import { isBuiltIn } from '../models/index.ts';
 import { bySession, type ClientCall } from './client-calls.ts';
 
-/** The search gets this many steps, plus some for each call. Beyond that, the weaker property's own check is cheaper. */
+/** The search gets this many steps, plus some for each call. Beyond that, it is no longer cheap. */
 const STEPS_MIN = 1 << 22;
 const STEPS_PER_CALL = 2000;
 

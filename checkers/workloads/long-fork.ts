@@ -213,7 +213,8 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
     sizeOf(snapshot) !== group && microOperations(snapshot.read.completion).every(isRead);
   const wrongSized = group === undefined ? undefined : snapshots.find(hasWrongSize);
   if (wrongSized !== undefined) {
-    const why = `The read at operation ${wrongSized.read.invoke.index} has ${sizeOf(wrongSized)} keys instead of ${group ?? ''}.`;
+    const { index } = wrongSized.read.invoke;
+    const why = `The read at operation ${index} has ${sizeOf(wrongSized)} keys instead of ${group ?? ''}.`;
     return { ...undecided('Reads take other groups', why), summary: why, examined };
   }
   const fork = forkIn(snapshots, keys);

@@ -65,7 +65,7 @@ export function flawOfId(
   return best[0];
 }
 
-/** Ranks flawed matches. An effect that is not in the plan most likely belongs to another request, so it weighs most. */
+/** Ranks flawed matches. An unplanned effect most likely belongs to another request, so it weighs most. */
 function implausibility(flawed: readonly Flawed[]): number {
   return flawed.reduce((sum, { flaw }) => sum + (flaw.kind === 'with a strange effect' ? MATCHES_MAX : 1), 0);
 }

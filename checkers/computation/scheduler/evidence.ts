@@ -165,7 +165,7 @@ function operationsOf({ value: id, calls = [] }: Flaw, evidence: Evidence): numb
   return [...new Set(indexes)].sort((a, b) => a - b);
 }
 
-/** Draws the last requests for an id that has no job. Their arguments and responses are too long, so they get labels. */
+/** Draws the last requests for an id that has no job. They get labels, because their values are too long. */
 function requestsFigure(
   { value: id, calls = [] }: Flaw,
   evidence: Evidence,

@@ -26,8 +26,8 @@ function* findEarly(job: Job): Generator<Flaw> {
       });
     if (state === 'expired' && ended !== null && ended.time < renewedAt + spec.visibilityMs) {
       const silentMs = ended.time - renewedAt;
-      const explanation = `Attempt ${attempt} expired after ${silentMs} ms, before its timeout of ${spec.visibilityMs} ms.`;
-      yield flaw('cut short', id, explanation, { wrong: [attempt], at: [ended] });
+      const when = `after ${silentMs} ms, before its timeout of ${spec.visibilityMs} ms`;
+      yield flaw('cut short', id, `Attempt ${attempt} expired ${when}.`, { wrong: [attempt], at: [ended] });
     }
   }
 }

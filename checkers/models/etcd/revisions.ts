@@ -46,7 +46,7 @@ function changesIn(operation: ModelOperation): readonly Change[] {
 
 const nameOf = ({ key, value }: Omit<Change, 'modified'>): string => `${value ?? ''} ${key}`;
 
-/** Admits a store only if its latest revision has the changes that responses prove, and no value of another revision. */
+/** Admits a store only if its latest revision has the changes that responses prove, and none of other revisions. */
 export function foresee(allOperations: readonly ModelOperation[]): Foresight<Store> {
   const operations = allOperations.filter(usesKeys);
   const actions = operations
