@@ -45,7 +45,7 @@ export async function installPackages(
       `${describeMissing(packages)}, and this machine has no apt-get; install the same programs yourself`,
     );
   progress(`looking for ${listNames(packages).join(', ')} with apt-get`);
-  // An update fails if any source is away, also one that these packages do not come from.
+  // An update fails if any source is unreachable, even one that these packages do not come from.
   const update = await runApt('update');
   const refusals: Refusal[] = [];
   for (const wanted of packages) {
@@ -72,7 +72,7 @@ function explainRefusal({ name, version }: Package, plan: string): string | unde
   const removed = [...plan.matchAll(/^(?:Remv|Purg) (\S+)/gm)].map(([, other]) => other);
   if (removed.length > 0) return `installing ${name} would remove ${removed.join(', ')}`;
   if (version === undefined) return undefined;
-  const line = plan.split('\n').find((each) => each.startsWith(`Inst ${name} `));
+  const line = plan.split('\n').find((step) => step.startsWith(`Inst ${name} `));
   const offered = /\((?:\d+:)?(\d+(?:\.\d+)*)/.exec(line ?? '')?.[1];
   if (offered === undefined) return `apt offers no ${name} with version ${version}`;
   return `${offered}.`.startsWith(`${version}.`)
@@ -80,10 +80,10 @@ function explainRefusal({ name, version }: Package, plan: string): string | unde
     : `apt offers ${name} ${offered}, and not ${version}`;
 }
 
-function runApt(...words: string[]): ReturnType<typeof runCommand> {
+function runApt(...args: string[]): ReturnType<typeof runCommand> {
   const sudo = process.getuid?.() === 0 || findOnPath('sudo') === undefined ? [] : ['sudo', '-n'];
-  const [program, ...first] = [...sudo, 'env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get'];
-  return runCommand(program, [...first, '-o', 'DPkg::Lock::Timeout=120', ...words], {
+  const [program, ...prefix] = [...sudo, 'env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get'];
+  return runCommand(program, [...prefix, '-o', 'DPkg::Lock::Timeout=120', ...args], {
     timeoutMs: TIMEOUT_MS,
   });
 }

@@ -46,11 +46,7 @@ export async function bundleNode(nodeModule: string): Promise<string> {
   }
 }
 
-/**
- * Bundles a module of splitbrain.
- *
- * @param module its URL, from `moduleBeside`
- */
+/** @param module the URL of a module of splitbrain, from `moduleBeside` */
 export function bundleScript(module: string): Promise<string> {
   return bundle({ entryPoints: [fileURLToPath(module)] });
 }
@@ -87,16 +83,14 @@ const thisInstallation: Plugin = {
   setup(resolver) {
     resolver.onResolve({ filter: /^splitbrain(\/|$)/ }, ({ path }): OnResolveResult => {
       const entry: string | undefined = ENTRY_POINTS[path];
-      if (entry !== undefined) {
-        return { path: fileURLToPath(entry), sideEffects: false };
-      }
+      if (entry !== undefined) return { path: fileURLToPath(entry), sideEffects: false };
       return { errors: [{ text: explainUnknownEntry(path) }] };
     });
     // A node uses none of the harness's packages, such as the Docker client. But the index modules import them, and
     // bundling them would take seconds.
     resolver.onResolve({ filter: /^[^./]/ }, ({ path, importer }): OnResolveResult | undefined => {
-      const ours = importer.startsWith(ROOT) && !importer.startsWith(join(ROOT, 'node_modules'));
-      return ours ? { path, external: true, sideEffects: false } : undefined;
+      const isOurs = importer.startsWith(ROOT) && !importer.startsWith(join(ROOT, 'node_modules'));
+      return isOurs ? { path, external: true, sideEffects: false } : undefined;
     });
   },
 };

@@ -8,14 +8,14 @@
  */
 
 /** The limit is final after this many checks find no newly freed descriptor. */
-const QUIET_LOOKS = 10;
+const QUIET_CHECKS = 10;
 
 /** Scripts for `sh -e` that limit the descriptors of the process `$pid`, and remove the limit. They need Linux. */
 export const DESCRIPTOR_SCRIPTS = {
   limit: `
 limit=
 quiet=0
-while [ "$quiet" -lt ${QUIET_LOOKS} ]; do
+while [ "$quiet" -lt ${QUIET_CHECKS} ]; do
   free=0
   while [ -L "/proc/$pid/fd/$free" ]; do free=$((free + 1)); done
   quiet=$((quiet + 1))

@@ -15,14 +15,14 @@ export function createDiskFaults(
   files: (node: NodeId) => NodeFiles,
   state: (node: NodeId) => NodeState | Promise<NodeState>,
 ): DiskFaults {
-  let saved = 0;
+  let savedCount = 0;
   return {
     flip: (node, places) => files(node)('flip', places),
     unflip: (node, bits) => files(node)('unflip', bits),
     truncate: (node, places) => files(node)('truncate', places),
     swap: (node, pairs) => files(node)('swap', pairs),
     async save(node) {
-      const id = ++saved;
+      const id = ++savedCount;
       await files(node)('save', id);
       return { node, id };
     },

@@ -34,8 +34,7 @@ export class EngineRun {
   readonly #published: PublishedPorts | undefined;
   readonly #subnet: Subnet | undefined;
   readonly #progress: ClusterPlan['progress'];
-  /** Whether the engine may hold anything of this run. */
-  #present = false;
+  #mayHaveResources = false;
 
   constructor({ runId, progress }: ClusterPlan, { engine = findEngine(), published, subnet }: EngineOptions) {
     this.id = runId.replaceAll(/[^\w.-]/g, '-');
@@ -60,18 +59,18 @@ export class EngineRun {
   async openNetwork(signal: AbortSignal): Promise<RunNetwork> {
     this.lacks = await findCgroupLacks(this.engine);
     if (signal.aborted) throw new HarnessError(`Run ${this.id} was stopped while it was starting.`);
-    this.#present = true;
+    this.#mayHaveResources = true;
     return createNetwork(this.engine, this.id, labelsFor(this.id), this.#subnet);
   }
 
   /** Safe to repeat. Rejects with a HarnessError that lists what is left. */
   async remove(): Promise<void> {
-    if (!this.#present) return;
+    if (!this.#mayHaveResources) return;
     const { failed } = await removeRun(this.engine, labelsFor(this.id)).catch((error: unknown) => ({
       failed: [messageOf(error)],
     }));
-    this.#present = failed.length > 0;
-    if (!this.#present) return;
+    this.#mayHaveResources = failed.length > 0;
+    if (!this.#mayHaveResources) return;
     throw new HarnessError(
       `Could not remove these Docker resources of run ${this.id}. ` +
         `The next run or \`splitbrain doctor --fix\` will remove them:\n` +

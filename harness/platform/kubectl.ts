@@ -10,7 +10,7 @@ import { HarnessError, UsageError, didYouMean, messageOf } from '../base/errors.
 import { settledWithin } from '../base/settle.ts';
 
 const CALL_MS_MAX = 60_000;
-/** Starting takes most of kubectl's processor time, so only this many start at once. */
+/** Starting takes most of kubectl's CPU time, so only this many start at once. */
 const STARTING_MAX = 8;
 /** A kubectl counts as starting until it prints or ends, but no longer than this. */
 const STARTING_MS_MAX = 2000;
@@ -34,7 +34,7 @@ export class Kubectl {
   readonly namespace: string;
   readonly #option: string;
   /**
-   * Present once calls run external the terminal's process group, where Ctrl-C does not end them. The first calls do
+   * Present once calls run outside the terminal's process group, where Ctrl-C does not end them. The first calls do
    * not, because a login may need the terminal.
    */
   #detached: NodeJS.ProcessEnv | undefined;
@@ -63,13 +63,11 @@ export class Kubectl {
     );
   }
 
-  /** Throws unless the cluster answers and the user has these rights, such as `list pods` or `get pods/log`. */
+  /** Throws unless the cluster responds and the user has these rights, such as `list pods` or `get pods/log`. */
   async requireRights([first, ...others]: readonly string[], otherRemedy = ''): Promise<void> {
     // One call goes first, so that the user logs in only once.
-    const lacking = [
-      await this.#lacks(first),
-      ...(await Promise.all(others.map((r) => this.#lacks(r)))),
-    ].flat();
+    const lacking = await this.#findMissingRight(first);
+    lacking.push(...(await Promise.all(others.map((right) => this.#findMissingRight(right)))).flat());
     if (lacking.length > 0)
       throw new UsageError(
         `${this.#option}: in the namespace ${this.namespace}, the user of ${this.context} may not ` +
@@ -82,7 +80,7 @@ export class Kubectl {
     this.#detached = variables;
   }
 
-  async #lacks(right: string): Promise<string[]> {
+  async #findMissingRight(right: string): Promise<string[]> {
     const words = right.replace('/', ' --subresource=').split(' ');
     const { ok, stdout, reason } = await this.call(['auth', 'can-i', ...words]);
     if (ok) return [];
@@ -94,13 +92,13 @@ export class Kubectl {
 
   /** Runs kubectl to its end. Rejects only if there is no kubectl. */
   async call(args: readonly string[], input = ''): Promise<Answer> {
-    const late = AbortSignal.timeout(CALL_MS_MAX);
+    const timeout = AbortSignal.timeout(CALL_MS_MAX);
     let stdout = '';
-    const { ok, reason } = await this.#run(args, late, (child) => {
+    const { ok, reason } = await this.#run(args, timeout, (child) => {
       child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
       child.stdin.end(input);
     });
-    return { ok, stdout, reason: late.aborted ? `no response in ${CALL_MS_MAX / 1000} s` : reason };
+    return { ok, stdout, reason: timeout.aborted ? `no response in ${CALL_MS_MAX / 1000} s` : reason };
   }
 
   /**
@@ -130,7 +128,7 @@ export class Kubectl {
       env: { ...process.env, ...this.#detached },
       windowsHide: true,
     });
-    const exit = this.#exitOf(child);
+    const exit = this.#waitForExit(child);
     void settledWithin(Promise.race([exit, once(child.stdout, 'data')]), STARTING_MS_MAX).then(() => {
       this.#starting--;
       this.#waiting.shift()?.();
@@ -152,7 +150,7 @@ export class Kubectl {
     return { ok: code === 0, reason: printable(last) || `kubectl exited with ${code ?? 'a signal'}` };
   }
 
-  async #exitOf(child: ChildProcessWithoutNullStreams): Promise<number | null> {
+  async #waitForExit(child: ChildProcessWithoutNullStreams): Promise<number | null> {
     try {
       const [code] = (await once(child, 'close')) as [number | null];
       return code;

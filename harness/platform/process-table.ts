@@ -52,9 +52,9 @@ export function listByPs(only?: number): ProcessEntry[] {
   });
 }
 
-/** The processor time that a process has used. 0 if that is not known, as on systems without /proc. */
+/** The CPU time that a process has used. 0 if that is not known, as on systems without /proc. */
 export function processorMsOf(pid: number): number {
-  const [user = 0, system = 0] = statOf(pid)?.slice(11, 13).map(Number) ?? [];
+  const [user = 0, system = 0] = readStat(pid)?.slice(11, 13).map(Number) ?? [];
   return (user + system) * TICK_MS;
 }
 
@@ -66,7 +66,7 @@ export function readWaitedMs(pid: number): number {
 
 /** Whether a process or thread is gone, or has begun to exit. Needs /proc. */
 export function isExiting(pid: number): boolean {
-  const flags = statOf(pid)?.[6];
+  const flags = readStat(pid)?.[6];
   return flags === undefined || (Number(flags) & EXIT_FLAGS) !== 0;
 }
 
@@ -77,13 +77,13 @@ export function hasCapability(name: keyof typeof CAPABILITY_BITS): boolean {
 }
 
 /** The command name may contain spaces and parentheses, so the fields are counted from the last ")". */
-function statOf(pid: number): string[] | undefined {
+function readStat(pid: number): string[] | undefined {
   const stat = tryReadFile(`/proc/${pid}/stat`);
   return stat === '' ? undefined : stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 function fromProc(pid: number): ProcessEntry | undefined {
-  const fields = statOf(pid);
+  const fields = readStat(pid);
   if (fields === undefined) return undefined;
   const carries = (tag: string): boolean =>
     attempt(() => readlinkSync(`/proc/${pid}/fd/3`))?.includes(tag) === true ||

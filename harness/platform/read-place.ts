@@ -6,7 +6,7 @@ import { fromHere } from '../base/shell.ts';
 import type { StackFrame } from '../base/stack.ts';
 import type { CodePlace } from '../history/code-place.ts';
 
-/** Lines of source around a place. The condition that led there stands before it. */
+/** Lines of source to show. The condition that led to a place stands before it. */
 const AROUND = { before: 3, after: 2 };
 /** Characters of a line of source. A minified file is one line. */
 const LINE_MAX = 200;
@@ -23,7 +23,7 @@ export function placeAt(
   around = AROUND,
 ): CodePlace {
   const firstLine = Math.max(1, line - around.before);
-  const lines = linesOf(file, startedMs)
+  const lines = readLines(file, startedMs)
     .slice(firstLine - 1, line + around.after)
     .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
   return {
@@ -36,7 +36,7 @@ export function placeAt(
 }
 
 /** Empty if the file has changed or cannot be read. File and line help without the source too. */
-function linesOf(file: string, startedMs: number): string[] {
+function readLines(file: string, startedMs: number): string[] {
   const isUnchanged = (): boolean => Math.floor(statSync(file).mtimeMs) <= startedMs;
   const text = attempt(() => (isUnchanged() ? readFileSync(file, 'utf8') : undefined));
   return text?.trimEnd().split(/\r\n|[\n\r\u2028\u2029]/) ?? [];

@@ -21,15 +21,13 @@ export interface CommandResult {
 }
 
 export interface CommandOptions {
-  /** The program is ended after this time. */
   readonly timeoutMs: number;
   /** Changes of this process's environment. Undefined removes a variable. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** The program is ended when this aborts. */
   readonly signal?: AbortSignal;
 }
 
-/** Runs a program; resolves when its whole process group has ended. Never rejects. */
+/** Resolves when the whole process group has exited. A timeout or an abort ends it. Never rejects. */
 export async function runCommand(
   program: string,
   parameters: readonly string[],

@@ -6,7 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { unpack } from '../../platform/docker/archive.ts';
 import type { Container } from '../../platform/docker/container.ts';
-import { outputsOf } from '../../platform/docker/exec.ts';
+import { splitOutputs } from '../../platform/docker/exec.ts';
 import { DATA_DIRECTORY } from '../../platform/docker/layout.ts';
 import { settleAll } from '../../base/settle.ts';
 import { HarnessError } from '../../base/errors.ts';
@@ -28,9 +28,9 @@ export async function copyData(holder: Container, to: string, secrets: readonly 
   await holder.askPatiently('copy the files of', async (container) => {
     const command = ['sh', '-e', '-c', PACK, 'sh', ...secrets];
     const exec = await container.exec({ Cmd: command, AttachStdout: true, AttachStderr: true });
-    const [archive, errors] = outputsOf(container, await exec.start({}));
-    const packed = text(errors).then((words) => {
-      if (words !== '') throw new HarnessError(`Cannot copy a node's files into ${to}: ${words.trim()}`);
+    const [archive, errors] = splitOutputs(container, await exec.start({}));
+    const packed = text(errors).then((message) => {
+      if (message !== '') throw new HarnessError(`Cannot copy a node's files into ${to}: ${message.trim()}`);
     });
     await settleAll([packed, unpack(archive, to)]);
   });

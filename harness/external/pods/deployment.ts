@@ -1,5 +1,5 @@
 /**
- * The deployment of an outside system in containers: one pod for each node and each bystander, on a network of the run.
+ * The deployment of an external system in containers: one pod for each node and each bystander, on the run's network.
  * Faults on links select packets by the addresses of two nodes, so they never touch clients or bystanders.
  */
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ import { Holder, namesOf } from './holder.ts';
 import { awaitTurn } from './host-ports.ts';
 import { ensureUserImage } from './image.ts';
 import { launchInOrder, settle, type LaunchOptions } from './launch-order.ts';
-import { dataVolumeOf } from './mounts.ts';
+import { findDataVolume } from './mounts.ts';
 import { Outages } from './outages.ts';
 import { Pod } from './pod.ts';
 import { Resources } from './resources/resources.ts';
@@ -141,7 +141,9 @@ export class Pods implements Deployment {
       engine,
       runId,
       needs: plan.abilities,
-      pods: new Map(nodes.map((pod) => [pod.id, { volume: dataVolumeOf(pod, runId), diskMiB: pod.diskMiB }])),
+      pods: new Map(
+        nodes.map((pod) => [pod.id, { volume: findDataVolume(pod, runId), diskMiB: pod.diskMiB }]),
+      ),
       container: (node) => this.#pod(node).program.container,
       state: (node) => this.state(node),
     });
@@ -329,12 +331,11 @@ export class Pods implements Deployment {
     for (const link of links) this.#outages.note(`${linkName(link)} ${how}`, [link.from, link.to], isInForce);
   }
 
-  /** Starts the resources with each data volume on a disk that can lose power. */
   async #startOnLoopDisks({ engine, runId, image }: Infrastructure): Promise<void> {
     const { disks } = this.#resources;
     this.#marks = new RunMarks(runId);
     for (const spec of this.#specs.filter(({ id }) => this.#plan.nodes.includes(id))) {
-      const volume = dataVolumeOf(spec, runId);
+      const volume = findDataVolume(spec, runId);
       if (volume === undefined)
         throw new UsageError(`the power fault needs a volume for the data of ${spec.id}`);
       const path = this.power.mount(spec.id, this.#marks, disks.sizeMiB(spec.id) ?? spec.diskMiB);

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { entriesSync } from 'tar';
-import { tarOfEntries, type TarEntry } from '../../platform/docker/archive.ts';
+import { packEntries, type TarEntry } from '../../platform/docker/archive.ts';
 import type { Container } from '../../platform/docker/container.ts';
 import { ifMissing } from '../../platform/docker/engine.ts';
 import { copyInto } from './copy.ts';
@@ -16,8 +16,7 @@ interface Owner {
 
 /**
  * Writes the files. The container's user becomes their owner unless `permissions` name one, and the owner of any new
- * parent directories and of the data directory with its `initialData`.
- * Other directories of the image stay as they are.
+ * parent directories and of the data directory with its `initialData`. Other directories stay as they are.
  */
 export async function furnish(
   container: Container,
@@ -26,7 +25,7 @@ export async function furnish(
   initialData?: string,
 ): Promise<void> {
   const { Config, HostConfig } = await container.ask('inspect', (made) => made.inspect());
-  const owner = await ownerOf(container, Config.User);
+  const owner = await resolveOwner(container, Config.User);
   if (data !== undefined && initialData !== undefined)
     await container.askPatiently('write the data of', (made) =>
       copyInto(made, { source: initialData, target: data }, owner),
@@ -34,31 +33,29 @@ export async function furnish(
   const entries: TarEntry[] = [];
   // Keep the image's owner for root: it can write anywhere, and its entry point may switch to that owner.
   if (data !== undefined && owner.uid !== 0 && HostConfig.ReadonlyRootfs !== true)
-    entries.push({ path: data, mode: (await modeOf(container, data)) ?? 0o755, ...owner });
+    entries.push({ path: data, mode: (await readMode(container, data)) ?? 0o755, ...owner });
   for (const path of new Set(Object.keys(files).flatMap(directoriesAbove)))
-    if ((await modeOf(container, path)) === undefined) entries.push({ path, mode: 0o755, ...owner });
+    if ((await readMode(container, path)) === undefined) entries.push({ path, mode: 0o755, ...owner });
   for (const [path, content] of Object.entries(files)) {
     const isScript = Buffer.from(content.slice(0, 2)).toString() === '#!';
     entries.push({ path, content, mode: isScript ? 0o755 : 0o644, ...owner, ...permissions?.[path] });
   }
   if (entries.length === 0) return;
   await container.askPatiently('write files of', (made) =>
-    made.putArchive(tarOfEntries(entries), { path: '/', noOverwriteDirNonDir: true }),
+    made.putArchive(packEntries(entries), { path: '/', noOverwriteDirNonDir: true }),
   );
 }
 
-/**
- * Resolves `user` or `user:group` to numeric ids. The engine itself refuses an unknown name, when the container starts.
- */
-async function ownerOf(container: Container, names: string): Promise<Owner> {
+/** @param names `user` or `user:group`. The engine itself refuses an unknown name when the container starts. */
+async function resolveOwner(container: Container, names: string): Promise<Owner> {
   const [user, group = ''] = names.split(':');
-  const account = await rowOf(container, '/etc/passwd', user);
-  const gid = group === '' ? account?.[3] : ((await rowOf(container, '/etc/group', group))?.[2] ?? group);
+  const account = await findEntry(container, '/etc/passwd', user);
+  const gid = group === '' ? account?.[3] : ((await findEntry(container, '/etc/group', group))?.[2] ?? group);
   return { uid: Number(account?.[2] ?? user) || 0, gid: Number(gid) || 0 };
 }
 
 /** The fields of the user or group with this name or number. */
-async function rowOf(container: Container, table: string, key: string): Promise<string[] | undefined> {
+async function findEntry(container: Container, table: string, key: string): Promise<string[] | undefined> {
   if (key === '') return undefined;
   const lines = (await readText(container, table).catch(ifMissing))?.split('\n') ?? [];
   return lines.map((line) => line.split(':')).find(([name, , number]) => name === key || number === key);
@@ -72,7 +69,7 @@ export function readText(container: Container, path: string): Promise<string> {
 }
 
 /** Undefined if the container has nothing at this path. */
-function modeOf(container: Container, path: string): Promise<number | undefined> {
+function readMode(container: Container, path: string): Promise<number | undefined> {
   return container
     .ask(`look for ${path} in`, async (made) => {
       const { headers } = ((await made.infoArchive({ path })) as IncomingMessage).resume();

@@ -1,11 +1,11 @@
 /**
  * The holder of a pod: a container from our base image that owns the pod's network, its published ports, its host name
- * and its host entries. No fault strikes the holder. So its rules and its agent outlast every kill and pause of the
+ * and its host entries. No fault affects the holder. So its rules and its agent outlast every kill and pause of the
  * user's container, which needs no tool and no capability of its own.
  */
 import type Docker from 'dockerode';
 import { Agent } from '../../platform/agents/agent.ts';
-import { connectionsIn, endConnections } from '../../platform/docker/connections.ts';
+import { parseConnections, endConnections } from '../../platform/docker/connections.ts';
 import { Container } from '../../platform/docker/container.ts';
 import type { Infrastructure } from '../../platform/engine-run.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
@@ -21,9 +21,9 @@ import type { Wire } from '../../databases/wire.ts';
 import type { AllAddresses } from '../deployment.ts';
 import type { AgentConfig, PodAgent } from './agent/agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH, UNTRACK_DETOUR } from './agent/detour.ts';
-import { closeToDrivers, portIsTaken, redirections, takenAmong } from './host-ports.ts';
+import { closeToDrivers, portIsTaken, createRedirectScript, findTakenPorts } from './host-ports.ts';
 import { mountAssertions } from './assertions.ts';
-import { dataVolumeOf } from './mounts.ts';
+import { findDataVolume } from './mounts.ts';
 import type { HostPort, PodSpec } from './spec.ts';
 
 const CHAIN = 'SPLITBRAIN';
@@ -48,7 +48,7 @@ export function namesOf({ id, hostname = id, aliases = [] }: PodSpec): string[] 
   return [...new Set([hostname, id, ...aliases])];
 }
 
-const hostPortsOf = ({ id, hostPorts = [] }: PodSpec): HostPort[] =>
+const listOwnHostPorts = ({ id, hostPorts = [] }: PodSpec): HostPort[] =>
   hostPorts.filter(({ pod }) => pod === id);
 
 /** `host:port` for each named port. */
@@ -68,8 +68,7 @@ export class Holder {
   readonly addresses: AllAddresses;
   readonly #plan: HolderPlan;
   readonly #serially = oneAtATime();
-  /** The addresses whose packets are dropped. */
-  readonly #unheard = new Set<string>();
+  readonly #blockedSenders = new Set<string>();
   #hasChain = false;
   #shell: Shell | undefined;
   #agent: Agent<PodAgent> | undefined;
@@ -78,15 +77,15 @@ export class Holder {
   static async start(plan: HolderPlan): Promise<Holder> {
     const { pod, infra, hosts } = plan;
     const { hostPorts = [], extraHosts = [] } = pod;
-    const taken = new Set(await takenAmong(hostPortsOf(pod)));
+    const taken = new Set(await findTakenPorts(listOwnHostPorts(pod)));
     const holder = await Holder.#publish(plan, taken);
-    const script = redirections(hostPorts, infra.network.gateway, [...extraHosts, ...hosts]);
+    const script = createRedirectScript(hostPorts, infra.network.gateway, [...extraHosts, ...hosts]);
     if (script !== undefined) await holder.#run(script);
     holder.#reopenPorts = closeToDrivers([...taken]);
     return holder;
   }
 
-  /** @param taken the ports of the host that others have. Grows if the engine finds more. */
+  /** @param taken the ports of the host that other programs use. A conflict adds to this set. */
   static #publish(plan: HolderPlan, taken: Set<HostPort>): Promise<Holder> {
     const { pod, infra } = plan;
     const ports = [...new Set(pod.ports.values())];
@@ -94,19 +93,19 @@ export class Holder {
       const port = await infra.published.pickPort();
       return pod.hostPorts?.some(({ outer }) => outer === port) === true ? pickPort() : port;
     };
-    return onFreePorts(pod.id, { ...infra.published, pickPort }, ports.length, async (free) => {
+    return onFreePorts(`Node ${pod.id}`, { ...infra.published, pickPort }, ports.length, async (free) => {
       const bindings = new Map(ports.map((port, index) => [port, free[index]]));
-      const fixed = hostPortsOf(pod).filter((port) => port.isAdvertised && !taken.has(port));
-      const options = optionsOf(plan, bindings, fixed);
+      const fixed = listOwnHostPorts(pod).filter((port) => port.isAdvertised && !taken.has(port));
+      const options = describeHolder(plan, bindings, fixed);
       const container = await Container.make(infra.engine, `the pod of ${pod.id}`, options);
       try {
         await container.start();
       } catch (error) {
         await container.remove();
-        const named = fixed.find(({ outer }) => outer === findConflictingPort(error));
-        if (named !== undefined) {
-          if (named.isNeeded) throw portIsTaken(named);
-          // A test of the same file was quicker. The next attempt does without all that it may have taken.
+        const contested = fixed.find(({ outer }) => outer === findConflictingPort(error));
+        if (contested !== undefined) {
+          if (contested.isNeeded) throw portIsTaken(contested);
+          // Another test of this compose file came first, and may hold each optional port. The retry leaves them out.
           for (const port of fixed) if (!port.isNeeded) taken.add(port);
         }
         if (!messageOf(error).includes(TUN_PATH)) throw error;
@@ -167,8 +166,7 @@ export class Holder {
       `-A OUTPUT -d ${this.#plan.infra.network.gateway} -p tcp --syn -j ${BARRIER_CHAIN}`,
       ...ports.map((port) => `-A ${BARRIER_CHAIN} -p tcp --dport ${port} -j REJECT --reject-with tcp-reset`),
     ];
-    const lines = ['*filter', `:${BARRIER_CHAIN} - [0:0]`, ...rules, 'COMMIT'];
-    await this.#run([`${RESTORE} <<'END'`, ...lines, 'END'].join('\n'));
+    await this.#replaceChain(BARRIER_CHAIN, rules);
   }
 
   /** The closed ports that the pod has dialled, by the counters of their rules. */
@@ -184,8 +182,7 @@ export class Holder {
       ...peers.map((ip) => `-d ${ip} ! -p icmp -j RETURN`),
       '-p tcp --syn -j RETURN',
     ].map((rule) => `-A ${TRAFFIC_CHAIN} ${rule}`);
-    const lines = ['*filter', `:${TRAFFIC_CHAIN} - [0:0]`, `-I OUTPUT ! -o lo -j ${TRAFFIC_CHAIN}`, ...rules];
-    await this.#run([`${RESTORE} <<'END'`, ...lines, 'COMMIT', 'END'].join('\n'));
+    await this.#replaceChain(TRAFFIC_CHAIN, [`-I OUTPUT ! -o lo -j ${TRAFFIC_CHAIN}`, ...rules]);
   }
 
   /** Where the program has sent something, by the counters of `countTraffic`. */
@@ -204,13 +201,13 @@ export class Holder {
 
   /** Drops all packets from these addresses. The receiver drops them, because a rule at the sender fails `send`. */
   cut(senders: readonly string[]): Promise<void> {
-    for (const ip of senders) this.#unheard.add(ip);
-    return this.#filter();
+    for (const ip of senders) this.#blockedSenders.add(ip);
+    return this.#applyCuts();
   }
 
   heal(senders: readonly string[]): Promise<void> {
-    for (const ip of senders) this.#unheard.delete(ip);
-    return this.#filter();
+    for (const ip of senders) this.#blockedSenders.delete(ip);
+    return this.#applyCuts();
   }
 
   /** Breaks all connections with these peers, whichever end opened them, since each carries both directions. */
@@ -221,7 +218,7 @@ export class Holder {
   /** The addresses on which a program of the pod listens at this TCP port. */
   async listeners(port: number): Promise<string[]> {
     const lines = await this.#run(`ss -Htn state listening 'sport = :${port}'`);
-    return connectionsIn(lines).map(({ here }) => here.ip);
+    return parseConnections(lines).map(({ here }) => here.ip);
   }
 
   close(): void {
@@ -230,16 +227,19 @@ export class Holder {
     this.#agent?.close();
   }
 
-  /** Replaces all our rules at once, and leaves other chains alone. */
-  async #filter(): Promise<void> {
-    const drops = [...this.#unheard].map((ip) => `-A ${CHAIN} -s ${ip} -j DROP`);
+  async #applyCuts(): Promise<void> {
+    const drops = [...this.#blockedSenders].map((ip) => `-A ${CHAIN} -s ${ip} -j DROP`);
     const jump = this.#hasChain ? [] : [`-I INPUT -j ${CHAIN}`];
-    const rules = ['*filter', `:${CHAIN} - [0:0]`, ...jump, ...drops, 'COMMIT'];
-    await this.#run([`${RESTORE} <<'END'`, ...rules, 'END'].join('\n'));
+    await this.#replaceChain(CHAIN, [...jump, ...drops]);
     this.#hasChain = true;
   }
 
-  /** Runs a script in the holder, and returns its lines of output. */
+  /** Replaces all rules of the chain at once, and leaves other chains alone. */
+  #replaceChain(chain: string, rules: readonly string[]): Promise<unknown> {
+    const lines = [`${RESTORE} <<'END'`, '*filter', `:${chain} - [0:0]`, ...rules, 'COMMIT', 'END'];
+    return this.#run(lines.join('\n'));
+  }
+
   #run(script: string): Promise<string[]> {
     const { pod } = this.#plan;
     return this.#serially(async () => {
@@ -251,20 +251,26 @@ export class Holder {
   }
 }
 
-function optionsOf(
+function describeHolder(
   plan: HolderPlan,
   bindings: Bindings,
   fixed: readonly HostPort[],
 ): Docker.ContainerCreateOptions {
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.infra;
-  const volume = dataVolumeOf(pod, runId);
+  const volume = findDataVolume(pod, runId);
   // The holder packs the data after the test (collect.ts).
   const data = volume === undefined ? [] : [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }];
-  const all = [...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })), ...fixed];
-  const byPort = <T>(value: (ports: typeof all) => T): Record<string, T> =>
+  const mappings = [
+    ...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })),
+    ...fixed,
+  ];
+  const byPort = <T>(value: (ports: typeof mappings) => T): Record<string, T> =>
     Object.fromEntries(
-      [...Map.groupBy(all, ({ inner }) => inner)].map(([inner, ports]) => [`${inner}/tcp`, value(ports)]),
+      [...Map.groupBy(mappings, ({ inner }) => inner)].map(([inner, ports]) => [
+        `${inner}/tcp`,
+        value(ports),
+      ]),
     );
   return {
     name: `splitbrain-${runId}.pod-${pod.id}`,

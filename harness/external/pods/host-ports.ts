@@ -18,24 +18,24 @@ export const HOST_NAME = 'host.docker.internal';
 const TURN_MS_MAX = 30 * 60_000;
 
 const ownAddresses = (): string[] =>
-  Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+  Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
 
 /**
- * Waits until no other test of this user has any of these things, such as `port 9092`. The runs of a suite share a
- * file, and run at the same time. The returned function lets go of the things.
+ * Waits until no other test of this user has any of these resources, such as `port 9092`. The runs of a suite share a
+ * file, and run at the same time. The returned function releases them.
  */
 export async function awaitTurn(
-  things: readonly string[],
+  resources: readonly string[],
   { progress, signal }: BuildWatch,
 ): Promise<() => void> {
   const held: (() => void)[] = [];
   const release = (): void => held.splice(0).forEach((unlock) => unlock());
   try {
     // In one order for all, so that two tests never wait for each other.
-    for (const thing of [...new Set(things)].sort()) {
-      const name = `splitbrain-${process.geteuid?.() ?? ''}-${thing.replaceAll(/\W/g, '-')}.lock`;
+    for (const resource of [...new Set(resources)].sort()) {
+      const name = `splitbrain-${process.geteuid?.() ?? ''}-${resource.replaceAll(/\W/g, '-')}.lock`;
       const onWait = (owner: string): void =>
-        progress(`waiting for process ${owner}, whose test is using ${thing}`);
+        progress(`waiting for process ${owner}, whose test is using ${resource}`);
       held.push(await takeLock(join(tmpdir(), name), { timeoutMs: TURN_MS_MAX, onWait, signal }));
     }
     signal.throwIfAborted();
@@ -55,7 +55,7 @@ export function portIsTaken({ place, outer, pod }: HostPort): UsageError {
 }
 
 /** The ports on which another program listens. Throws a UsageError if the test needs one of them. */
-export async function takenAmong(ports: readonly HostPort[]): Promise<HostPort[]> {
+export async function findTakenPorts(ports: readonly HostPort[]): Promise<HostPort[]> {
   const taken: HostPort[] = [];
   for (const port of ports) {
     if (!(await isTaken(port))) continue;
@@ -75,18 +75,18 @@ async function isTaken({ outer: port, loopback }: HostPort): Promise<boolean> {
 
 /** Ends this process's connections to these ports before they carry a byte. The returned function stops that. */
 export function closeToDrivers(ports: readonly HostPort[]): () => void {
-  const own = ['0.0.0.0', '::', ...ownAddresses()];
+  const localAddresses = ['0.0.0.0', '::', ...ownAddresses()];
   const watch = (message: unknown): void => {
     const { socket } = message as { socket: Socket };
     socket.on('connectionAttempt', (ip: string, number: number) => {
       const port = ports.find(({ outer }) => outer === number);
-      if (port === undefined || !(ip.startsWith('127.') || own.includes(ip))) return;
-      const words =
+      if (port === undefined || !(ip.startsWith('127.') || localAddresses.includes(ip))) return;
+      const explanation =
         `${port.place}: a driver connected to port ${number} of this machine, which belongs to another program. ` +
         `If ${port.pod} advertises that port, stop your own stack, and write x-splitbrain-advertised: ` +
         `[${number}] in the service.`;
       // Node.js still uses the socket's handle after this event.
-      process.nextTick(() => socket.destroy(new Error(words)));
+      process.nextTick(() => socket.destroy(new Error(explanation)));
     });
   };
   if (ports.length > 0) subscribe('net.client.socket', watch);
@@ -100,7 +100,7 @@ export function closeToDrivers(ports: readonly HostPort[]): () => void {
  * @param gateway the host's address in the run's network
  * @param hosts the pod's host entries, as `name:address`
  */
-export function redirections(
+export function createRedirectScript(
   ports: readonly HostPort[],
   gateway: string,
   hosts: readonly string[],

@@ -27,7 +27,7 @@ export async function readContext(directory: string, dockerfile: string): Promis
     throw new UsageError(
       `image.dockerfile: ${path} is outside the build context ${directory}; move it into that directory`,
     );
-  const entries = await entriesOf(directory, inside).catch((error: unknown) => {
+  const entries = await listEntries(directory, inside).catch((error: unknown) => {
     throw new UsageError(`image.build: cannot read ${directory}: ${messageOf(error)}`, { cause: error });
   });
   return {
@@ -43,7 +43,7 @@ export async function readContext(directory: string, dockerfile: string): Promis
 }
 
 /** The engine reads the Dockerfile from the archive, so it is there even if it is ignored. */
-async function entriesOf(directory: string, dockerfile: string): Promise<Set<string>> {
+async function listEntries(directory: string, dockerfile: string): Promise<Set<string>> {
   const entries = new Set([dockerfile]);
   const list = [`${dockerfile}.dockerignore`, '.dockerignore']
     .map((file) => join(directory, file))

@@ -11,12 +11,12 @@ import {
   BuildError,
   type BuildWatch,
   buildImage,
-  contextOf,
+  packDockerfile,
   hashOf,
   withBuildLock,
   withProgress,
 } from '../../platform/image/build.ts';
-import { type DockerEngine, EngineError, isRefusal } from '../../platform/docker/engine.ts';
+import { type DockerEngine, isRefusal } from '../../platform/docker/engine.ts';
 import { LABEL } from '../../platform/docker/labels.ts';
 import { ensureImage, hasImage } from '../../platform/image/image.ts';
 import { pullImage } from '../../platform/image/pull.ts';
@@ -48,11 +48,11 @@ const INSTALL = [
 ].join(' && ');
 
 /** Pulls and builds by abort signal. All pods of a cluster pass the same signal, so they share each. */
-const answers = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
+const pendingImages = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
 
 /** Returns the name of the image in this engine, and pulls or builds it if necessary. */
 export function ensureUserImage(engine: DockerEngine, image: PodImage, watch: BuildWatch): Promise<string> {
-  const known = getOrInsert(answers, watch.signal, () => new Map<string, Promise<string>>());
+  const known = getOrInsert(pendingImages, watch.signal, () => new Map<string, Promise<string>>());
   return getOrInsert(known, JSON.stringify(image), () => {
     if (typeof image === 'string') return fromRegistry(engine, image, watch);
     if ('local' in image) return requireLocal(engine, image);
@@ -103,7 +103,7 @@ async function fromPackages(
   try {
     await withBuildLock(name, what, watch, async () => {
       if (!(await hasImage(engine, name)))
-        await build(engine, what, contextOf(dockerfile), { t: name }, watch);
+        await build(engine, what, packDockerfile(dockerfile), { t: name }, watch);
     });
     return name;
   } catch (error) {
@@ -111,7 +111,7 @@ async function fromPackages(
     throw (
       explainUnknownPackages(error.output) ??
       new HarnessError(
-        `Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`,
+        `Cannot build ${what}. Check that containers can reach Debian's package mirror:${quoteLastLines(error)}`,
       )
     );
   }
@@ -164,15 +164,14 @@ async function fromDockerfile(
     );
     return name;
   } catch (error) {
-    const cannot = `image.build: cannot build ${dockerfile} in ${directory}`;
-    const isRefused = error instanceof EngineError && error.status !== undefined;
-    if (!isRefused && !(error instanceof BuildError)) throw error;
-    const reason = error instanceof BuildError ? error.message + endOf(error) : error.reason;
+    const problem = `image.build: cannot build ${dockerfile} in ${directory}`;
+    if (!isRefusal(error) && !(error instanceof BuildError)) throw error;
+    const reason = error instanceof BuildError ? error.message + quoteLastLines(error) : error.reason;
     const remedy =
       obstacle === undefined
         ? 'If the build needs a login or a secret'
         : `${obstacle}. If the build needs BuildKit, a login or a secret`;
-    throw new UsageError(`${cannot}: ${reason}\n${remedy}, run \`docker build\` and give the image's name.`);
+    throw new UsageError(`${problem}: ${reason}\n${remedy}, run \`docker build\` and give the image's name.`);
   }
 }
 
@@ -194,13 +193,13 @@ async function build(
   watch: BuildWatch,
 ): Promise<void> {
   watch.progress(`building ${what}`);
-  const took = await withProgress(`building ${what}`, watch, () =>
+  const duration = await withProgress(`building ${what}`, watch, () =>
     buildImage(engine, context, options, watch.signal),
   );
-  watch.progress(`image ${options.t} built in ${took}`);
+  watch.progress(`image ${options.t} built in ${duration}`);
 }
 
-function endOf({ output }: BuildError): string {
+function quoteLastLines({ output }: BuildError): string {
   const lines = output.split(/[\r\n]+/).filter((line) => !/^( --->|Removing intermediate|$)/.test(line));
   return lines
     .slice(-OUTPUT_LINES)

@@ -10,7 +10,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import type { Site } from '../deployment.ts';
-import { type Pod, healthcheckOf } from './pod.ts';
+import { type Pod, findHealthcheck } from './pod.ts';
 
 const POLL_MS = 200;
 const PROGRESS_MS = 2000;
@@ -26,22 +26,19 @@ export interface LaunchOptions extends Pick<Site, 'launch' | 'explain'> {
   readonly stopped: AbortSignal;
 }
 
-/**
- * For each stage after the start, a function that says why the pod has not reached it. It rejects if the pod never
- * will.
- */
+/** Each function says why a pod has not reached the stage yet, and rejects if the pod never will. */
 const OBSTACLES = { healthy: whyUnhealthy, completed: whyIncomplete };
 type Stage = 'started' | keyof typeof OBSTACLES;
 
 /** The `after` dependencies of the pods must not form a cycle. */
 export function launchInOrder(
   ids: readonly NodeId[],
-  podOf: (id: NodeId) => Pod,
+  findPod: (id: NodeId) => Pod,
   options: LaunchOptions,
 ): Promise<void> {
-  const begun = new Map<string, Promise<void>>();
+  const stages = new Map<string, Promise<void>>();
   function reach(id: NodeId, stage: Stage, signal: AbortSignal): Promise<void> {
-    return getOrInsert(begun, `${id} ${stage}`, () => advance(podOf(id), stage, signal));
+    return getOrInsert(stages, `${id} ${stage}`, () => advance(findPod(id), stage, signal));
   }
   async function advance(pod: Pod, stage: Stage, signal: AbortSignal): Promise<void> {
     const { id, after = {} } = pod.plan.spec;
@@ -63,7 +60,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
   const { timeoutMs, progress, stopped } = options;
   const deadline = performance.now() + Math.min(timeoutMs, SETTLE_MS);
   const jobs = pods.filter(({ plan }) => plan.spec.isJob === true);
-  const idsOf = (some: readonly Pod[]): NodeId[] => some.map(({ plan }) => plan.spec.id);
+  const listIds = (chosen: readonly Pod[]): NodeId[] => chosen.map(({ plan }) => plan.spec.id);
   for (let isFirst = true; ; isFirst = false) {
     const states = await Promise.all(jobs.map(({ program }) => program.state()));
     for (const { plan, program } of pods) {
@@ -76,17 +73,19 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
       });
     }
     const now = performance.now();
-    const running = idsOf(jobs.filter((_, index) => states[index] !== 'down'));
-    const shaky = idsOf(pods.filter(({ program }) => now - (program.crash?.atMs ?? -Infinity) < STEADY_MS));
-    const awaited = [...new Set([...running, ...shaky])];
-    if (awaited.length === 0 || now > deadline) return running.map(stillRuns);
+    const running = listIds(jobs.filter((_, index) => states[index] !== 'down'));
+    const restarting = listIds(
+      pods.filter(({ program }) => now - (program.crash?.atMs ?? -Infinity) < STEADY_MS),
+    );
+    const awaited = [...new Set([...running, ...restarting])];
+    if (awaited.length === 0 || now > deadline) return running.map(describeRunningJob);
     if (isFirst) progress(`waiting for ${awaited.join(' ')} to finish (one-time jobs) or to stop restarting`);
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
   }
 }
 
-function stillRuns(job: NodeId): string {
+function describeRunningJob(job: NodeId): string {
   return (
     `${job} looks like a one-time job, so no fault was injected into it, but it was still running when the test ` +
     'began. If it is a server, list it in system.strike.'
@@ -96,21 +95,21 @@ function stillRuns(job: NodeId): string {
 async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: LaunchOptions): Promise<void> {
   const { timeoutMs, progress, stopped } = options;
   const { spec, log } = pod.plan;
-  const begun = performance.now();
-  let tellAt = PROGRESS_MS;
+  const startMs = performance.now();
+  let nextProgressMs = PROGRESS_MS;
   for (;;) {
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
     const obstacle = await OBSTACLES[stage](pod, options);
     if (obstacle === undefined) return;
-    const waitedMs = performance.now() - begun;
+    const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs) {
       const limit = `${timeoutMs / 1000} s (readyTimeoutMs)`;
       const message = `${spec.id} was not ${stage} within ${limit}: ${obstacle}. ${log.lastWords()}`;
       throw options.explain({ node: spec.id, isLate: true, message });
     }
-    if (waitedMs < tellAt) continue;
-    tellAt = 2 * waitedMs;
+    if (waitedMs < nextProgressMs) continue;
+    nextProgressMs = 2 * waitedMs;
     progress(`waiting for ${spec.id} to be ${stage}: ${obstacle}`);
   }
 }
@@ -123,7 +122,7 @@ async function whyIncomplete(pod: Pod, options: LaunchOptions): Promise<string |
 
 async function whyUnhealthy(pod: Pod, options: LaunchOptions): Promise<string | undefined> {
   const { id } = pod.plan.spec;
-  const command = await healthcheckOf(pod);
+  const command = await findHealthcheck(pod);
   if (command === undefined)
     throw new UsageError(
       `another service waits for ${id} to be healthy, but ${id} has no health check; give it a \`healthcheck\``,

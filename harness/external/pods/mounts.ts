@@ -1,25 +1,24 @@
 /** The mounts of a pod in the engine's terms. Every volume carries the run's label, and is removed with the run. */
 import type Docker from 'dockerode';
 import { labelsFor } from '../../platform/docker/labels.ts';
-import { volumeMount, volumeOf, type Volume } from '../../platform/docker/volumes.ts';
+import { volumeMount, describeNodeVolume, type Volume } from '../../platform/docker/volumes.ts';
 import { isFile } from './copy.ts';
 import type { Mount, PodSpec } from './spec.ts';
 
-/** The volume at the pod's data directory. */
-export function dataVolumeOf({ id, data, mounts = [] }: PodSpec, runId: string): Volume | undefined {
+export function findDataVolume({ id, data, mounts = [] }: PodSpec, runId: string): Volume | undefined {
   if (data === undefined) return undefined;
   const given = mounts.find(({ target }) => target === data);
-  if (given === undefined) return volumeOf(runId, id);
+  if (given === undefined) return describeNodeVolume(runId, id);
   return 'name' in given ? sharedVolume(runId, given.name) : undefined;
 }
 
-export function mountsOf({ id, data, mounts = [] }: PodSpec, runId: string): Docker.MountSettings[] {
-  const given = mounts.flatMap((mount) => settingsOf(mount, runId) ?? []);
+export function listMounts({ id, data, mounts = [] }: PodSpec, runId: string): Docker.MountSettings[] {
+  const given = mounts.flatMap((mount) => translateMount(mount, runId) ?? []);
   if (data === undefined || given.some(({ Target }) => Target === data)) return given;
-  return [withImageFiles(volumeMount(volumeOf(runId, id), data)), ...given];
+  return [withImageFiles(volumeMount(describeNodeVolume(runId, id), data)), ...given];
 }
 
-function settingsOf(mount: Mount, runId: string): Docker.MountSettings | undefined {
+function translateMount(mount: Mount, runId: string): Docker.MountSettings | undefined {
   const { target } = mount;
   switch (mount.type) {
     case 'volume':

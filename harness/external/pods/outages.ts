@@ -35,10 +35,10 @@ export class Outages {
   /**
    * The fault that explains why this pod just exited: one on a node that it depends on, directly or indirectly.
    *
-   * @param said the line of the pod's output that most likely explains the exit
+   * @param line the pod's output that most likely explains the exit
    */
-  causeFor(pod: NodeId, said = ''): string | undefined {
-    if (!LOST_CONNECTION.test(said)) return undefined;
+  causeFor(pod: NodeId, line = ''): string | undefined {
+    if (!LOST_CONNECTION.test(line)) return undefined;
     const needed = new Set([pod]);
     for (const id of needed) {
       const { after = {} } = this.#pods.find((spec) => spec.id === id) ?? {};

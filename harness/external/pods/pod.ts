@@ -15,7 +15,7 @@ import { copyData } from './collect.ts';
 import { copyInto, isFile } from './copy.ts';
 import { furnish } from './files.ts';
 import type { Holder } from './holder.ts';
-import { mountsOf } from './mounts.ts';
+import { listMounts } from './mounts.ts';
 import { Program, type ProgramOptions } from './program.ts';
 import type { Resources } from './resources/resources.ts';
 import type { ContainerSpec, PodSpec } from './spec.ts';
@@ -45,7 +45,11 @@ export class Pod {
   static async make(plan: PodPlan, filled: Set<string>): Promise<Pod> {
     const { infra, spec, inside } = plan;
     try {
-      const container = await Container.make(infra.engine, `the container of ${spec.id}`, optionsOf(plan));
+      const container = await Container.make(
+        infra.engine,
+        `the container of ${spec.id}`,
+        describePodContainer(plan),
+      );
       for (const mount of spec.mounts ?? []) {
         if (mount.type !== 'copy' || filled.has(mount.name)) continue;
         if (!isFile(mount.source)) filled.add(mount.name);
@@ -82,12 +86,12 @@ export class Pod {
   /** Runs the health check once. Returns why it failed, or undefined if it passed. */
   check(command: readonly string[]): Promise<string | undefined> {
     return execIn(this.plan.infra.engine, this.program.container.id, command).then(
-      ({ exitCode, output }) => failureOf(exitCode, output),
+      ({ exitCode, output }) => explainFailedCheck(exitCode, output),
       messageOf,
     );
   }
 
-  /** Carries out `startIntervalMs`, which only newer engines know. */
+  /** Implements `startIntervalMs`, which only newer engines know. */
   async #checkEarly(): Promise<void> {
     const { inside, stopped } = this.plan;
     const { startPeriodMs = 0, startIntervalMs = START_INTERVAL_MS } = inside.healthcheck ?? {};
@@ -98,7 +102,7 @@ export class Pod {
       if (stopped.aborted) return;
       const { Running, Paused, Health } = await container.inspect();
       if (!Running || Paused || Health?.Status === 'healthy') return;
-      const command = await healthcheckOf(this);
+      const command = await findHealthcheck(this);
       if (command === undefined || (await this.check(command)) === undefined) return;
     }
   }
@@ -113,7 +117,7 @@ export class Pod {
       const { Health } = await this.program.container.inspect();
       // The log is null before the first check.
       const last = Array.isArray(Health?.Log) ? Health.Log.at(-1) : undefined;
-      return last && failureOf(last.ExitCode, last.Output);
+      return last && explainFailedCheck(last.ExitCode, last.Output);
     }
     return `it listens only on ${ips[0]}:${port}, which no client or peer can reach; make it listen on 0.0.0.0`;
   }
@@ -136,7 +140,9 @@ export class Pod {
 }
 
 /** The command of the container's health check, which may come from its image. */
-export async function healthcheckOf({ plan: { infra, image, inside } }: Pod): Promise<string[] | undefined> {
+export async function findHealthcheck({
+  plan: { infra, image, inside },
+}: Pod): Promise<string[] | undefined> {
   const { Config } = await infra.engine.ask(`inspect image ${image}`, (docker) =>
     docker.getImage(image).inspect(),
   );
@@ -148,13 +154,13 @@ export async function healthcheckOf({ plan: { infra, image, inside } }: Pod): Pr
   return form === 'CMD' ? words : form === 'CMD-SHELL' ? [...Shell, ...words] : undefined;
 }
 
-function failureOf(exitCode: number, output: string): string | undefined {
+function explainFailedCheck(exitCode: number, output: string): string | undefined {
   if (exitCode === 0) return undefined;
-  const words = output.trim().slice(-200);
-  return `its health check exited with code ${exitCode}${words === '' ? '' : ` (${words})`}`;
+  const tail = output.trim().slice(-200);
+  return `its health check exited with code ${exitCode}${tail === '' ? '' : ` (${tail})`}`;
 }
 
-function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
+function describePodContainer(plan: PodPlan): Docker.ContainerCreateOptions {
   const { runId } = plan.infra;
   const { mounts, env } = plan.additions;
   const additions = plan.assertions && {
@@ -196,12 +202,12 @@ export function describeContainer(plan: ContainerPlan): Docker.ContainerCreateOp
       Memory: memory,
       MemorySwap: memory,
       ...inside.hostConfig,
-      Mounts: [...mountsOf(spec, runId), ...(additions?.mounts ?? [])],
+      Mounts: [...listMounts(spec, runId), ...(additions?.mounts ?? [])],
     },
   };
 }
 
-/** The engine's messages for mistakes in the description of a container, and their remedies. */
+/** The engine's messages for errors in the description of a container, and their remedies. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [
     /exec: ".*?": .*?(?=: unknown|$)/,
@@ -216,11 +222,11 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
 /** Converts the error to a UsageError if the engine has refused the user's description of the container. */
 export function explainRefusal(error: unknown, { spec, image }: Pick<PodPlan, 'spec' | 'image'>): unknown {
   if (!(error instanceof EngineError)) return error;
-  const mistake = (words: string): UsageError =>
-    new UsageError(`${spec.id} cannot start from the image ${image}: ${words}`, { cause: error });
+  const refuse = (reason: string): UsageError =>
+    new UsageError(`${spec.id} cannot start from the image ${image}: ${reason}`, { cause: error });
   for (const [pattern, remedy] of REMEDIES) {
     const found = pattern.exec(error.reason);
-    if (found !== null) return mistake(`${found[0]}; ${remedy}`);
+    if (found !== null) return refuse(`${found[0]}; ${remedy}`);
   }
-  return error.status === 400 ? mistake(error.reason) : error;
+  return error.status === 400 ? refuse(error.reason) : error;
 }

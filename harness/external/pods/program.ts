@@ -2,7 +2,7 @@
  * Starts and watches the user's container in a pod. Each incarnation is followed from before its start to its exit, so
  * that no output is lost and no exit goes unnoticed.
  *
- * The harness carries out `restart` itself. The engine's own policy would start the container unwatched, and would race
+ * The harness implements `restart` itself. The engine's own policy would start the container unwatched, and would race
  * with the kills and pauses of the nemesis. A restart does not excuse the crash before it.
  */
 import { once } from 'node:events';
@@ -12,13 +12,13 @@ import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../platform/docker/container.ts';
 import { letIdle } from '../../platform/docker/conversation.ts';
-import { outputsOf } from '../../platform/docker/exec.ts';
-import { endWords, stateAfterFailure } from '../../platform/docker/container-state.ts';
+import { splitOutputs } from '../../platform/docker/exec.ts';
+import { describeExit, stateAfterFailure } from '../../platform/docker/container-state.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import type { AssertionSource } from '../assertions/reader.ts';
 import type { OutputLog } from '../output-log.ts';
-import type { ContainerSpec } from './spec.ts';
+import type { ContainerSpec, PodSpec } from './spec.ts';
 
 /** The delay before a restart. Without it, a crash loop would take all of the engine's time. */
 const RESTART_MS = 500;
@@ -29,12 +29,10 @@ export interface ProgramOptions {
   readonly log: OutputLog;
   readonly restart: ContainerSpec['restart'];
   readonly tty: boolean;
-  /** Called after each start. */
   readonly onStart: () => void;
   /** Whether the program may be a job, which ends with exit code 0. */
   readonly mayComplete: boolean;
-  /** Advice to add to the message if the program exits with code 0. */
-  readonly ifCompleted?: string | undefined;
+  readonly ifCompleted?: PodSpec['ifCompleted'];
   /** Called once at each exit. Returns the fault that explains the exit, if there is one. */
   readonly causeOfExit: () => string | undefined;
   /** The fault on another pod that explains an exit, if `restart` brings the program back. */
@@ -53,9 +51,8 @@ export class Program {
   /** Resolves when the latest incarnation has exited, and its exit is in the log. */
   #incarnation: Promise<void> = Promise.resolve();
   #isKilled = false;
-  #isDoomed = false;
-  /** Whether the program has ended by itself, and is about to be started again. */
-  #isDue = false;
+  #hasFatalFault = false;
+  #isRestartDue = false;
 
   constructor(container: Container, options: ProgramOptions) {
     this.container = container;
@@ -66,7 +63,7 @@ export class Program {
   state(): Promise<NodeState> {
     return this.#serially(async () => {
       const state = await this.#settledState();
-      return this.#isDue ? 'running' : state;
+      return this.#isRestartDue ? 'running' : state;
     });
   }
 
@@ -87,7 +84,7 @@ export class Program {
       // An exit that came before the kill must be logged as the program's own.
       await this.#settledState();
       this.#isKilled = true;
-      this.#isDue = false;
+      this.#isRestartDue = false;
       await this.container.kill();
       await settledWithin(this.#incarnation, DRAIN_MS);
     });
@@ -110,14 +107,14 @@ export class Program {
 
   /** Runs a fatal fault, which resolves once the program is down. As after a kill, `restart` does not apply. */
   async dieOf(fault: () => Promise<void>): Promise<void> {
-    this.#isDoomed = true;
-    await fault().finally(() => (this.#isDoomed = false));
+    this.#hasFatalFault = true;
+    await fault().finally(() => (this.#hasFatalFault = false));
   }
 
   pause(): Promise<void> {
     return this.#serially(async () => {
       await this.#settledState();
-      await this.#beginIfDue();
+      await this.#restartIfDue();
       await this.container.pause();
     });
   }
@@ -143,7 +140,7 @@ export class Program {
   async ending(): Promise<string> {
     const state = await this.container.inspect();
     const advice = state.ExitCode === 0 ? (this.#options.ifCompleted ?? '') : '';
-    return endWords(state) + advice;
+    return describeExit(state) + advice;
   }
 
   /** The container's state. If that is `down`, waits until the exit has been handled. */
@@ -153,14 +150,14 @@ export class Program {
     return state;
   }
 
-  async #beginIfDue(): Promise<void> {
-    if (this.#isDue && !this.#options.stopped.aborted) await this.#begin();
+  async #restartIfDue(): Promise<void> {
+    if (this.#isRestartDue && !this.#options.stopped.aborted) await this.#begin();
   }
 
   async #begin(isRunning = false): Promise<void> {
     const { log, tty, assertions, stopped, onStart } = this.#options;
     this.#isKilled = false;
-    this.#isDue = false;
+    this.#isRestartDue = false;
     const { drained } = await this.container.ask('follow', (container) =>
       follow(container, log, tty, isRunning),
     );
@@ -177,13 +174,13 @@ export class Program {
 
   async #ended(): Promise<void> {
     const { log, mayComplete, causeOfExit, causeOfRestart, stopped } = this.#options;
-    const suffered = causeOfExit();
+    const fault = causeOfExit();
     await log.assertions.read(true);
     if (this.#isKilled || stopped.aborted) return;
     const exitCode = await this.container.wait();
     const ending = await this.ending();
     const comesBack = this.#comesBack(exitCode);
-    const cause = suffered ?? (comesBack ? causeOfRestart() : undefined);
+    const cause = fault ?? (comesBack ? causeOfRestart() : undefined);
     if (mayComplete && exitCode === 0) log.ended('info', ending);
     else if (cause !== undefined) log.ended('warn', ending, { cause });
     else {
@@ -191,13 +188,15 @@ export class Program {
       log.ended('error', ending, comesBack ? { restarted: true } : {});
     }
     if (!comesBack) return;
-    this.#isDue = true;
-    void this.#inBackground(sleep(RESTART_MS, stopped).then(() => this.#serially(() => this.#beginIfDue())));
+    this.#isRestartDue = true;
+    void this.#inBackground(
+      sleep(RESTART_MS, stopped).then(() => this.#serially(() => this.#restartIfDue())),
+    );
   }
 
   #comesBack(exitCode: number): boolean {
     const { restart } = this.#options;
-    if (this.#isKilled || this.#isDoomed) return false;
+    if (this.#isKilled || this.#hasFatalFault) return false;
     return restart === 'always' || (restart === 'on-failure' && exitCode !== 0);
   }
 
@@ -224,15 +223,13 @@ async function follow(
   const request = { method: 'POST', path, options, hijack: true, file: Buffer.alloc(0), statusCodes: {} };
   const stream = (await promisify(modem.dial.bind(modem))(request)) as Duplex;
   letIdle(stream);
-  const outputs = tty ? [terminalOf(stream)] : outputsOf(container, stream);
+  const outputs = tty ? [readTerminal(stream)] : splitOutputs(container, stream);
   for (const output of outputs) log.follow(output);
-  return {
-    drained: Promise.all(outputs.map((output) => once(output, 'close'))),
-  };
+  return { drained: Promise.all(outputs.map((output) => once(output, 'close'))) };
 }
 
 /** A terminal has one output, which the engine sends without frames. */
-function terminalOf(stream: NodeJS.ReadableStream): Readable {
+function readTerminal(stream: NodeJS.ReadableStream): Readable {
   const output = new PassThrough();
   stream.on('error', () => undefined).once('close', () => output.end());
   return stream.pipe(output);

@@ -1,4 +1,4 @@
-/** The runtime `docker` for outside systems: which faults reach a program in a pod. */
+/** The runtime `docker` for external systems: which faults reach a program in a pod. */
 import { getAbilities, listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { findAddress } from '../../platform/docker/address.ts';

@@ -28,7 +28,7 @@ const FIRST_PORT = 7001;
 
 /** @param base the directory at which relative paths start */
 export function serviceInPods(system: Service | Roles, base: string, options?: EngineOptions): Runtime {
-  const runtimeOf = (roles: readonly PlacedRole<Role>[]): Runtime => {
+  const createRuntime = (roles: readonly PlacedRole<Role>[]): Runtime => {
     const pods = roles.flatMap(({ nodes, spec }) => nodes.map((id) => podOf(spec, base, id, roles)));
     const nodes = listNodes(roles, (role) => !isBystander(role));
     return podsRuntime(
@@ -39,8 +39,8 @@ export function serviceInPods(system: Service | Roles, base: string, options?: E
   };
   // The nodes of a plain service are alike, so one of them determines the abilities.
   return {
-    ...runtimeOf(placeRoles(system)),
-    create: (plan) => runtimeOf(placeRoles(system, plan.nodes)).create(plan),
+    ...createRuntime(placeRoles(system)),
+    create: (plan) => createRuntime(placeRoles(system, plan.nodes)).create(plan),
   };
 }
 
@@ -67,8 +67,8 @@ export function podOf(service: Role, base: string, id: NodeId, roles: readonly P
       const peers = listPeers(roles, id, (peer) =>
         addressesAt(requireNode(ips, peer), portsOf(findRole(roles, peer)?.spec ?? service)),
       );
-      const own = { data, config: CONFIG, listen: addressesAt('0.0.0.0', ports), rejoins: stage.rejoins };
-      return containerOf(atStage(service, stage), { ...peers, ...own });
+      const local = { data, config: CONFIG, listen: addressesAt('0.0.0.0', ports), rejoins: stage.rejoins };
+      return containerOf(atStage(service, stage), { ...peers, ...local });
     },
   };
 }

@@ -41,7 +41,7 @@ export interface HostPort {
   readonly inner: number;
   /** Whether drivers may be sent to this port. Only then does the test publish it. */
   readonly isAdvertised: boolean;
-  /** Whether the file says so plainly. Then the test does not run without this port. */
+  /** Whether the compose file clearly advertises the port. Then the test does not run without this port. */
   readonly isNeeded: boolean;
   /** The file, the line and the field, for messages. */
   readonly place: string;
@@ -88,7 +88,7 @@ export interface PodSpec {
   readonly mounts?: readonly Mount[] | undefined;
   /**
    * Where the node's volume is mounted. That is the volume in `mounts` with this target, or else a new one. Disk faults
-   * strike it, and the run keeps its files.
+   * damage it, and the run keeps its files.
    */
   readonly data?: string | undefined;
   readonly diskMiB?: number | undefined;

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { Conversation } from '../docker/conversation.ts';
 
-/** Timeout of one call. It includes the start of a new agent. */
+/** The first call includes the start of the agent. */
 const CALL_MS_MAX = 15_000;
 
 type AgentReply = { readonly answer: unknown } | { readonly error: string };
@@ -25,7 +25,6 @@ export function invoke(object: object, [method, ...args]: Call): unknown {
   return (object as Record<string, (...args: unknown[]) => unknown>)[method](...args);
 }
 
-/** The agent's main loop. */
 export async function serve(object: object): Promise<never> {
   const send = (reply: AgentReply): boolean => process.stdout.write(`${JSON.stringify(reply)}\n`);
   for await (const line of createInterface({ input: process.stdin })) {

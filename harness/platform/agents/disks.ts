@@ -9,29 +9,31 @@ import { type DiskFaults, createDiskFaults } from '../disk-faults.ts';
 import type { Remote } from './agent.ts';
 import type { Disk } from './disk-main.ts';
 import { HelperContainer, type HelperSite } from './helper-container.ts';
-import { type Volume, volumeMount, volumeOf } from '../docker/volumes.ts';
+import { type Volume, volumeMount, describeNodeVolume } from '../docker/volumes.ts';
 
 export interface DisksOptions extends HelperSite {
   /** All nodes, spares included. */
   readonly nodes: readonly NodeId[];
-  /** The volumes of nodes, where they differ from `volumeOf`. */
+  /** The volumes of nodes, where they differ from `describeNodeVolume`. */
   readonly volumes?: ReadonlyMap<NodeId, Volume>;
   readonly state: (node: NodeId) => Promise<NodeState>;
 }
 
 export class Disks {
   readonly faults: DiskFaults;
-  readonly #options: DisksOptions;
+  readonly #volumes: DisksOptions['volumes'];
   readonly #helper: HelperContainer<Disk>;
 
   constructor(options: DisksOptions) {
     const { runId, nodes, volumes } = options;
-    this.#options = options;
+    this.#volumes = volumes;
     this.faults = createDiskFaults((node) => this.of(node), options.state);
     this.#helper = new HelperContainer(options, {
       name: 'disks',
       script: moduleBeside(import.meta.url, './disk-main'),
-      mounts: nodes.map((node) => volumeMount(volumes?.get(node) ?? volumeOf(runId, node), `/disks/${node}`)),
+      mounts: nodes.map((node) =>
+        volumeMount(volumes?.get(node) ?? describeNodeVolume(runId, node), `/disks/${node}`),
+      ),
     });
   }
 
@@ -46,6 +48,6 @@ export class Disks {
 
   /** Undefined unless the test may fill the disk. */
   sizeMiB(node: NodeId): number | undefined {
-    return this.#options.volumes?.get(node)?.sizeMiB;
+    return this.#volumes?.get(node)?.sizeMiB;
   }
 }

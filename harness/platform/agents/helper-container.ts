@@ -4,6 +4,7 @@
  * runs. A helper starts on first use, carries the run's labels and is removed with the run.
  */
 import type Docker from 'dockerode';
+import { getOrInsert } from '../../base/collections.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { bundleScript } from '../bundle.ts';
 import { Container } from '../docker/container.ts';
@@ -30,8 +31,7 @@ interface HelperJob {
 }
 
 export class HelperContainer<Served> {
-  /** Returns the running container. */
-  readonly start = untilDone(() => this.#start());
+  readonly start = memoizeSuccess(() => this.#start());
   readonly #site: HelperSite;
   readonly #job: HelperJob;
   readonly #agents = new Map<string, () => Promise<Agent<Served>>>();
@@ -44,10 +44,9 @@ export class HelperContainer<Served> {
   /** A proxy for the script's object for this directory. Each directory has its own process, so none blocks another. */
   at(directory: string, ...settings: string[]): Remote<Served> {
     const command = ['node', SCRIPT_PATH, directory, ...settings];
-    const ensureAgent =
-      this.#agents.get(directory) ??
-      untilDone(async () => new Agent<Served>(await (await this.start()).spawn(command)));
-    this.#agents.set(directory, ensureAgent);
+    const startAgent = async (): Promise<Agent<Served>> =>
+      new Agent(await (await this.start()).spawn(command));
+    const ensureAgent = getOrInsert(this.#agents, directory, () => memoizeSuccess(startAgent));
     return (method, ...args) =>
       ensureAgent().then((agent) =>
         agent.call(method, ...args).catch((error: unknown) => {
@@ -78,7 +77,7 @@ export class HelperContainer<Served> {
 }
 
 /** Does the work at the first call, and again only if it has failed. */
-function untilDone<T>(work: () => Promise<T>): () => Promise<T> {
+function memoizeSuccess<T>(work: () => Promise<T>): () => Promise<T> {
   let done: Promise<T> | undefined;
   return () =>
     (done ??= work().catch((error: unknown) => {

@@ -7,7 +7,7 @@ import { PackSync, WriteEntry } from 'tar';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 
 const FRAME_HEADER_BYTES = 8;
-const COPY_TRIES = 4;
+const COPY_ATTEMPTS = 4;
 
 /**
  * The text in a container's multiplexed output, stdout and stderr in order of arrival. A frame is a header of 8 bytes
@@ -44,11 +44,11 @@ export interface TarEntry {
 }
 
 /** A tar archive of text files, by their absolute paths. */
-export function tarOf(files: ReadonlyMap<string, string>): Buffer {
-  return tarOfEntries([...files].map(([path, content]) => ({ path, content, mode: 0o644 })));
+export function packTexts(files: ReadonlyMap<string, string>): Buffer {
+  return packEntries([...files].map(([path, content]) => ({ path, content, mode: 0o644 })));
 }
 
-export function tarOfEntries(entries: readonly TarEntry[]): Buffer {
+export function packEntries(entries: readonly TarEntry[]): Buffer {
   const archive = new PackSync();
   for (const { path, content, mode, uid = 0, gid = 0 } of entries) {
     const type = content === undefined ? 'Directory' : 'File';
@@ -57,29 +57,25 @@ export function tarOfEntries(entries: readonly TarEntry[]): Buffer {
   return Buffer.concat([...archive.end()]);
 }
 
-/** Unpacks a tar archive into an existing directory, with the system's tar. */
+/** The directory must exist. */
 export async function unpack(archive: NodeJS.ReadableStream, directory: string): Promise<void> {
   const tar = spawn('tar', ['-x', '--no-same-owner', '-f', '-', '-C', directory], {
     stdio: ['pipe', 'ignore', 'pipe'],
   });
   // The exit status of tar tells more than the broken pipe that follows from it.
   const fed = pipeline(archive, tar.stdin).catch(() => undefined);
-  const [complaints] = await Promise.all([text(tar.stderr), once(tar, 'close'), fed]).catch(
-    (error: unknown) => {
-      throw new HarnessError(
-        `Cannot run tar to unpack a node's files into ${directory}: ${messageOf(error)}`,
-      );
-    },
-  );
+  const [errors] = await Promise.all([text(tar.stderr), once(tar, 'close'), fed]).catch((error: unknown) => {
+    throw new HarnessError(`Cannot run tar to unpack a node's files into ${directory}: ${messageOf(error)}`);
+  });
   if (tar.exitCode !== 0)
-    throw new HarnessError(`Cannot unpack a node's files into ${directory}: ${complaints.trim()}`);
+    throw new HarnessError(`Cannot unpack a node's files into ${directory}: ${errors.trim()}`);
 }
 
 /** Like `unpack`, for the files of a running node. Docker's archive breaks off if the node deletes one meanwhile. */
 export async function unpackLive(
   openArchive: () => Promise<NodeJS.ReadableStream>,
   directory: string,
-  tries = COPY_TRIES,
+  tries = COPY_ATTEMPTS,
 ): Promise<void> {
   await unpack(await openArchive(), directory).catch((error: unknown) => {
     if (tries === 1) throw error;

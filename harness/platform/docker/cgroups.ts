@@ -17,8 +17,8 @@ interface Info {
   readonly CgroupDriver?: string;
 }
 
-/** By the engine's address. Podman needs up to a second for its `info`. */
-const known = new Map<string, Info>();
+/** Cached, because Podman needs up to a second for its `info`. */
+const infoByEngine = new Map<string, Info>();
 
 /** Undefined if containers get cgroups. */
 export function explainMissingCgroups(info: Info): string | undefined {
@@ -31,11 +31,11 @@ export function explainMissingCgroups(info: Info): string | undefined {
 /** The abilities that need cgroups, each with the reason and the remedy. Undefined if the engine has them. */
 export async function findCgroupLacks(engine: DockerEngine): Promise<Cluster['lacks']> {
   const info =
-    known.get(engine.address) ??
+    infoByEngine.get(engine.address) ??
     ((await engine.ask('describe its cgroups', (docker) => docker.info())) as Info);
-  known.set(engine.address, info);
+  infoByEngine.set(engine.address, info);
   const reason = explainMissingCgroups(info);
   if (reason === undefined) return undefined;
-  const words = `${reason}; ${CGROUP_REMEDY}`;
-  return { pause: words, cpu: words, memory: words };
+  const advice = `${reason}; ${CGROUP_REMEDY}`;
+  return { pause: advice, cpu: advice, memory: advice };
 }

@@ -13,9 +13,7 @@ import { HarnessError } from '../../base/errors.ts';
 import { PEER_PORT } from './layout.ts';
 import { RESTORE } from './rules.ts';
 
-/**
- * Selects connections: `dport` those that the node dialled, `sport` those that it accepted, `any` those on any port.
- */
+/** `dport` selects the connections that the node dialled, `sport` those that it accepted, and `any` all of them. */
 export type Side = 'dport' | 'sport' | 'any';
 
 interface End {
@@ -32,22 +30,20 @@ export interface Connection {
 const TRIES = 30;
 const TRY_AGAIN_S = 0.1;
 
-/** The command that lists the connections with these addresses. */
-export function listOf(ips: readonly string[], side: Side): string {
-  return `ss -Htn state established '${between(ips, side)}'`;
+export function createListScript(ips: readonly string[], side: Side): string {
+  return `ss -Htn state established '${createFilter(ips, side)}'`;
 }
 
-/** Parses the output of `listOf`. */
-export function connectionsIn(lines: readonly string[]): Connection[] {
+export function parseConnections(lines: readonly string[]): Connection[] {
   return lines.map((line) => {
     const [, , here = '', there = ''] = line.trim().split(/\s+/);
-    return { here: endOf(here), there: endOf(there) };
+    return { here: parseEnd(here), there: parseEnd(there) };
   });
 }
 
 /** One name for each connection: `10.0.0.2:40123>10.0.0.3:7000`. */
-export function nameOf({ here, there }: Connection): string {
-  return `${text(here)}>${text(there)}`;
+export function formatConnection({ here, there }: Connection): string {
+  return `${formatEnd(here)}>${formatEnd(there)}`;
 }
 
 /**
@@ -62,36 +58,40 @@ export async function endConnections(
   side: Side,
   run: (script: string) => Promise<string[]>,
 ): Promise<void> {
-  const list = listOf(ips, side);
-  const lines = await run([list, killOf(ips, side), 'echo then', list].join('\n'));
-  const then = lines.indexOf('then');
-  const before = new Set(connectionsIn(lines.slice(0, then)).map(nameOf));
-  const left = connectionsIn(lines.slice(then + 1)).filter((open) => before.has(nameOf(open)));
+  const list = createListScript(ips, side);
+  const lines = await run([list, createKillScript(ips, side), 'echo then', list].join('\n'));
+  const divider = lines.indexOf('then');
+  const before = new Set(parseConnections(lines.slice(0, divider)).map(formatConnection));
+  const left = parseConnections(lines.slice(divider + 1)).filter((open) =>
+    before.has(formatConnection(open)),
+  );
   if (left.length === 0) return;
-  const still = connectionsIn(await run(resetOf(left)));
-  if (still.length === 0) return;
+  const survivors = parseConnections(await run(createResetScript(left)));
+  if (survivors.length === 0) return;
   throw new HarnessError(
-    `Node ${node}: neither ss --kill nor iptables could close its TCP connections ${still.map(nameOf).join(', ')}; ` +
-      'use --runtime process, which does not need these tools',
+    `Node ${node}: neither ss --kill nor iptables could close its TCP connections ` +
+      `${survivors.map(formatConnection).join(', ')}; use --runtime process, which does not need these tools`,
   );
 }
 
 /** The command that makes the kernel end the connections with these addresses, if it can. */
-function killOf(ips: readonly string[], side: Side): string {
+function createKillScript(ips: readonly string[], side: Side): string {
   // The command fails when there is no connection.
-  return `ss -Ktn '${between(ips, side)}' > /dev/null 2>&1 || true`;
+  return `ss -Ktn '${createFilter(ips, side)}' > /dev/null 2>&1 || true`;
 }
 
 /** A script that resets these connections with the packet filter, and lists those that are left. */
-export function resetOf(connections: readonly Connection[]): string {
-  const exactly = connections.map(({ here, there }) => `( src ${text(here)} and dst ${text(there)} )`);
-  const left = `ss -Htn state established '${exactly.join(' or ')}'`;
+export function createResetScript(connections: readonly Connection[]): string {
+  const filters = connections.map(
+    ({ here, there }) => `( src ${formatEnd(here)} and dst ${formatEnd(there)} )`,
+  );
+  const left = `ss -Htn state established '${filters.join(' or ')}'`;
   const packets = (from: keyof Connection, to: keyof Connection): string =>
-    connections.map((connection) => synOf(connection[from], connection[to])).join(' ');
+    connections.map((connection) => encodeSyn(connection[from], connection[to])).join(' ');
   return [
     `rules() { ${RESTORE} <<END`,
     '*filter',
-    ...connections.map((connection) => `$1 OUTPUT ${rejectionOf(connection)}`),
+    ...connections.map((connection) => `$1 OUTPUT ${createRejectRule(connection)}`),
     'COMMIT',
     'END',
     '}',
@@ -115,14 +115,14 @@ const SEND =
   'send $raw, $_, 0, sockaddr_in 0, unpack "x16 a4", $_ for map { pack "H*", $_ } @ARGV';
 
 /** The rule that answers the node's packets on this connection with a reset. SYN and RST packets are exempt. */
-function rejectionOf({ here, there }: Connection): string {
+function createRejectRule({ here, there }: Connection): string {
   // The rule ignores the destination of a dialled connection, which may be redirected to the agent.
   const towards = there.port === PEER_PORT ? '' : `-d ${there.ip} --dport ${there.port} `;
-  const own = `-p tcp -s ${here.ip} --sport ${here.port} ${towards}--tcp-flags SYN,RST NONE`;
-  return `${own} -j REJECT --reject-with tcp-reset`;
+  const match = `-p tcp -s ${here.ip} --sport ${here.port} ${towards}--tcp-flags SYN,RST NONE`;
+  return `${match} -j REJECT --reject-with tcp-reset`;
 }
 
-function between(ips: readonly string[], side: Side): string {
+function createFilter(ips: readonly string[], side: Side): string {
   const peers = `( ${ips.map((ip) => `dst ${ip}`).join(' or ')} )`;
   return side === 'any' ? peers : `${peers} and ${side} = :${PEER_PORT}`;
 }
@@ -131,7 +131,7 @@ const SYN = 0x02;
 const TCP = 6;
 
 /** A SYN as an IPv4 packet in hexadecimal digits (RFC 791 and 9293). The kernel adds the IP header's checksum. */
-function synOf(from: End, to: End): string {
+function encodeSyn(from: End, to: End): string {
   const addresses = [from, to].flatMap(({ ip }) => ip.split('.').map(Number));
   const ports = [from, to].flatMap(({ port }) => [port >> 8, port & 0xff]);
   const segment = (sum: number): number[] => [
@@ -139,24 +139,24 @@ function synOf(from: End, to: End): string {
     ...[0x50, SYN, 0xff, 0xff, sum >> 8, sum & 0xff, 0, 0],
   ];
   const { length } = segment(0);
-  const sum = checksumOf([...addresses, 0, TCP, 0, length, ...segment(0)]);
+  const sum = computeChecksum([...addresses, 0, TCP, 0, length, ...segment(0)]);
   const header = [0x45, 0, 0, 20 + length, 0, 0, 0, 0, 64, TCP, 0, 0, ...addresses];
   return Buffer.from([...header, ...segment(sum)]).toString('hex');
 }
 
 /** The checksum of the internet protocols (RFC 1071) of an even number of bytes. */
-function checksumOf(bytes: readonly number[]): number {
+function computeChecksum(bytes: readonly number[]): number {
   const sum = bytes.reduce((total, byte, index) => total + (index % 2 === 0 ? byte << 8 : byte), 0);
   return 0xffff - (sum % 0xffff);
 }
 
-function endOf(words: string): End {
-  const colon = words.lastIndexOf(':');
+function parseEnd(text: string): End {
+  const colon = text.lastIndexOf(':');
   // A socket that serves both versions of IP shows an IPv4 address as `[::ffff:10.0.0.2]`.
-  const ip = words.slice(0, colon).replace(/^\[::ffff:(.*)\]$/, '$1');
-  return { ip, port: Number(words.slice(colon + 1)) };
+  const ip = text.slice(0, colon).replace(/^\[::ffff:(.*)\]$/, '$1');
+  return { ip, port: Number(text.slice(colon + 1)) };
 }
 
-function text({ ip, port }: End): string {
+function formatEnd({ ip, port }: End): string {
   return `${ip}:${port}`;
 }

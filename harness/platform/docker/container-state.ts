@@ -7,7 +7,7 @@ import { poll } from '../../base/polling.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 
 /** How long an engine may take to report that a container has exited. */
-const LEARNT_MS = 2000;
+const EXIT_REPORT_MS = 2000;
 const POLL_MS = 50;
 /** Exit code of a process that SIGKILL ended, as the kernel does when memory is used up. */
 const KILLED = 137;
@@ -20,9 +20,9 @@ export async function stateAfterFailure(
   failure: unknown,
   needed: NodeState,
   look: () => Promise<NodeState>,
-  withinMs = LEARNT_MS,
+  withinMs = EXIT_REPORT_MS,
 ): Promise<NodeState> {
-  // If the engine does not answer, the failure stands.
+  // If the engine does not respond, the original failure is reported.
   const lookSafely = (): Promise<NodeState> => look().catch(() => needed);
   const state = await poll(lookSafely, (seen) => seen !== needed, { withinMs, everyMs: POLL_MS });
   if (state === needed) throw failure;
@@ -42,8 +42,8 @@ export function diedOfMemory({ ExitCode, OOMKilled }: ContainerEnd): boolean {
   return OOMKilled || ExitCode === KILLED;
 }
 
-/** How a container has ended by itself: `exit code 137, out of memory`. */
-export function endWords({ ExitCode, OOMKilled }: ContainerEnd): string {
+/** Returns a text such as `exit code 137, out of memory`. */
+export function describeExit({ ExitCode, OOMKilled }: ContainerEnd): string {
   const cause = OOMKilled ? ', out of memory' : ExitCode === KILLED ? ', perhaps out of memory' : '';
   return `exit code ${ExitCode}${cause}`;
 }

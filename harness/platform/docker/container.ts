@@ -2,15 +2,14 @@
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
-import { demultiplex, tarOf } from './archive.ts';
-import { EngineError, type DockerEngine } from './engine.ts';
+import { demultiplex, packTexts } from './archive.ts';
+import { type DockerEngine, isRefusal } from './engine.ts';
 import { STOP_TIMEOUT_S } from './layout.ts';
 import { createVolumes } from './volumes.ts';
 import { findCgroupLacks } from './cgroups.ts';
 
-/** Most attempts to pause, resume or kill a container. */
-const ATTEMPTS = 5;
-const PATIENCE_MS = 60_000;
+const STATE_CHANGE_ATTEMPTS = 5;
+const SLOW_REQUEST_MS = 60_000;
 
 type Request<T> = (container: Docker.Container) => Promise<T>;
 
@@ -19,7 +18,7 @@ export class Container {
   readonly #engine: DockerEngine;
   readonly #subject: string;
 
-  /** Makes a container, and does not start it. */
+  /** Does not start the container. */
   static async make(
     engine: DockerEngine,
     subject: string,
@@ -29,7 +28,7 @@ export class Container {
     // Without `_query`, the library repeats all options in the URL, secret variables included.
     const request = { ...options, StopTimeout: STOP_TIMEOUT_S, _query: { name: options.name } };
     const { id } = await engine
-      .within(PATIENCE_MS)
+      .within(SLOW_REQUEST_MS)
       .ask(`make ${subject}`, (docker) => docker.createContainer(request));
     return new Container(engine, id, subject);
   }
@@ -48,7 +47,7 @@ export class Container {
 
   /** For requests that move much data, or that queue up in a busy engine. */
   askPatiently<T>(verb: string, request: Request<T>): Promise<T> {
-    return this.ask(verb, request, this.#engine.within(PATIENCE_MS));
+    return this.ask(verb, request, this.#engine.within(SLOW_REQUEST_MS));
   }
 
   async inspect(): Promise<Docker.ContainerInspectInfo['State']> {
@@ -66,7 +65,7 @@ export class Container {
 
   /** Writes texts by absolute path. Works in any state, but not atomically. */
   async putFiles(files: ReadonlyMap<string, string>): Promise<void> {
-    await this.ask('write files into', (container) => container.putArchive(tarOf(files), { path: '/' }));
+    await this.ask('write files into', (container) => container.putArchive(packTexts(files), { path: '/' }));
   }
 
   /** Starts a command for a `Conversation`. Rejects with an EngineError when the container is down or paused. */
@@ -84,7 +83,7 @@ export class Container {
     return demultiplex(await this.askPatiently('read the log of', (container) => container.logs(streams)));
   }
 
-  /** Waits for the container to exit, and returns its exit code. */
+  /** Returns the exit code. */
   async wait(): Promise<number> {
     const end: unknown = await this.ask('wait for the exit of', (container) => container.wait());
     return (end as { StatusCode: number }).StatusCode;
@@ -92,7 +91,7 @@ export class Container {
 
   /** Sends SIGKILL, also to a paused container. */
   kill(): Promise<void> {
-    return this.#bring('kill', 'down', (container) => container.kill({ signal: 'KILL' }));
+    return this.#changeState('kill', 'down', (container) => container.kill({ signal: 'KILL' }));
   }
 
   async canPause(): Promise<boolean> {
@@ -100,11 +99,11 @@ export class Container {
   }
 
   pause(): Promise<void> {
-    return this.#bring('pause', 'paused', (container) => container.pause());
+    return this.#changeState('pause', 'paused', (container) => container.pause());
   }
 
   resume(): Promise<void> {
-    return this.#bring('resume', 'running', (container) => container.unpause());
+    return this.#changeState('resume', 'running', (container) => container.unpause());
   }
 
   async remove(): Promise<void> {
@@ -112,20 +111,19 @@ export class Container {
   }
 
   /**
-   * Brings the container into this state. Engines refuse a request for the current state, each with a different
-   * message. They also refuse one that took the kernel too long, such as freezing all threads of a node on a busy
-   * machine. Then a retry helps.
+   * Engines refuse a request for the current state, each with a different message. They also refuse one that took the
+   * kernel too long, such as freezing all threads of a node on a busy machine. Then a retry helps.
    */
-  async #bring(verb: string, wanted: NodeState, request: Request<unknown>): Promise<void> {
+  async #changeState(verb: string, wanted: NodeState, request: Request<unknown>): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
         await this.ask(verb, request);
         return;
       } catch (error) {
-        if (!(error instanceof EngineError) || error.status === undefined) throw error;
+        if (!isRefusal(error)) throw error;
         const state = await this.state();
         if (state === wanted) return;
-        if (state === 'down' || attempt === ATTEMPTS) throw error;
+        if (state === 'down' || attempt === STATE_CHANGE_ATTEMPTS) throw error;
       }
     }
   }

@@ -54,7 +54,7 @@ export class Conversation {
   next(deadline: number): Promise<string> {
     const line = this.#lines.shift();
     if (line !== undefined) return Promise.resolve(line);
-    if (this.#ended) return Promise.reject(this.#over());
+    if (this.#ended) return Promise.reject(this.#explainExit());
     const waiter = Promise.withResolvers<string>();
     this.#waiting.push(waiter);
     const cancel = startTimer(deadline - performance.now(), () => {
@@ -89,10 +89,10 @@ export class Conversation {
 
   #end(): void {
     this.#ended = true;
-    for (const { reject } of this.#waiting.splice(0)) reject(this.#over());
+    for (const { reject } of this.#waiting.splice(0)) reject(this.#explainExit());
   }
 
-  #over(): HarnessError {
+  #explainExit(): HarnessError {
     const rest = this.#text.trim();
     return new HarnessError(
       `A helper command in a container exited unexpectedly${rest === '' ? '' : `: ${rest}`}`,

@@ -23,7 +23,7 @@ const SETUP_REMEDIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** The versions that were agreed with engines, by address. */
-const agreed = new Map<string, string>();
+const apiVersions = new Map<string, string>();
 
 /** The engine refused a request (`status` is the HTTP status) or did not answer it (`status` is undefined). */
 export class EngineError extends HarnessError {
@@ -38,9 +38,11 @@ export class EngineError extends HarnessError {
   }
 }
 
-/** Whether the error is a refusal with this HTTP status: 404 for something missing, 409 for the wrong state. */
-export function isRefusal(error: unknown, status: number): error is EngineError {
-  return error instanceof EngineError && error.status === status;
+/** Without `status`, any refusal counts. Engines give 404 for something missing, and 409 for the wrong state. */
+export function isRefusal(error: unknown, status?: number): error is EngineError {
+  return (
+    error instanceof EngineError && error.status !== undefined && error.status === (status ?? error.status)
+  );
 }
 
 /** Undefined unless the message shows that the engine is set up wrongly. */
@@ -69,7 +71,7 @@ export class DockerEngine {
   readonly #docker: Docker;
   readonly #timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
-  #answered = false;
+  #hasResponded = false;
 
   constructor(endpoint: Endpoint | string, timeoutMs: number = REQUEST_TIMEOUT_MS, signal?: AbortSignal) {
     this.endpoint = typeof endpoint === 'string' ? { address: endpoint } : endpoint;
@@ -84,7 +86,7 @@ export class DockerEngine {
     return new DockerEngine(this.endpoint, timeoutMs, signal);
   }
 
-  /** Name or address of the engine's machine; undefined for a local socket. */
+  /** Undefined for a local socket. */
   get host(): string | undefined {
     if (parseSocketPath(this.address) !== undefined) return undefined;
     return this.address.startsWith('ssh:') ? resolveSshHost(this.address) : new URL(this.address).hostname;
@@ -92,27 +94,27 @@ export class DockerEngine {
 
   /** Runs `request` under one deadline. `what` completes "Docker refused to …". Rejects with an EngineError. */
   async ask<T>(what: string, request: (docker: Docker) => Promise<T>): Promise<T> {
-    const over = new AbortController();
+    const finished = new AbortController();
     const deadline = new Promise<never>((_, reject) => {
-      const expire = (): void => reject(this.#silent(what, `no response in ${this.#timeoutMs / 1000} s`));
-      over.signal.addEventListener('abort', startTimer(this.#timeoutMs, expire));
+      const expire = (): void =>
+        reject(this.#explainSilence(what, `no response in ${this.#timeoutMs / 1000} s`));
+      finished.signal.addEventListener('abort', startTimer(this.#timeoutMs, expire));
       const stop = (): void => reject(new HarnessError(`Interrupted while waiting for Docker to ${what}.`));
       if (this.#signal?.aborted === true) stop();
-      this.#signal?.addEventListener('abort', stop, { signal: over.signal });
+      this.#signal?.addEventListener('abort', stop, { signal: finished.signal });
     });
     try {
-      this.#useVersion(agreed.get(this.address) ?? (await Promise.race([this.#agree(), deadline])));
-      const answer = await Promise.race([request(this.#docker), deadline]);
-      this.#answered = true;
-      return answer;
+      this.#useVersion(apiVersions.get(this.address) ?? (await Promise.race([this.#agree(), deadline])));
+      const response = await Promise.race([request(this.#docker), deadline]);
+      this.#hasResponded = true;
+      return response;
     } catch (error) {
       throw error instanceof HarnessError ? error : this.#explain(what, error);
     } finally {
-      over.abort();
+      finished.abort();
     }
   }
 
-  /** Asks for the version, the cheapest request that proves that the engine works. */
   async version(): Promise<EngineVersion> {
     const answer = await this.ask('report its version', (docker) => docker.version());
     return { version: answer.Version, architecture: answer.Arch, kernel: answer.KernelVersion };
@@ -129,7 +131,7 @@ export class DockerEngine {
     const [, nearest] = [oldest, API_VERSION, newest].sort((a, b) =>
       a.localeCompare(b, 'en', { numeric: true }),
     );
-    agreed.set(this.address, `v${nearest}`);
+    apiVersions.set(this.address, `v${nearest}`);
     return `v${nearest}`;
   }
 
@@ -141,14 +143,14 @@ export class DockerEngine {
 
   #explain(what: string, error: unknown): EngineError {
     const { statusCode, json } = error as { statusCode?: number; json?: { message?: string } | null };
-    if (statusCode === undefined) return this.#silent(what, messageOf(error));
+    if (statusCode === undefined) return this.#explainSilence(what, messageOf(error));
     const reason = json?.message ?? messageOf(error);
-    const words = [reason, remedyForSetup(reason) ?? []].flat().join('; ');
-    return new EngineError(`Docker refused to ${what}: ${words}`, reason, statusCode);
+    const explanation = [reason, remedyForSetup(reason) ?? []].flat().join('; ');
+    return new EngineError(`Docker refused to ${what}: ${explanation}`, reason, statusCode);
   }
 
-  #silent(what: string, reason: string): EngineError {
-    const verb = this.#answered ? 'stopped responding' : 'does not respond';
+  #explainSilence(what: string, reason: string): EngineError {
+    const verb = this.#hasResponded ? 'stopped responding' : 'does not respond';
     return new EngineError(
       `Docker ${verb} at ${this.address} when asked to ${what} (${reason}). ` +
         `Run \`splitbrain doctor\` to find the cause.`,

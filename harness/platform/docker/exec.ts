@@ -20,7 +20,6 @@ export interface ExecResult {
   readonly output: string;
 }
 
-/** Runs a command in a running container, to its end. */
 export async function execIn(
   engine: DockerEngine,
   container: string,
@@ -35,12 +34,12 @@ export async function execIn(
       AttachStderr: true,
     });
     const output = await buffer(await exec.start({}));
-    return { exitCode: await exitCodeOf(exec), output: demultiplex(output) };
+    return { exitCode: await waitForExitCode(exec), output: demultiplex(output) };
   });
 }
 
 /** Splits a stream from a container into standard output and standard error. Both end when the stream closes. */
-export function outputsOf(
+export function splitOutputs(
   container: Docker.Container,
   stream: NodeJS.ReadableStream,
 ): readonly [Readable, Readable] {
@@ -58,7 +57,6 @@ export function outputsOf(
   return outputs;
 }
 
-/** A container that lives for one command. */
 export interface OneShot {
   readonly image: string;
   readonly command: readonly string[];
@@ -86,7 +84,7 @@ export async function runOnce(engine: DockerEngine, shot: OneShot): Promise<Exec
 }
 
 /** The engine may report a command's exit code some time after its output has ended. */
-async function exitCodeOf(exec: Docker.Exec): Promise<number> {
+async function waitForExitCode(exec: Docker.Exec): Promise<number> {
   const hasEnded = ({ ExitCode, Running }: Docker.ExecInspectInfo): boolean => ExitCode !== null || !Running;
   const polling = { withinMs: EXIT_CODE_MS_MAX, everyMs: EXIT_CODE_POLL_MS };
   return (await poll(() => exec.inspect(), hasEnded, polling)).ExitCode ?? -1;

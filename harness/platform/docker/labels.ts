@@ -12,15 +12,13 @@ export const LABEL = {
   owner: 'splitbrain.owner',
   /** Machine on which the owner's mark is valid: several machines may share one engine. */
   host: 'splitbrain.host',
-  /** Name of the node, on its container. */
   node: 'splitbrain.node',
   /** Hash of the recipe, on base images. */
   image: 'splitbrain.image',
-  /** Its first tag, on the image of a user's Dockerfile. A later build takes the tag itself away. */
+  /** On the image of a user's Dockerfile: its tag, which the next build moves to the new image. */
   built: 'splitbrain.built',
 } as const;
 
-/** Labels for an object of a run, or of one node of it. */
 export function labelsFor(runId: string, node?: NodeId): Record<string, string> {
   const labels = { [LABEL.run]: runId, [LABEL.owner]: ownMark(), [LABEL.host]: hostname() };
   return node === undefined ? labels : { ...labels, [LABEL.node]: node };

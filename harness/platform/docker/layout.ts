@@ -16,15 +16,10 @@ export const NETWORK_PATH = '/splitbrain/network';
 export const AGENT_PATH = '/splitbrain/agent.mjs';
 /** The agent's user id, which no image uses. It distinguishes the agent's connections from the node's. */
 export const AGENT_USER = 7077;
-/**
- * First of the agent's ports, for the connections to the first node of the cluster; the other nodes have the next
- * ports.
- */
+/** The agent's port for connections to the first node. The other nodes have the next ports. */
 export const AGENT_PORT = 7100;
-/** The node's configuration (harness/node/config.ts). */
 export const CONFIG_PATH = '/splitbrain/config.json';
 export const PROGRAM_PATH = '/splitbrain/node.mjs';
-/** The node's fault state (harness/node/fault-state.ts). */
 export const FAULT_STATE_PATH = '/splitbrain/trouble.json';
 /** The offset of the node's wall clock, for libfaketime. */
 export const CLOCK_PATH = '/splitbrain/clock';

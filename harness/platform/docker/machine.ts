@@ -47,7 +47,6 @@ async function acceptsConnection(path: string): Promise<boolean> {
   }
 }
 
-/** This machine's default gateway, as Linux reports it. */
 function readDefaultGateway(): string | undefined {
   const routes = tryReadFile('/proc/net/route')
     .split('\n')

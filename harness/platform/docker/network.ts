@@ -22,7 +22,6 @@ export interface RunNetwork {
   readonly cidr: string;
   /** Address of the engine's machine in this network. */
   readonly gateway: string;
-  /** The addresses of the containers, in their order. */
   readonly addresses: readonly string[];
 }
 
@@ -40,7 +39,7 @@ export async function createNetwork(
   demanded?: Subnet,
 ): Promise<RunNetwork> {
   const name = `splitbrain-${runId}`;
-  const isMade = async ({ cidr, gateway }: Omit<Subnet, 'place'>): Promise<boolean> => {
+  const tryCreate = async ({ cidr, gateway }: Omit<Subnet, 'place'>): Promise<boolean> => {
     // reach.ts uses this address to detect a local engine, so this machine must not have it already.
     if (await isOwnAddress(gateway)) return false;
     const IPAM = { Config: [{ Subnet: cidr, Gateway: gateway }] };
@@ -56,8 +55,8 @@ export async function createNetwork(
     }
   };
   if (demanded !== undefined) {
-    const neighbour = ownNetworkIn(demanded.cidr);
-    if (neighbour === undefined && (await isMade(demanded))) return { name, ...demanded };
+    const neighbour = findOverlappingInterface(demanded.cidr);
+    if (neighbour === undefined && (await tryCreate(demanded))) return { name, ...demanded };
     throw new UsageError(
       `${demanded.place}: the fixed addresses need the subnet ${demanded.cidr}, but it overlaps with ` +
         `${neighbour ?? 'an existing Docker network (docker network ls)'}. Remove the network of your own stack ` +
@@ -71,7 +70,7 @@ export async function createNetwork(
       (_, position) => `${prefix}.${FIRST_HOST + position}`,
     );
     const network = { name, cidr: `${prefix}.0/24`, gateway: `${prefix}.1`, addresses };
-    if (await isMade(network)) return network;
+    if (await tryCreate(network)) return network;
   }
   throw new HarnessError(
     `No free subnet for network ${name}: ` +
@@ -80,12 +79,12 @@ export async function createNetwork(
   );
 }
 
-/** A network of this machine that overlaps with the subnet. The engine would take over its route without a word. */
-function ownNetworkIn(cidr: string): string | undefined {
+/** A network of this machine that overlaps with the subnet. The engine would take over its route silently. */
+function findOverlappingInterface(cidr: string): string | undefined {
   for (const [device, addresses = []] of Object.entries(networkInterfaces()))
-    for (const { family, cidr: own } of addresses)
-      if (family === 'IPv4' && own !== null && (contains(cidr, own) || contains(own, cidr)))
-        return `${own} of this machine's interface ${device}`;
+    for (const { family, cidr: local } of addresses)
+      if (family === 'IPv4' && local !== null && (contains(cidr, local) || contains(local, cidr)))
+        return `${local} of this machine's interface ${device}`;
   return undefined;
 }
 

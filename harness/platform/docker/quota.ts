@@ -9,7 +9,7 @@ const CPU_PERIOD = 100_000;
 const CPU_QUOTA_MIN = 1000;
 
 /** The limits for this share of a processor. 1 means no limit. */
-export function quotaOf(share: number): Docker.HostConfig {
+export function createCpuLimits(share: number): Docker.HostConfig {
   const quota = share >= 1 ? -1 : Math.max(CPU_QUOTA_MIN, Math.round(share * CPU_PERIOD));
   return { CpuPeriod: CPU_PERIOD, CpuQuota: quota };
 }

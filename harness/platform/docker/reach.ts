@@ -1,7 +1,7 @@
 /**
  * Finds out how this machine reaches the ports that the engine publishes. Where engine and harness share a network,
  * that is 127.0.0.1. For an engine on another machine, in a virtual machine, or beside the harness's own container, a
- * test container answers on a published port, and the harness tries to reach it. That takes under a second per run.
+ * test container responds on a published port, and the harness tries to reach it. That takes under a second per run.
  */
 import { randomUUID } from 'node:crypto';
 import { HarnessError, messageOf } from '../../base/errors.ts';
@@ -13,7 +13,6 @@ import { CLIENT_PORT } from './layout.ts';
 import { type Machine, inspectMachine } from './machine.ts';
 import { isOwnAddress, type RunNetwork } from './network.ts';
 
-/** Where the engine publishes the client ports of nodes, and how this machine reaches them. */
 export interface PublishedPorts {
   /** Address of the engine's machine on which the ports listen. */
   readonly boundTo: string;
@@ -49,7 +48,7 @@ export function findConflictingPort(error: unknown): number | undefined {
 }
 
 /** Time for a container to start listening on a busy machine. */
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 const POLL_MS = 50;
 const PORT_ATTEMPTS = 5;
 
@@ -58,7 +57,7 @@ const PORT_ATTEMPTS = 5;
  * `start` must remove its container before it rejects with such a conflict.
  */
 export async function onFreePorts<T>(
-  node: string,
+  subject: string,
   published: PublishedPorts,
   count: number,
   start: (ports: readonly number[]) => Promise<T>,
@@ -74,7 +73,7 @@ export async function onFreePorts<T>(
     }
   }
   throw new HarnessError(
-    `Node ${node}: ports ${tried.join(', ')} of ${published.boundTo} were all in use when Docker tried to publish ` +
+    `${subject}: ports ${tried.join(', ')} of ${published.boundTo} were all in use when Docker tried to publish ` +
       'them; find the process that uses them (ss -ltnp)',
   );
 }
@@ -83,7 +82,6 @@ export interface ReachOptions {
   readonly engine: DockerEngine;
   readonly image: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** One line for people before each step that takes long. */
   readonly progress: (line: string) => void;
   readonly signal: AbortSignal;
 }
@@ -98,8 +96,8 @@ export class PortsUnreachable extends HarnessError {
   }
 }
 
-/** Cache of the results by the engine's address, so that a suite of runs searches only once. */
-const known = new Map<string, PublishedPorts>();
+/** A suite of runs searches only once. */
+const portsByEngine = new Map<string, PublishedPorts>();
 
 /** Finds the address on which to publish ports. Rejects with PortsUnreachable, which lists the attempts. */
 export async function findPublishedPorts(
@@ -109,14 +107,14 @@ export async function findPublishedPorts(
   // The gateway of the run's network is an address of the engine's machine.
   if (await isOwnAddress(network.gateway)) return LOCAL;
   const { engine, progress, signal } = options;
-  const before = known.get(engine.address);
-  if (before !== undefined) return before;
+  const cached = portsByEngine.get(engine.address);
+  if (cached !== undefined) return cached;
   progress(`checking whether ports that ${engine.address} publishes can be reached from here`);
   const tried: string[] = [];
-  for (const ports of candidates(engine, await inspectMachine(engine.address))) {
-    const obstacle = await obstacleTo(ports, network, options);
+  for (const ports of listCandidates(engine, await inspectMachine(engine.address))) {
+    const obstacle = await checkPublishedPort(ports, network, options);
     if (obstacle === undefined) {
-      known.set(engine.address, ports);
+      portsByEngine.set(engine.address, ports);
       return ports;
     }
     if (signal.aborted)
@@ -138,13 +136,13 @@ export async function findPublishedPorts(
 /** Whether the engine publishes its ports on another machine, as far as that shows without a trial. */
 export function publishesElsewhere(engine: DockerEngine, machine: Machine): boolean {
   if (machine.lacksDocker) return false;
-  const [{ reachedAt }, fallback] = candidates(engine, machine) as [PublishedPorts, PublishedPorts?];
+  const [{ reachedAt }, fallback] = listCandidates(engine, machine) as [PublishedPorts, PublishedPorts?];
   // A container may have an engine of its own, whose bridge is then one of its devices.
   return reachedAt !== LOCAL.reachedAt && !(fallback === LOCAL && machine.hasBridge);
 }
 
 /** Addresses at which published ports may be reached, the likeliest first. */
-function candidates(
+function listCandidates(
   { host }: DockerEngine,
   { hostOverride, gateway, isContainer }: Machine,
 ): PublishedPorts[] {
@@ -159,19 +157,15 @@ function candidates(
 }
 
 /** Publishes a test port as `ports` says. Returns why it cannot be reached, or undefined if it can. */
-export async function obstacleTo(
+export function checkPublishedPort(
   ports: PublishedPorts,
   network: RunNetwork,
-  options: ReachOptions,
-  attempts = PORT_ATTEMPTS,
+  { engine, image, labels, signal }: ReachOptions,
 ): Promise<string | undefined> {
-  const { engine, image, labels, signal } = options;
-  const word = randomUUID();
-  const port = await ports.pickPort();
-  const program = `require('http').createServer((_, answer) => answer.end('${word}')).listen(${CLIENT_PORT})`;
-  let container: Container | undefined;
-  try {
-    container = await Container.make(engine, 'a container for the port check', {
+  const token = randomUUID();
+  const program = `require('http').createServer((_, reply) => reply.end('${token}')).listen(${CLIENT_PORT})`;
+  return onFreePorts('The port check', ports, 1, async ([port]) => {
+    const container = await Container.make(engine, 'a container for the port check', {
       Image: image,
       Cmd: ['node', '-e', program],
       Labels: { ...labels },
@@ -181,31 +175,32 @@ export async function obstacleTo(
         PortBindings: { [`${CLIENT_PORT}/tcp`]: [{ HostIp: ports.boundTo, HostPort: String(port) }] },
       },
     });
-    await container.start();
-    return await obstacleBefore(`http://${ports.reachedAt}:${port}`, word, signal);
-  } catch (error) {
-    if (attempts > 1 && isPortConflict(error)) return await obstacleTo(ports, network, options, attempts - 1);
+    try {
+      await container.start();
+      return await pollForToken(`http://${ports.reachedAt}:${port}`, token, signal);
+    } finally {
+      await container.remove();
+    }
+  }).catch((error: unknown) => {
     const isForeign = /cannot assign requested address/.test(messageOf(error));
     return isForeign ? `${ports.boundTo} is not an address of the Docker host` : messageOf(error);
-  } finally {
-    await container?.remove();
-  }
+  });
 }
 
-/** Polls the URL until it answers with `word`. Returns the last error on a timeout. */
-async function obstacleBefore(url: string, word: string, signal: AbortSignal): Promise<string | undefined> {
-  const over = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]);
+/** Returns undefined once the URL responds with `token`, or the last error on a timeout. */
+async function pollForToken(url: string, token: string, signal: AbortSignal): Promise<string | undefined> {
+  const timeout = AbortSignal.any([signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)]);
   let obstacle = 'no response';
   for (;;) {
     try {
-      const answer = await fetch(url, { signal: over });
-      if ((await answer.text()) === word) return undefined;
+      const response = await fetch(url, { signal: timeout });
+      if ((await response.text()) === token) return undefined;
       obstacle = 'a different program responded';
     } catch (error) {
-      if (over.aborted) return `${obstacle} at ${url} in ${ANSWER_TIMEOUT_MS / 1000} s`;
+      if (timeout.aborted) return `${obstacle} at ${url} in ${RESPONSE_TIMEOUT_MS / 1000} s`;
       // oxlint-disable-next-line no-useless-assignment -- the next round reads it if the time is up
       obstacle = messageOf((error as Error).cause ?? error);
     }
-    await sleep(POLL_MS, over);
+    await sleep(POLL_MS, timeout);
   }
 }

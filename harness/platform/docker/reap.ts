@@ -8,7 +8,6 @@ import { isAlive } from '../owner.ts';
 import { isRefusal, type DockerEngine } from './engine.ts';
 import { LABEL } from './labels.ts';
 
-/** An object in the engine with splitbrain's labels. */
 interface Leftover {
   readonly kind: 'container' | 'network' | 'volume';
   readonly id: string;
@@ -23,17 +22,10 @@ export interface Removal {
   readonly failed: readonly string[];
 }
 
-/**
- * Removes everything that this process made for the run. Rejects with an EngineError when the engine does not answer.
- */
-export async function removeRun(
-  engine: DockerEngine,
-  labels: Readonly<Record<string, string>>,
-): Promise<Removal> {
-  return remove(
-    engine,
-    await list(engine, [`${LABEL.run}=${labels[LABEL.run]}`, `${LABEL.owner}=${labels[LABEL.owner]}`]),
-  );
+/** Removes what this process made for the run. Rejects with an EngineError if the engine does not respond. */
+export async function removeRun(engine: DockerEngine, labels: Leftover['labels']): Promise<Removal> {
+  const filters = [LABEL.run, LABEL.owner].map((label) => `${label}=${labels[label]}`);
+  return remove(engine, await list(engine, filters));
 }
 
 /** Objects whose owner was a harness process on this machine and is dead. */
@@ -56,41 +48,38 @@ async function list(engine: DockerEngine, label: string[]): Promise<Leftover[]> 
     engine.ask('list networks', (docker) => docker.listNetworks({ filters })),
     engine.ask('list volumes', (docker) => docker.listVolumes({ filters })),
   ]);
+  const describe = (
+    kind: Leftover['kind'],
+    id: string,
+    name: string,
+    labels?: Leftover['labels'],
+  ): Leftover => ({ kind, id, name, labels: labels ?? {} });
   return [
-    ...containers.map((it) =>
-      leftover('container', it.Id, it.Names[0]?.replace(/^\//, '') ?? it.Id, it.Labels),
+    ...containers.map(({ Id, Names, Labels }) =>
+      describe('container', Id, Names[0]?.replace(/^\//, '') ?? Id, Labels),
     ),
-    ...networks.map((it) => leftover('network', it.Id, it.Name, it.Labels)),
-    ...volumes.Volumes.map((it) => leftover('volume', it.Name, it.Name, it.Labels)),
+    ...networks.map(({ Id, Name, Labels }) => describe('network', Id, Name, Labels)),
+    ...volumes.Volumes.map(({ Name, Labels }) => describe('volume', Name, Name, Labels)),
   ];
-}
-
-function leftover(
-  kind: Leftover['kind'],
-  id: string,
-  name: string,
-  labels: Readonly<Record<string, string>> | undefined,
-): Leftover {
-  return { kind, id, name, labels: labels ?? {} };
 }
 
 async function remove(engine: DockerEngine, leftovers: readonly Leftover[]): Promise<Removal> {
   const removed: string[] = [];
   const failed: string[] = [];
   for (const kind of ['container', 'network', 'volume'] as const) {
-    const those = leftovers.filter((it) => it.kind === kind);
-    const attempts = those.map((it) => removeOne(engine, it));
+    const objects = leftovers.filter((object) => object.kind === kind);
+    const attempts = objects.map((object) => removeOne(engine, object));
     await Promise.allSettled(attempts);
-    for (const [index, it] of those.entries()) {
+    for (const [index, object] of objects.entries()) {
       try {
         await attempts[index].catch((error: unknown) => {
           // Podman keeps a container while others share its network. Those are gone by now.
           if (!messageOf(error).includes('has dependent containers')) throw error;
-          return removeOne(engine, it);
+          return removeOne(engine, object);
         });
-        removed.push(`${kind} ${it.name}`);
+        removed.push(`${kind} ${object.name}`);
       } catch (error) {
-        failed.push(`${kind} ${it.name}: ${messageOf(error)}`);
+        failed.push(`${kind} ${object.name}: ${messageOf(error)}`);
       }
     }
   }

@@ -16,7 +16,7 @@ const CHAIN = 'SPLITBRAIN';
 /** Reads a rule set on stdin and leaves other chains alone. Waits up to 5 s for the lock. */
 export const RESTORE = 'iptables-restore -w 5 -n';
 
-/** IPv4 address of each node. */
+/** The IPv4 address of each node. */
 export type Addresses = ReadonlyMap<NodeId, string>;
 
 /** A connection that the receiver has forgotten, while its sender must not learn of that. */
@@ -28,7 +28,7 @@ export interface HalfOpen {
 /** A link that is redirected through the agent of its sender. */
 export interface Redirect {
   readonly to: NodeId;
-  /** Port on which the agent listens. */
+  /** The agent's port. */
   readonly listen: number;
 }
 
@@ -36,7 +36,7 @@ export interface Redirect {
  * The input of `iptables-restore -n` that replaces splitbrain's chain with rules for this node's cuts and half-open
  * connections. Pass `fresh` once per network namespace, to add the jumps to the chain.
  */
-export function rulesOf(
+export function createFilterRules(
   node: NodeId,
   cuts: Iterable<Link>,
   addresses: Addresses,
@@ -60,11 +60,12 @@ export function rulesOf(
   return [...lines, 'COMMIT', ''].join('\n');
 }
 
-/**
- * Like `rulesOf`, for address translation: redirects the node's connections to these peers to its agent. The agent's
- * own connections are exempt.
- */
-export function redirectsOf(redirects: readonly Redirect[], addresses: Addresses, fresh: boolean): string {
+/** Redirects the node's connections to these peers to its agent. The agent's own connections are exempt. */
+export function createRedirectRules(
+  redirects: readonly Redirect[],
+  addresses: Addresses,
+  fresh: boolean,
+): string {
   const lines = ['*nat', `:${CHAIN} - [0:0]`];
   if (fresh) lines.push(`-A OUTPUT -j ${CHAIN}`);
   for (const { to, listen } of redirects) {

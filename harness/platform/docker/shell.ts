@@ -1,6 +1,6 @@
 /**
- * An open shell in a node's container, so that a fault takes only as long as its own commands. It runs one script at a
- * time.
+ * A root shell that stays open in a node's container, so that a fault takes only as long as its own commands. It runs
+ * one script at a time, and ends when the container stops.
  */
 import { randomUUID } from 'node:crypto';
 import { Conversation } from './conversation.ts';
@@ -9,12 +9,8 @@ import type { ExecResult } from './exec.ts';
 /** Time for one script. The slowest scripts wait for a lock of the packet filter. */
 const SCRIPT_MS_MAX = 15_000;
 
-/** A root shell in a container. It ends when the container stops. */
 export class Shell extends Conversation {
-  /**
-   * Runs a script of sh to its end or to its first failing command. Rejects with a HarnessError when the shell ends or
-   * stays silent.
-   */
+  /** Stops at the first failing command. Rejects with a HarnessError if the shell ends or stays silent. */
   async run(script: string): Promise<ExecResult> {
     const mark = randomUUID();
     this.write(`( set -e\n${script}\n) </dev/null 2>&1; printf '\\n%s %d\\n' ${mark} $?\n`);

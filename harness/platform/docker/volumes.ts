@@ -14,7 +14,7 @@ export interface Volume {
   readonly sizeMiB?: number;
 }
 
-export function volumeOf(runId: string, node: NodeId): Volume {
+export function describeNodeVolume(runId: string, node: NodeId): Volume {
   return { name: `splitbrain-${runId}-${node}`, labels: labelsFor(runId, node) };
 }
 
@@ -24,11 +24,8 @@ export async function createVolumeAt(
   { name, labels }: Volume,
   path: string,
 ): Promise<void> {
-  await createVolume(engine, {
-    Name: name,
-    Labels: labels,
-    DriverOpts: { type: 'none', o: 'bind', device: path },
-  });
+  const DriverOpts = { type: 'none', o: 'bind', device: path };
+  await createVolume(engine, { Name: name, Labels: labels, DriverOpts });
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * The steps that the builds of all images share: the base image (image.ts), and the images of outside systems. A build
+ * The steps that the builds of all images share: the base image (image.ts), and the images of external systems. A build
  * takes long, so one process does it while others wait, and all of them report progress.
  */
 import { createHash } from 'node:crypto';
@@ -10,7 +10,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type Docker from 'dockerode';
 import { HarnessError } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
-import { tarOf } from '../docker/archive.ts';
+import { packTexts } from '../docker/archive.ts';
 import { readProxyArguments } from '../docker/config.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { withLock } from './lock.ts';
@@ -72,8 +72,8 @@ export async function withProgress(
 }
 
 /** The context of a Dockerfile that copies no files. */
-export function contextOf(dockerfile: string): Readable {
-  return Readable.from([tarOf(new Map([['/Dockerfile', dockerfile]]))]);
+export function packDockerfile(dockerfile: string): Readable {
+  return Readable.from([packTexts(new Map([['/Dockerfile', dockerfile]]))]);
 }
 
 /** Builds from a tar archive. The engine sets the tag last, and removes the container of a failed step. */

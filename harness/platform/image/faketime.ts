@@ -1,13 +1,12 @@
 /**
- * Wrong wall clocks by libfaketime. The library stands between a program and the system's clock, and reads the offset
- * from a file, so the host's clock, which all containers share, stays right.
+ * Shifts the wall clock of a program with libfaketime. The library intercepts the program's clock calls, and reads the
+ * offset from a file, so the host's clock, which all containers share, stays right.
  *
  * Only offsets come from libfaketime. With a rate (`x1.5`) it would also distort the timeouts of epoll, and with them
  * every timer of Node.js. The node itself adds drift and jumps to its clock (harness/node/fault-state.ts).
  */
 import { CLOCK_PATH } from '../docker/layout.ts';
 
-/** Debian's package. */
 export const FAKETIME_PACKAGE = 'libfaketime';
 
 /** The thread-safe build of the library. The loader replaces $LIB by the architecture's directory. */

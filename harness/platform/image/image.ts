@@ -4,7 +4,7 @@
  * image.
  *
  * The tag is set last, on an image that was tested in a container: a build that died half-way leaves no tag, and cannot
- * be taken for a whole image.
+ * be taken for a complete image.
  */
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { type BuildWatch, hashOf, withBuildLock, withProgress } from './build.ts';
@@ -13,7 +13,7 @@ import { runOnce } from '../docker/exec.ts';
 import { FAKETIME_TRIAL } from './faketime.ts';
 import { labelsFor } from '../docker/labels.ts';
 import { RECIPES, type Recipe } from './recipes.ts';
-import { RESTORE, rulesOf } from '../docker/rules.ts';
+import { RESTORE, createFilterRules } from '../docker/rules.ts';
 
 const REPOSITORY = 'splitbrain-node';
 
@@ -33,10 +33,7 @@ export async function hasImage(engine: DockerEngine, name: string): Promise<bool
   return (await image.catch(ifMissing)) !== undefined;
 }
 
-/**
- * Returns the name of the base image, and builds it if it is missing. Rejects with a HarnessError that names every
- * attempt.
- */
+/** Returns the image's name, and builds it if necessary. Rejects with a HarnessError that names every attempt. */
 export async function ensureImage(engine: DockerEngine, options: ImageOptions): Promise<string> {
   const recipes = options.recipes ?? RECIPES;
   const name = await imageName(engine, recipes);
@@ -84,20 +81,19 @@ async function buildWith(
   options.progress(`building the base image ${recipe.how} (once, about half a minute)`);
   const hash = name.slice(REPOSITORY.length + 1);
   const candidate = { repository: REPOSITORY, tag: `${hash}-unverified` };
-  const took = await withProgress('building the base image', options, async () => {
+  const duration = await withProgress('building the base image', options, async () => {
     await recipe.build({ engine, hash, signal: options.signal, ...candidate });
-    await promote(engine, `${candidate.repository}:${candidate.tag}`, hash);
+    await verifyAndTag(engine, `${candidate.repository}:${candidate.tag}`, hash);
   });
-  options.progress(`base image ${name} built in ${took}`);
+  options.progress(`base image ${name} built in ${duration}`);
 }
 
 /** Commands that nodes will need: Node itself, packet filter rules, and a fake clock. */
 const TRIAL = ['node --version', `printf %s "$RULES" | ${RESTORE}`, FAKETIME_TRIAL].join(' && ');
 
-/** Runs these commands in a container of the new image, and only then gives the image its tag. */
-async function promote(engine: DockerEngine, candidate: string, hash: string): Promise<void> {
+async function verifyAndTag(engine: DockerEngine, candidate: string, hash: string): Promise<void> {
   try {
-    const rules = rulesOf('probe', [], new Map(), true);
+    const rules = createFilterRules('probe', [], new Map(), true);
     const { exitCode, output } = await runOnce(engine, {
       image: candidate,
       command: ['sh', '-c', TRIAL],

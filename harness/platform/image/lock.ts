@@ -19,7 +19,7 @@ export interface LockOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Runs the work while holding the lock file at this path. Rejects with a HarnessError on a timeout. */
+/** Rejects with a HarnessError on a timeout. */
 export async function withLock<T>(path: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
   const release = await takeLock(path, options);
   try {
@@ -52,20 +52,20 @@ export async function takeLock(path: string, options: LockOptions): Promise<() =
 /** Takes the lock, or returns the mark of its living owner. */
 function take(path: string): string | undefined {
   // A hard link is created atomically, so no process ever sees a lock file without its owner's mark.
-  const own = `${path}.${process.pid}`;
-  writeFileSync(own, ownMark());
+  const draft = `${path}.${process.pid}`;
+  writeFileSync(draft, ownMark());
   try {
-    linkSync(own, path);
+    linkSync(draft, path);
     return undefined;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    return livingOwner(path) ?? take(path);
+    return findLivingOwner(path) ?? take(path);
   } finally {
-    rmSync(own, { force: true });
+    rmSync(draft, { force: true });
   }
 }
 
-function livingOwner(path: string): string | undefined {
+function findLivingOwner(path: string): string | undefined {
   try {
     const owner = readFileSync(path, 'utf8');
     if (isAlive(owner)) return owner;

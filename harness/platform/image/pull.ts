@@ -1,7 +1,7 @@
 /** Pulls an image as `docker pull` does, with the login that the user has stored for its registry. */
 import type Docker from 'dockerode';
 import { UsageError } from '../../base/errors.ts';
-import { type DockerEngine, EngineError } from '../docker/engine.ts';
+import { type DockerEngine, isRefusal } from '../docker/engine.ts';
 import { BuildError, type BuildWatch, finish, withProgress } from './build.ts';
 
 const PULL_TIMEOUT_MS = 30 * 60_000;
@@ -30,12 +30,8 @@ export async function pullImage(engine: DockerEngine, name: string, watch: Build
   try {
     watch.progress(`image ${name} pulled in ${await withProgress(`pulling ${what}`, watch, pull)}`);
   } catch (error) {
-    const isRefused = error instanceof EngineError && error.status !== undefined;
-    if (!isRefused && !(error instanceof BuildError)) throw error;
-    const reason = (error instanceof EngineError ? error.reason : error.message).replace(
-      /^\(HTTP .*? - /,
-      '',
-    );
+    if (!isRefusal(error) && !(error instanceof BuildError)) throw error;
+    const reason = (isRefusal(error) ? error.reason : error.message).replace(/^\(HTTP .*? - /, '');
     const remedy =
       REMEDIES.find(([words]) => words.test(reason))?.[1] ?? `check whether \`docker pull ${name}\` works`;
     throw new UsageError(`image: cannot pull ${name}: ${reason.trim()}; ${remedy}`, { cause: error });
@@ -51,9 +47,10 @@ export async function findLogin(
   const info = (await engine.ask('name its registry', (docker) => docker.info())) as {
     IndexServerAddress?: string;
   };
-  const own = info.IndexServerAddress ?? '';
+  const ownRegistry = info.IndexServerAddress ?? '';
   // Names of images spell the engine's own registry without its subdomain.
-  const login = await getAuthConfig(registry === undefined || own.includes(`.${registry}/`) ? own : registry);
+  const isOwn = registry === undefined || ownRegistry.includes(`.${registry}/`);
+  const login = await getAuthConfig(isOwn ? ownRegistry : registry);
   return login && { ...login, serveraddress: login.registryAddress };
 }
 

@@ -12,7 +12,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { findOnPath } from '../executable.ts';
 import { isAlive, ownMark } from '../owner.ts';
-import { BUILD_TIMEOUT_MS, buildImage, contextOf, finish } from './build.ts';
+import { BUILD_TIMEOUT_MS, buildImage, packDockerfile, finish } from './build.ts';
 import { runCommand } from '../run-command.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
@@ -27,7 +27,6 @@ const WORK_PREFIX = 'splitbrain-image-';
 export interface BuildOrder {
   readonly engine: DockerEngine;
   readonly hash: string;
-  /** Name of the resulting image. */
   readonly repository: string;
   readonly tag: string;
   readonly signal: AbortSignal;
@@ -65,7 +64,7 @@ const bootstrap: Recipe = {
   obstacle(architecture) {
     if (process.platform !== 'linux' || osRelease('ID') !== 'debian')
       return 'this machine does not run Debian';
-    if (dockerArchitecture() !== architecture)
+    if ((process.arch === 'x64' ? 'amd64' : process.arch) !== architecture)
       return `Node.js is built for ${process.arch}, but Docker runs on ${architecture}`;
     if (findOnPath('mmdebstrap') === undefined)
       return 'mmdebstrap is not installed (apt-get install mmdebstrap)';
@@ -74,7 +73,7 @@ const bootstrap: Recipe = {
     return undefined;
   },
   async build({ engine, hash, repository, tag, signal }) {
-    const directory = workDirectory();
+    const directory = createWorkDirectory();
     try {
       const rootfs = join(directory, 'rootfs.tar');
       const suite = osRelease('VERSION_CODENAME') ?? 'stable';
@@ -122,7 +121,7 @@ const dockerfile: Recipe = {
     const registryconfig = (login ? { [login.serveraddress]: login } : {}) as Docker.RegistryConfig;
     const options = { t: `${repository}:${tag}`, registryconfig };
     try {
-      await buildImage(engine, contextOf(text), options, signal);
+      await buildImage(engine, packDockerfile(text), options, signal);
     } catch (error) {
       const remedy = `check whether \`docker pull ${base.string}\` works`;
       throw new HarnessError(`${messageOf(error)}; ${remedy}`, { cause: error });
@@ -130,8 +129,8 @@ const dockerfile: Recipe = {
   },
 };
 
-/** A directory for one build. Removes the directories of dead builders. */
-function workDirectory(): string {
+/** Also removes the directories of builders that have died. */
+function createWorkDirectory(): string {
   for (const name of readdirSync(tmpdir())) {
     const owner = name.startsWith(WORK_PREFIX) ? name.slice(WORK_PREFIX.length).split('_')[0] : undefined;
     // The files may belong to another user.
@@ -146,10 +145,6 @@ export const RECIPES: readonly Recipe[] = [bootstrap, dockerfile];
 
 function isRoot(): boolean {
   return process.getuid?.() === 0;
-}
-
-function dockerArchitecture(): string {
-  return process.arch === 'x64' ? 'amd64' : process.arch;
 }
 
 /** A field of /etc/os-release; undefined when it is missing. */

@@ -24,8 +24,11 @@ export async function builtImages(engine: DockerEngine): Promise<BuiltImage[]> {
     .sort((a, b) => b.Created - a.Created)
     .flatMap(({ Id, RepoTags, Labels, Size: bytes }) => {
       const tags = (RepoTags ?? []).filter((tag) => tag !== '<none>:<none>');
-      const isLeft = tags.length === 0 && LABEL.built in Object(Labels);
-      return (isLeft ? [Id] : tags.filter((tag) => OWN_TAG.test(tag))).map((name) => ({ name, bytes }));
+      const isUntaggedBuild = tags.length === 0 && LABEL.built in Object(Labels);
+      return (isUntaggedBuild ? [Id] : tags.filter((tag) => OWN_TAG.test(tag))).map((name) => ({
+        name,
+        bytes,
+      }));
     });
 }
 

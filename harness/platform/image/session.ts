@@ -10,7 +10,7 @@ import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type Docker from 'dockerode';
 
-/** An empty answer to these calls means "alive", and "no login". */
+/** An empty response to these calls means "alive", and "no login". */
 const ANSWERED = ['/grpc.health.v1.Health/Check', '/moby.filesync.v1.Auth/Credentials'];
 /** A gRPC frame with a message of no bytes. */
 const EMPTY = Buffer.alloc(5);
@@ -31,9 +31,9 @@ export async function openSession(docker: Docker, abortSignal: AbortSignal): Pro
     statusCodes: {},
     abortSignal,
   })) as Duplex;
-  // If the connection breaks, the build reports it.
   // Loaded late, because few commands build an image.
   const { performServerHandshake } = process.getBuiltinModule('node:http2');
+  // If the connection breaks, the build reports it.
   const session = performServerHandshake(socket).on('error', () => undefined);
   session.on('stream', (call, { ':path': path = '' }) => {
     const isAnswered = ANSWERED.includes(path);

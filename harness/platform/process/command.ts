@@ -1,5 +1,5 @@
 /**
- * Finds the program that a user's command names. A mistake is then reported before anything starts, instead of as a
+ * Finds the program that a user's command names. A wrong name is then reported before anything starts, instead of as a
  * bare ENOENT for each node.
  */
 import { constants, existsSync, readSync, statSync } from 'node:fs';
@@ -25,8 +25,8 @@ export function resolveCommand(command: string, base: string, field = 'system.co
       file === undefined ? `there is no program "${command}" on PATH` : `${file} does not exist`;
     throw new UsageError(`${field}: ${missing}; ${remedyFor(command, base)}`);
   }
-  const flaw = flawOf(file);
-  if (flaw !== undefined) throw new UsageError(`${field}: ${file} ${flaw}`);
+  const problem = explainUnusable(file);
+  if (problem !== undefined) throw new UsageError(`${field}: ${file} ${problem}`);
   return file;
 }
 
@@ -41,15 +41,15 @@ function remedyFor(command: string, base: string): string {
   return 'install it, or give its path';
 }
 
-function flawOf(file: string): string | undefined {
+function explainUnusable(file: string): string | undefined {
   if (!statSync(file).isFile()) return 'is not a file; name the program itself';
   if (!canAccess(file, constants.X_OK)) return 'is not executable; run chmod +x on it';
-  const interpreter = canAccess(file, constants.R_OK) ? interpreterOf(file) : undefined;
+  const interpreter = canAccess(file, constants.R_OK) ? readInterpreter(file) : undefined;
   if (interpreter === undefined || canAccess(interpreter, constants.X_OK)) return undefined;
   return `needs ${JSON.stringify(interpreter)}; install that, or correct the first line of the file`;
 }
 
-function interpreterOf(file: string): string | undefined {
+function readInterpreter(file: string): string | undefined {
   const head = Buffer.alloc(FIRST_LINE_BYTES);
   const length = withFile(file, 'r', (descriptor) => readSync(descriptor, head));
   return /^#![ \t]*([^ \t\n]+)/.exec(head.toString('utf8', 0, length))?.[1];

@@ -2,7 +2,6 @@
  * Limits a process to a share of a processor by stopping and continuing it in short cycles. If the harness's timers are
  * late in one cycle, the next compensates, so the share is right on average.
  */
-import { performance } from 'node:perf_hooks';
 
 /** Length of a cycle: much shorter than election timeouts, much longer than the precision of timers. */
 const PERIOD_MS = 50;
@@ -11,7 +10,6 @@ const OWED_PERIODS_MAX = 4;
 
 type Send = (signal: 'SIGSTOP' | 'SIGCONT') => void;
 
-/** Stops and continues one process until `end` is called. */
 export class DutyCycle {
   readonly #send: Send;
   readonly #share: number;
@@ -38,10 +36,10 @@ export class DutyCycle {
     this.#owedMs = Math.min(this.#owedMs, Math.max(OWED_PERIODS_MAX, 1 / this.#share) * PERIOD_MS);
     this.#send('SIGSTOP');
     // A process that was stopped for too long gets a shorter stop in the next cycle.
-    this.#timer = setTimeout(() => this.#goOn(), Math.max(0, this.#owedMs));
+    this.#timer = setTimeout(() => this.#continue(), Math.max(0, this.#owedMs));
   }
 
-  #goOn(): void {
+  #continue(): void {
     this.#owedMs -= this.#elapsedMs();
     this.#send('SIGCONT');
     this.#timer = setTimeout(() => this.#stop(), this.#share * PERIOD_MS);

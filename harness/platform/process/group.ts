@@ -34,10 +34,10 @@ export function membersOf({ leader, tag }: Group, table = listProcesses()): Proc
   const children = Map.groupBy(table, ({ parent }) => parent);
   const groups = Map.groupBy(table, ({ group }) => group);
   // Where start times are numbers, processes older than the leader need not be inspected.
-  const begun = Number(leader.split('@')[1]);
-  const isTagged = (one: ProcessEntry): boolean =>
-    tag !== undefined && !(Number(one.start) < begun) && one.carries(tag);
-  const members = new Set(table.filter((one) => one.mark === leader || isTagged(one)));
+  const leaderStart = Number(leader.split('@')[1]);
+  const isTagged = (entry: ProcessEntry): boolean =>
+    tag !== undefined && !(Number(entry.start) < leaderStart) && entry.carries(tag);
+  const members = new Set(table.filter((entry) => entry.mark === leader || isTagged(entry)));
   for (const { pid, group } of members) {
     for (const other of [...(children.get(pid) ?? []), ...(groups.get(group) ?? [])]) members.add(other);
     groups.delete(group);

@@ -8,7 +8,7 @@ import type { NodeProcess } from './node-process.ts';
 
 export abstract class LocalNode implements GroupMember {
   readonly id: NodeId;
-  /** By name. They keep other runs away, also while the node is down. */
+  /** The reservations keep other runs from these ports, also while the node is down. */
   readonly ports = new Map<string, ReservedPort>();
   /** The latest incarnation, which may have exited. */
   protected process: NodeProcess | undefined;
@@ -53,7 +53,6 @@ export abstract class LocalNode implements GroupMember {
     for (const port of this.ports.values()) port.release();
   }
 
-  /** Runs `act` while the node's processes are stopped. */
   async whileStill<T>(act: () => T): Promise<T> {
     return this.process === undefined ? act() : this.process.whileStill(act);
   }

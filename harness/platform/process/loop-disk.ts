@@ -56,7 +56,8 @@ export class LoopDisk {
     mkdirSync(this.data);
     this.#counters = realpathSync(`/sys/dev/block/${run('mountpoint', '-d', this.#live).trim()}/stat`);
     // Mounting writes the superblock.
-    if (this.#writes() === 0) throw new HarnessError('the kernel does not count the writes of loop devices');
+    if (this.#countWrites() === 0)
+      throw new HarnessError('the kernel does not count the writes of loop devices');
   }
 
   get hasFiles(): boolean {
@@ -106,10 +107,10 @@ export class LoopDisk {
   /** A copy during which the kernel wrote would be a state that the disk never had, so it is repeated. */
   async #copyImage(copy: string): Promise<void> {
     const isCopied = async (): Promise<boolean> => {
-      const before = this.#writes();
+      const before = this.#countWrites();
       if (before === undefined) return false;
       await run('cp', '--sparse=always', this.#image, copy);
-      return this.#writes() === before;
+      return this.#countWrites() === before;
     };
     if (!(await eventually(isCopied, { withinMs: QUIET_MS_MAX, everyMs: 20 })))
       throw new HarnessError(
@@ -119,7 +120,7 @@ export class LoopDisk {
   }
 
   /** The number of completed writes. Undefined while a request is under way. */
-  #writes(): number | undefined {
+  #countWrites(): number | undefined {
     const [, , , , writes, , , , inFlight] = readFileSync(this.#counters, 'utf8').trim().split(/\s+/);
     return inFlight === '0' ? Number(writes) : undefined;
   }
@@ -144,10 +145,13 @@ function hasFile(directory: string): boolean {
  */
 function removeOthers(live: string, after: string): void {
   for (const name of readdirSync(live)) {
-    const [now, then] = [live, after].map((root) => lstatSync(join(root, name), { throwIfNoEntry: false }));
-    const isSame = now !== undefined && now.ino === then?.ino;
-    if (isSame && now.isDirectory() && then.isDirectory()) removeOthers(join(live, name), join(after, name));
-    else if (!(isSame && now.isFile() && then.isFile())) rmSync(join(live, name), { recursive: true });
+    const [current, durable] = [live, after].map((root) =>
+      lstatSync(join(root, name), { throwIfNoEntry: false }),
+    );
+    const isSame = current !== undefined && current.ino === durable?.ino;
+    if (isSame && current.isDirectory() && durable.isDirectory())
+      removeOthers(join(live, name), join(after, name));
+    else if (!(isSame && current.isFile() && durable.isFile())) rmSync(join(live, name), { recursive: true });
   }
 }
 

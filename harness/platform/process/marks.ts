@@ -45,7 +45,6 @@ const RECORD = z.object({
 });
 
 export class RunMarks {
-  /** The record. */
   readonly file: string;
   readonly #record: z.infer<typeof RECORD> = {
     owner: ownMark(),
@@ -56,10 +55,9 @@ export class RunMarks {
   };
 
   constructor(runId: string) {
-    this.file = join(marksDirectory(), `${runId}.json`);
+    this.file = join(ensureMarksDirectory(), `${runId}.json`);
   }
 
-  /** Records the node's current processes. */
   set(node: NodeId, { leader, tag }: Group): void {
     this.#record.nodes[node] = leader;
     this.#record.tags[node] = tag;
@@ -69,7 +67,7 @@ export class RunMarks {
   /** Makes a temporary directory that is closed to other users, and is removed with the record and its mounts. */
   privateDirectory(...names: string[]): string {
     this.#write();
-    const directory = join(filesOf(this.file), ...names);
+    const directory = join(locateFiles(this.file), ...names);
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     return directory;
   }
@@ -98,9 +96,8 @@ export class RunMarks {
   }
 }
 
-/** The runs whose owner is dead, with their records. */
 export function listDeadRuns(): { runId: string; file: string; record: z.infer<typeof RECORD> }[] {
-  const directory = marksDirectory();
+  const directory = ensureMarksDirectory();
   const names = readdirSync(directory).filter((file) => file.endsWith('.json'));
   return names.flatMap((name) => {
     const file = join(directory, name);
@@ -114,7 +111,7 @@ export function listDeadRuns(): { runId: string; file: string; record: z.infer<t
 /** Ends the nodes of runs whose owner is dead, and removes what they have left; returns one line for each action. */
 export function reapMarked(): string[] {
   const done: string[] = [];
-  removeUnfinished(marksDirectory());
+  removeUnfinished(ensureMarksDirectory());
   for (const { runId, file, record } of listDeadRuns()) {
     for (const [node, leader] of Object.entries(record.nodes)) {
       const group = { leader, tag: record.tags[node] };
@@ -142,7 +139,7 @@ export function ownNamespace(): string | undefined {
   return existsSync(NAMESPACE) ? readlinkSync(NAMESPACE) : undefined;
 }
 
-function filesOf(record: string): string {
+function locateFiles(record: string): string {
   return record.replace(/json$/, 'files');
 }
 
@@ -161,15 +158,15 @@ function unmountBelow(directory: string): void {
 
 /** Returns the ids of the shared memory segments that it has removed too. */
 function removeRecord(file: string): string[] {
-  const segments = removeSegments(filesOf(file));
-  unmountBelow(filesOf(file));
-  rmSync(filesOf(file), { recursive: true, force: true, maxRetries: 3 });
+  const segments = removeSegments(locateFiles(file));
+  unmountBelow(locateFiles(file));
+  rmSync(locateFiles(file), { recursive: true, force: true, maxRetries: 3 });
   rmSync(file, { force: true });
   return segments;
 }
 
 /** One private directory per user, because its records decide which processes get killed. */
-function marksDirectory(): string {
+function ensureMarksDirectory(): string {
   // The uid is preferred, because `userInfo` throws for a user who is not in `passwd`. Only Windows has no uid.
   const uid = process.geteuid?.();
   const directory = join(tmpdir(), `splitbrain-${uid ?? userInfo().username}`);

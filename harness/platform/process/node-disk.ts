@@ -36,7 +36,6 @@ export class NodeDirectory extends Directory {
     copy(this.path, directory, except);
   }
 
-  /** Adds the files of this directory. */
   copyFrom(directory: string): void {
     copy(directory, this.path, []);
   }

@@ -16,7 +16,6 @@ import { DutyCycle } from './duty-cycle.ts';
 import { killGroup, membersOf, newTag, send, TAG_VARIABLE, type Group } from './group.ts';
 import type { RunMarks } from './marks.ts';
 
-/** Timeout for a signal to take effect. */
 const SIGNAL_MS_MAX = 5000;
 /** A pause that has not reached all processes after this time is retried. */
 const STUCK_MS = 500;
@@ -54,8 +53,8 @@ export class NodeProcess {
   /** Share of a processor. Below 1, the process is stopped for part of the time. */
   #share = 1;
   #cycle: DutyCycle | undefined;
-  /** Whether the harness has stopped the process only for a moment; its state is then still `running`. */
-  #passing = false;
+  /** A process that the harness stops only for a moment still counts as `running`. */
+  #isStoppedBriefly = false;
   /** Signals are sent one after another, each when the last has taken effect. */
   readonly #enqueue = oneAtATime();
   /** Resolves when all processes have ended, and their output has been read. */
@@ -136,7 +135,7 @@ export class NodeProcess {
   state(): NodeState {
     const leader = this.#leaderState();
     if (leader !== 'paused') return leader;
-    if (this.#passing && !this.#paused) return 'running';
+    if (this.#isStoppedBriefly && !this.#paused) return 'running';
     return this.members().every(({ state }) => state === 'paused') ? 'paused' : 'running';
   }
 
@@ -172,7 +171,7 @@ export class NodeProcess {
   resume(): Promise<void> {
     return this.#enqueue(async () => {
       this.#paused = false;
-      await this.#goOn();
+      await this.#continue();
     });
   }
 
@@ -180,7 +179,7 @@ export class NodeProcess {
   throttle(share: number): Promise<void> {
     return this.#enqueue(async () => {
       this.#share = share;
-      if (!this.#paused) await this.#goOn();
+      if (!this.#paused) await this.#continue();
     });
   }
 
@@ -189,8 +188,8 @@ export class NodeProcess {
     return this.#enqueue(async () => {
       if (this.#paused || this.isDown) return act();
       this.#cycle?.end();
-      this.#passing = true;
-      // A program may crash on its damaged files at any moment. That is no error here: it cannot interfere either.
+      this.#isStoppedBriefly = true;
+      // A program may crash on its damaged files at any moment. That is not an error, since it cannot interfere.
       const unlessDown = (error: unknown): void => {
         if (!this.isDown) throw error;
       };
@@ -198,17 +197,18 @@ export class NodeProcess {
         await this.#signal('SIGSTOP', 'paused').catch(unlessDown);
         return act();
       } finally {
-        await this.#goOn().catch(unlessDown);
+        await this.#continue().catch(unlessDown);
       }
     });
   }
 
   /** Lets the process run again, within its share. */
-  async #goOn(): Promise<void> {
+  async #continue(): Promise<void> {
     this.#cycle?.end();
     await this.#signal('SIGCONT', 'running');
-    this.#passing = this.#share < 1;
-    if (this.#passing) this.#cycle = new DutyCycle(this.#share, (signal) => this.#signalGroup(signal));
+    this.#isStoppedBriefly = this.#share < 1;
+    if (this.#isStoppedBriefly)
+      this.#cycle = new DutyCycle(this.#share, (signal) => this.#signalGroup(signal));
   }
 
   #leaderState(): NodeState {
@@ -225,18 +225,18 @@ export class NodeProcess {
 
   /** Sends the signal until it has its effect on all processes, including those that were started meanwhile. */
   async #signal(signal: NodeJS.Signals, wanted: NodeState): Promise<void> {
-    const begun = performance.now();
+    const startMs = performance.now();
     for (let attempt = 1; !this.isDown;) {
       this.#signalGroup(signal);
       const members = this.members();
       // A traced process looks the same in both states. It takes the signal before it runs any more of its code.
       for (const { pid, isHeldByTracer } of members) if (isHeldByTracer) send(pid, signal);
-      const late = members.filter(({ state, isHeldByTracer }) => state !== wanted && !isHeldByTracer);
-      if (late.length === 0) return;
-      for (const { pid } of late) send(pid, signal);
-      const waitedMs = performance.now() - begun;
+      const pending = members.filter(({ state, isHeldByTracer }) => state !== wanted && !isHeldByTracer);
+      if (pending.length === 0) return;
+      for (const { pid } of pending) send(pid, signal);
+      const waitedMs = performance.now() - startMs;
       if (waitedMs > SIGNAL_MS_MAX) {
-        const [{ pid, state }] = late;
+        const [{ pid, state }] = pending;
         throw new HarnessError(
           `${this.#node} is still ${state} ${SIGNAL_MS_MAX} ms after ${signal} (process ${pid})`,
         );

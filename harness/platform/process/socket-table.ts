@@ -50,7 +50,6 @@ function socketsByProc(pids: readonly number[], anywhere: boolean, protocol: Pro
     });
 }
 
-/** The port of an address in /proc. */
 export function parsePort(address: string): number {
   return Number.parseInt(address.slice(-4), 16);
 }

@@ -13,11 +13,9 @@ import type { NodeFaultInjector } from '../../cluster/node-faults.ts';
 import { clockText } from '../../platform/image/faketime.ts';
 
 export interface ClocksOptions {
-  /** Writes the text to the file that libfaketime reads. */
   readonly writeClock: (node: NodeId, text: string) => Promise<void>;
   readonly injector: Pick<NodeFaultInjector, 'clocks'>;
-  /** Whether the nodes start with libfaketime. */
-  readonly prepared: boolean;
+  readonly hasFaketime: boolean;
 }
 
 export class Clocks {
@@ -25,15 +23,14 @@ export class Clocks {
   readonly #skews = new Map<NodeId, ClockFault>();
   /** Milliseconds by which libfaketime sets each clock ahead. */
   readonly #systemMs = new Map<NodeId, number>();
-  /** Nodes that cannot open files. */
-  readonly #closed = new Set<NodeId>();
+  readonly #cannotOpenFiles = new Set<NodeId>();
 
   constructor(options: ClocksOptions) {
     this.#options = options;
   }
 
   async skew(node: NodeId, skew: ClockSkew): Promise<void> {
-    if (!this.#options.prepared)
+    if (!this.#options.hasFaketime)
       throw new UsageError(
         'The docker runtime cannot skew clocks, because the containers were started without libfaketime. ' +
           'A fault that changes clocks must declare that in its `needs`.',
@@ -42,10 +39,10 @@ export class Clocks {
     await this.#apply(node);
   }
 
-  /** Records whether the node can open files. */
+  /** A node that cannot open files must add the whole skew itself. */
   async canOpen(node: NodeId, able: boolean): Promise<void> {
-    if (able) this.#closed.delete(node);
-    else this.#closed.add(node);
+    if (able) this.#cannotOpenFiles.delete(node);
+    else this.#cannotOpenFiles.add(node);
     if (this.#skews.has(node)) await this.#apply(node);
   }
 
@@ -55,7 +52,7 @@ export class Clocks {
   }
 
   #systemOffsetMs(node: NodeId): number {
-    return this.#closed.has(node) ? 0 : (this.#skews.get(node)?.offsetMs ?? 0);
+    return this.#cannotOpenFiles.has(node) ? 0 : (this.#skews.get(node)?.offsetMs ?? 0);
   }
 
   async #apply(node: NodeId): Promise<void> {
@@ -64,8 +61,8 @@ export class Clocks {
     if (systemMs !== (this.#systemMs.get(node) ?? 0))
       await this.#options.writeClock(node, this.textFor(node));
     this.#systemMs.set(node, systemMs);
-    const own = offsetMs === systemMs ? rest : { offsetMs: offsetMs - systemMs, ...rest };
+    const remainder = offsetMs === systemMs ? rest : { offsetMs: offsetMs - systemMs, ...rest };
     // `since` is a time on the node's system clock, which libfaketime has already shifted.
-    await this.#options.injector.clocks.skew(node, own, since + systemMs);
+    await this.#options.injector.clocks.skew(node, remainder, since + systemMs);
   }
 }

@@ -1,9 +1,6 @@
 /**
  * A cluster with one container for each node, on a network of its own. Clients reach nodes through ports that are
- * published on 127.0.0.1.
- *
- * The cluster keeps one set of links that are cut, and derives the packet filter rules of each node from it. So
- * overlapping faults need not know of each other.
+ * published on the engine's machine.
  */
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
@@ -30,16 +27,16 @@ import {
 import { DockerLinks } from './links.ts';
 import { nodeAddress } from '../../platform/docker/network.ts';
 import { DockerNode } from './node.ts';
-import { memoryMiBOf } from './settings.ts';
+import { readMemoryMiB } from './settings.ts';
 import { startScript } from './start.ts';
 
-/** Milliseconds that `stop` waits for a start that is still under way. */
+/** How long `stop` waits for a start that is still under way. */
 const START_SETTLE_MS = 10_000;
 
 export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   readonly runtime = 'docker';
   readonly #run: EngineRun;
-  readonly #memoryMiB = memoryMiBOf(this.plan.settings);
+  readonly #memoryMiB = readMemoryMiB(this.plan.settings);
   readonly #stopping = new AbortController();
   #image: string | undefined;
   /** The bundled program in each version that has run. The key of the first version is undefined. */
@@ -55,7 +52,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   readonly clocks = new Clocks({
     writeClock: (node, text) => this.member(node).writeFile(CLOCK_PATH, text),
     injector: this.injector,
-    prepared: this.#fakesClocks,
+    hasFaketime: this.#fakesClocks,
   });
 
   readonly descriptors = {
@@ -129,13 +126,13 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   async #start(): Promise<void> {
     const { progress } = this.plan;
     const { signal } = this.#stopping;
-    // Ask first whether the engine answers, before an image is built in vain.
+    // Ask first whether the engine responds, before an image is built in vain.
     await this.#run.engine.version();
     this.#programs.set(undefined, await bundleNode(requireProgram(this.plan)));
     const infra = await this.#run.prepare(signal);
     const { image, network } = infra;
-    const all = [...this.nodes, ...this.spares];
-    const ips = new Map(all.map((id, position) => [id, nodeAddress(network, position)]));
+    const ids = [...this.nodes, ...this.spares];
+    const ips = new Map(ids.map((id, position) => [id, nodeAddress(network, position)]));
     this.#image = image;
     for (const [id, ip] of ips) {
       const node = new DockerNode({
@@ -153,14 +150,13 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
     }
     progress(`starting a container for each node on network ${network.cidr}`);
     try {
-      await allOrAbort(this.nodes, signal, (node, over) => this.member(node).launch(over));
+      await allOrAbort(this.nodes, signal, (node, abort) => this.member(node).launch(abort));
     } catch (error) {
       await this.collect({ disks: false }).catch(() => undefined);
       throw error;
     }
   }
 
-  /** The files that a node finds when it starts. */
   #createFiles(id: NodeId, incarnation: number, ips: ReadonlyMap<NodeId, string>): Map<string, string> {
     return new Map([
       [START_PATH, startScript(this.#fakesClocks)],
@@ -180,7 +176,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
       peerPort: PEER_PORT,
       clientPort: CLIENT_PORT,
       dataDirectory: DATA_DIRECTORY,
-      // The seed differs in each incarnation. Otherwise a restarted node would repeat its random draws.
+      // The seed differs in each incarnation. Otherwise a restarted node would repeat its random choices.
       seed: `${this.plan.seed}/${id}/${incarnation}`,
       spares: this.spares,
       troubleFile: FAULT_STATE_PATH,

@@ -1,10 +1,16 @@
 /**
- * Reports everything that container runs need: what is available, what is missing, what that costs and how to mend it.
+ * Reports everything that container runs need: what is available, what is missing, what that costs and how to fix it.
  * It changes nothing; short-lived containers show what the kernel allows.
  */
 import { messageOf } from '../../base/errors.ts';
 import { CGROUP_REMEDY, explainMissingCgroups } from '../../platform/docker/cgroups.ts';
-import { EngineError, findEngine, remedyForSetup, type DockerEngine } from '../../platform/docker/engine.ts';
+import {
+  EngineError,
+  findEngine,
+  isRefusal,
+  remedyForSetup,
+  type DockerEngine,
+} from '../../platform/docker/engine.ts';
 import { runOnce } from '../../platform/docker/exec.ts';
 import { FAKETIME_TRIAL } from '../../platform/image/faketime.ts';
 import { hasImage, imageName } from '../../platform/image/image.ts';
@@ -12,9 +18,9 @@ import { labelsFor } from '../../platform/docker/labels.ts';
 import { NETEM_TRIAL } from './netem.ts';
 import { createNetwork } from '../../platform/docker/network.ts';
 import { PORT_RANGE } from '../../cluster/ports.ts';
-import { findPublishedPorts, obstacleTo, PortsUnreachable } from '../../platform/docker/reach.ts';
+import { findPublishedPorts, checkPublishedPort, PortsUnreachable } from '../../platform/docker/reach.ts';
 import { findLeftovers, removeRun } from '../../platform/docker/reap.ts';
-import { RESTORE, rulesOf } from '../../platform/docker/rules.ts';
+import { RESTORE, createFilterRules } from '../../platform/docker/rules.ts';
 import { remedyFor } from './runtime.ts';
 import { setupObstacle } from './setup.ts';
 
@@ -22,19 +28,16 @@ const NO_CONTAINERS = 'container tests are skipped, and runs use --runtime proce
 const FIX_REFUSAL = 'the engine runs but refuses requests; look for the cause in its log';
 
 export interface Finding {
-  /** Name of the requirement: `Docker engine`. */
   readonly name: string;
   /** `ok`; `limited`: works, at a cost; `missing`: something that runs need does not work. */
   readonly status: 'ok' | 'limited' | 'missing';
-  /** A version, or an error. */
   readonly detail: string;
-  /** What cannot be done, unless `ok`. */
+  /** What cannot be done. Absent if the status is `ok`, as is `remedy`. */
   readonly cost?: string;
-  /** What to do about it, unless `ok`. */
   readonly remedy?: string;
 }
 
-/** Checks everything that container runs need. Never rejects; takes a few seconds. */
+/** Never rejects, and takes a few seconds. */
 export async function diagnoseDocker(find = findEngine): Promise<Finding[]> {
   try {
     const engine = find();
@@ -48,8 +51,7 @@ export async function diagnoseDocker(find = findEngine): Promise<Finding[]> {
     return [{ name: 'Docker engine', status: 'ok', detail }, ...found.flat()];
   } catch (error) {
     const detail = error instanceof EngineError ? error.reason : messageOf(error);
-    const isRunning = error instanceof EngineError && error.status !== undefined;
-    const remedy = isRunning ? (remedyForSetup(detail) ?? FIX_REFUSAL) : remedyForSilence(detail);
+    const remedy = isRefusal(error) ? (remedyForSetup(detail) ?? FIX_REFUSAL) : remedyForSilence(detail);
     return [{ name: 'Docker engine', status: 'missing', detail, cost: NO_CONTAINERS, remedy }];
   }
 }
@@ -85,7 +87,7 @@ async function diagnosePorts(engine: DockerEngine, image: string): Promise<Findi
     const network = await createNetwork(engine, runId, labels);
     const options = { engine, image, labels, ...quietly };
     const ports = await findPublishedPorts(network, options);
-    const obstacle = await obstacleTo(ports, network, options);
+    const obstacle = await checkPublishedPort(ports, network, options);
     if (obstacle !== undefined) throw new PortsUnreachable(obstacle, obstacle);
     return { name, status: 'ok', detail: `nodes are reached at ${ports.reachedAt}` };
   } catch (error) {
@@ -133,7 +135,9 @@ const KERNEL_FEATURES = [
 async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Finding[]> {
   // The test needs a rule, because an empty chain loads even if the kernel cannot match packets.
   const addresses = new Map([['probe', '127.0.0.1']]);
-  const environment = { RULES: rulesOf('probe', [{ from: 'probe', to: 'probe' }], addresses, true) };
+  const environment = {
+    RULES: createFilterRules('probe', [{ from: 'probe', to: 'probe' }], addresses, true),
+  };
   const shot = { image, environment, network: 'none', labels: labelsFor('doctor') };
   const findings: Finding[] = [];
   for (const { name, tool, script, detail, ...ifMissing } of KERNEL_FEATURES) {
@@ -192,23 +196,15 @@ function diagnoseLimits(info: Record<string, unknown>): Finding {
   };
 }
 
-async function diagnoseLeftovers(engine: DockerEngine): Promise<Finding[]> {
-  const leftovers = await findLeftovers(engine);
-  if (leftovers.length === 0)
-    return [
-      {
-        name: 'Leftovers',
-        status: 'ok',
-        detail: 'no containers, networks or volumes are left over from earlier runs',
-      },
-    ];
-  return [
-    {
-      name: 'Leftovers',
-      status: 'limited',
-      detail: leftovers.map(({ kind, name }) => `${kind} ${name}`).join(', '),
-      cost: 'leftover containers and networks use memory and IP addresses until the next run removes them',
-      remedy: 'splitbrain doctor --fix',
-    },
-  ];
+async function diagnoseLeftovers(engine: DockerEngine): Promise<Finding> {
+  const name = 'Leftovers';
+  const detail = (await findLeftovers(engine)).map((object) => `${object.kind} ${object.name}`).join(', ');
+  if (detail === '')
+    return {
+      name,
+      status: 'ok',
+      detail: 'no containers, networks or volumes are left over from earlier runs',
+    };
+  const cost = 'leftover containers and networks use memory and IP addresses until the next run removes them';
+  return { name, status: 'limited', detail, cost, remedy: 'splitbrain doctor --fix' };
 }

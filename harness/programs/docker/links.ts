@@ -47,12 +47,12 @@ export class DockerLinks {
 
   cut(links: readonly Link[]): Promise<void> {
     for (const link of links) this.#cuts.set(linkName(link), link);
-    return this.#apply(endsOf(links));
+    return this.#apply(listEnds(links));
   }
 
   heal(links: readonly Link[]): Promise<void> {
     for (const link of links) this.#cuts.delete(linkName(link));
-    return this.#apply(endsOf(links));
+    return this.#apply(listEnds(links));
   }
 
   async shape(links: readonly Link[], shape: LinkShape): Promise<void> {
@@ -98,6 +98,6 @@ export class DockerLinks {
 }
 
 /** Both ends of a link have its rules, so one end is enough while the other is starting. */
-function endsOf(links: readonly Link[]): NodeId[] {
+function listEnds(links: readonly Link[]): NodeId[] {
   return [...new Set(links.flatMap(({ from, to }) => [from, to]))];
 }

@@ -26,9 +26,8 @@ export const NETEM_TRIAL = [
   'tc qdisc del dev lo root',
 ].join(' && ');
 
-/** A link out of this node. */
+/** A link out of this node. `ip` is that of the receiver. */
 export interface QueuedLink {
-  /** IPv4 address of the receiver. */
   readonly ip: string;
   /** Position of the receiver in the cluster, from 0. It names the class. */
   readonly position: number;
@@ -40,7 +39,6 @@ export function queuedPart({ delayMs, jitterMs, rate }: LinkShape): LinkShape {
   return defined({ delayMs, jitterMs, rate });
 }
 
-/** The part of a shape that netem does not apply. */
 export function unqueuedPart({ delayMs: _, jitterMs: __, rate: ___, ...rest }: LinkShape): LinkShape {
   return rest;
 }
@@ -50,17 +48,17 @@ export function unqueuedPart({ delayMs: _, jitterMs: __, rate: ___, ...rest }: L
  *
  * @param fresh whether the network namespace has no queues yet, so that they must be created first
  */
-export function queuesOf(links: readonly QueuedLink[], fresh: boolean): string {
+export function createQueueScript(links: readonly QueuedLink[], fresh: boolean): string {
   const commands = fresh
     ? [
         `tc qdisc replace dev ${DEVICE} root handle 1: htb default 0 direct_qlen ${PACKETS_MAX}`,
-        ...links.flatMap(classOf),
+        ...links.flatMap(createClassCommands),
       ]
     : [];
-  return [...commands, ...links.map(netemOf)].join('\n');
+  return [...commands, ...links.map(createNetemCommand)].join('\n');
 }
 
-function classOf({ ip, position }: QueuedLink): string[] {
+function createClassCommands({ ip, position }: QueuedLink): string[] {
   const flow = `1:${(position + 1).toString(16)}`;
   const match = `match ip dst ${ip}/32 match ip protocol 6 0xff match ip dport ${PEER_PORT} 0xffff`;
   return [
@@ -69,7 +67,7 @@ function classOf({ ip, position }: QueuedLink): string[] {
   ];
 }
 
-function netemOf({ position, shape }: QueuedLink): string {
+function createNetemCommand({ position, shape }: QueuedLink): string {
   const { delayMs = 0, jitterMs = 0, rate = 0 } = shape;
   const major = (0x100 + position).toString(16);
   // netem takes the mean delay, while a `LinkShape` gives the minimum.
@@ -83,14 +81,14 @@ function netemOf({ position, shape }: QueuedLink): string {
 }
 
 /** Whether a container has found netem in the kernel. False until one has tried. */
-let found = false;
+let hasNetem = false;
 
 export function noteNetem(works: boolean): void {
-  found = works;
+  hasNetem = works;
 }
 
 /** Where the kernel has netem, it takes the place of the proxy that delays messages and limits their rate. */
 export function withNetem(abilities: Abilities): Abilities {
   const netem = native('tc netem in the container of the sender');
-  return found ? new Map([...abilities, ['delay', netem], ['rate', netem]]) : abilities;
+  return hasNetem ? new Map([...abilities, ['delay', netem], ['rate', netem]]) : abilities;
 }

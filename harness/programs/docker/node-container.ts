@@ -18,7 +18,7 @@ import {
   START_PATH,
   STOP_TIMEOUT_S,
 } from '../../platform/docker/layout.ts';
-import { createVolumes, volumeMount, volumeOf } from '../../platform/docker/volumes.ts';
+import { createVolumes, volumeMount, describeNodeVolume } from '../../platform/docker/volumes.ts';
 import type { Infrastructure } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 
@@ -27,7 +27,6 @@ const START_TIMEOUT_MS = 60_000;
 export interface NodeContainerOptions {
   readonly id: NodeId;
   readonly infra: Infrastructure;
-  /** The node's address in the run's network. */
   readonly ip: string;
   /** The port of the engine's machine on which the client port is published. */
   readonly port: number;
@@ -38,7 +37,7 @@ export interface NodeContainerOptions {
   readonly onCreated: (id: string) => void;
 }
 
-/** A wait strategy that does nothing. The cluster waits for the node itself, the same way at start and restart. */
+/** The cluster waits for the node itself, in the same way at a start and a restart. */
 const DO_NOT_WAIT: WaitStrategy = {
   waitUntilReady: () => Promise.resolve(),
   withStartupTimeout: () => DO_NOT_WAIT,
@@ -71,13 +70,13 @@ export class NodeContainer extends GenericContainer {
     this.hostConfig.PortBindings = {
       [`${CLIENT_PORT}/tcp`]: [{ HostIp: published.boundTo, HostPort: String(options.port) }],
     };
-    this.hostConfig.Mounts = [volumeMount(volumeOf(runId, options.id), DATA_DIRECTORY)];
+    this.hostConfig.Mounts = [volumeMount(describeNodeVolume(runId, options.id), DATA_DIRECTORY)];
     this.hostConfig.Memory = options.memoryMiB * 2 ** 20;
     // The limit is the same with swap as without: a node that uses up its memory must die, not become slow.
     this.hostConfig.MemorySwap = this.hostConfig.Memory;
   }
 
-  /** Makes and starts the container. Rejects with an EngineError when the engine refuses or does not answer in time. */
+  /** Creates the container too. Rejects with an EngineError if the engine refuses or does not respond in time. */
   async startOn(engine: DockerEngine): Promise<void> {
     await createVolumes(engine, this.hostConfig.Mounts);
     await engine.within(START_TIMEOUT_MS).ask('start a container', async (docker) => {

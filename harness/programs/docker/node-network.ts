@@ -18,12 +18,23 @@ import { bundleScript } from '../../platform/bundle.ts';
 import type { Link, LinkShape, NodeState } from '../../cluster/cluster.ts';
 import type { AgentLink, LinkAgent } from './agent-main.ts';
 import { Agent } from '../../platform/agents/agent.ts';
-import { connectionsIn, endConnections, listOf, type Side } from '../../platform/docker/connections.ts';
+import {
+  parseConnections,
+  endConnections,
+  createListScript,
+  type Side,
+} from '../../platform/docker/connections.ts';
 import { runOnce, type ExecResult } from '../../platform/docker/exec.ts';
 import { stateAfterFailure } from '../../platform/docker/container-state.ts';
 import { AGENT_PATH, AGENT_PORT, AGENT_USER, PEER_PORT } from '../../platform/docker/layout.ts';
-import { NETEM_TRIAL, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
-import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from '../../platform/docker/rules.ts';
+import { NETEM_TRIAL, queuedPart, createQueueScript, unqueuedPart } from './netem.ts';
+import {
+  createRedirectRules,
+  RESTORE,
+  createFilterRules,
+  type Addresses,
+  type HalfOpen,
+} from '../../platform/docker/rules.ts';
 import { Shell } from '../../platform/docker/shell.ts';
 
 /** The sum of all faults in force for one node's network. */
@@ -45,12 +56,13 @@ export interface NodeNetworkOptions {
 }
 
 interface NetworkOwner {
-  /** Undefined while there is none. */
   readonly container: Container | undefined;
   readonly isPaused: boolean;
   /** The state as the engine reports it. */
   state(): Promise<NodeState>;
 }
+
+let agentScript: Promise<string> | undefined;
 
 export class NodeNetwork {
   readonly #options: NodeNetworkOptions;
@@ -60,7 +72,7 @@ export class NodeNetwork {
   #agentLinks: readonly AgentLink[] = [];
   #incarnations = 0;
   /** What is set up in the container since its last start. Features that were never needed are left alone. */
-  #has = { redirects: false, queues: false, hosts: '' };
+  #installed = { redirects: false, queues: false, hosts: '' };
   /** Whether changes made during a pause are still to be applied when the node resumes. */
   #pending = false;
 
@@ -73,45 +85,44 @@ export class NodeNetwork {
   scriptForNextStart(): string {
     this.close();
     this.#incarnations++;
-    this.#has = { redirects: false, queues: false, hosts: '' };
+    this.#installed = { redirects: false, queues: false, hosts: '' };
     // Turns DNS off: a node needs only the hosts file, and asking a name server for a missing name takes seconds.
-    return [this.#script(true, true), "printf 'hosts: files\\n' > /etc/nsswitch.conf", ''].join('\n');
+    return [this.#createScript(true, true), "printf 'hosts: files\\n' > /etc/nsswitch.conf", ''].join('\n');
   }
 
   /** Starts the shell, and the agent if links are disturbed, after the node's program has started. */
   async started(): Promise<void> {
     // The shell is opened now, so that the first fault need not wait for it.
     await this.#require(':');
-    if (this.#wantedOfAgent().length > 0) await this.apply();
+    if (this.#listAgentLinks().length > 0) await this.apply();
   }
 
   /** Applies the state, as far as the node can be reached. A node that is down gets it when it starts. */
   async apply(): Promise<void> {
-    const wanted = this.#wantedOfAgent();
+    const wanted = this.#listAgentLinks();
     const before = this.#agentLinks;
     const leaving = before.filter(({ listen }) => !wanted.some((link) => link.listen === listen));
     const coming = wanted.filter(({ listen }) => !before.some((link) => link.listen === listen));
     this.#pending = this.#node.isPaused;
     if (!this.#node.isPaused && (wanted.length > 0 || leaving.length > 0)) {
       // Connections are redirected to the agent until the new rules apply, so it keeps serving the links being removed.
-      await this.#orderAgent([...wanted, ...leaving.map((link) => ({ ...link, shape: {} }))]);
+      await this.#configureAgent([...wanted, ...leaving.map((link) => ({ ...link, shape: {} }))]);
     }
     await this.#applyScript();
     if (coming.length > 0) await this.reset(coming.map(({ to }) => to));
-    if (!this.#node.isPaused && leaving.length > 0) await this.#orderAgent(wanted);
+    if (!this.#node.isPaused && leaving.length > 0) await this.#configureAgent(wanted);
   }
 
   async #applyScript(): Promise<void> {
-    const had = { ...this.#has };
+    const before = { ...this.#installed };
     try {
-      await this.#require(this.#script(false, !this.#node.isPaused));
+      await this.#require(this.#createScript(false, !this.#node.isPaused));
     } catch (error) {
-      this.#has = had;
+      this.#installed = before;
       throw error;
     }
   }
 
-  /** Applies changes that had to wait for the node to resume. */
   async resumed(): Promise<void> {
     if (this.#pending) await this.apply();
   }
@@ -124,17 +135,14 @@ export class NodeNetwork {
   /** The ports of these peers' connections to this node. */
   async portsFrom(senders: readonly NodeId[]): Promise<HalfOpen[]> {
     const ips = senders.map((node) => this.#ip(node));
-    const open = connectionsIn(await this.#require(listOf(ips, 'sport')));
+    const open = parseConnections(await this.#require(createListScript(ips, 'sport')));
     return open.flatMap(({ there }) => {
       const from = senders.find((node) => this.#ip(node) === there.ip);
       return from === undefined ? [] : [{ link: { from, to: this.#options.id }, port: there.port }];
     });
   }
 
-  /**
-   * Ends the connections of these peers to this node. With the rules for half-open connections, the peers do not
-   * notice.
-   */
+  /** Ends the connections from these peers. The rules for half-open connections keep the peers from noticing. */
   async forget(senders: readonly NodeId[]): Promise<void> {
     await this.#kill(senders, 'sport');
   }
@@ -154,45 +162,42 @@ export class NodeNetwork {
     this.#pending = false;
   }
 
-  /**
-   * `fresh`: the container has just started. `within`: the script runs in the container itself, where its files are.
-   */
-  #script(fresh: boolean, within: boolean): string {
+  /** Only a script that runs inside the container can change its files. */
+  #createScript(isFresh: boolean, isInside: boolean): string {
     const { id, addresses, networkState } = this.#options;
     const { cuts, halfOpen, shapes, netem } = networkState();
-    const redirects = this.#wantedOfAgent().map(({ listen, to }) => ({ to, listen }));
-    const rules = [rulesOf(id, cuts, addresses, fresh, halfOpen)];
-    if (redirects.length > 0 || this.#has.redirects) {
-      rules.push(redirectsOf(redirects, addresses, !this.#has.redirects));
-      this.#has.redirects = true;
+    const redirects = this.#listAgentLinks().map(({ listen, to }) => ({ to, listen }));
+    const rules = [createFilterRules(id, cuts, addresses, isFresh, halfOpen)];
+    if (redirects.length > 0 || this.#installed.redirects) {
+      rules.push(createRedirectRules(redirects, addresses, !this.#installed.redirects));
+      this.#installed.redirects = true;
     }
     const parts = [`${RESTORE} <<'END'\n${rules.join('')}END`];
-    const queued = this.#peers().map((to) => ({ to, shape: netem ? queuedPart(shapes.get(to) ?? {}) : {} }));
-    if (this.#has.queues || queued.some(({ shape }) => Object.keys(shape).length > 0)) {
-      const links = queued.map(({ to, shape }) => ({
-        ip: this.#ip(to),
-        position: this.#position(to),
-        shape,
-      }));
-      parts.push(queuesOf(links, !this.#has.queues));
-      this.#has.queues = true;
+    const queued = this.#peers().map((to) => ({
+      ip: this.#ip(to),
+      position: this.#position(to),
+      shape: netem ? queuedPart(shapes.get(to) ?? {}) : {},
+    }));
+    if (this.#installed.queues || queued.some(({ shape }) => Object.keys(shape).length > 0)) {
+      parts.push(createQueueScript(queued, !this.#installed.queues));
+      this.#installed.queues = true;
     }
-    const hosts = this.#hosts();
-    if (within && hosts !== this.#has.hosts) {
+    const hosts = this.#createHostsFile();
+    if (isInside && hosts !== this.#installed.hosts) {
       parts.push(`printf '${hosts.replaceAll('\n', '\\n')}' > /etc/hosts`);
-      this.#has.hosts = hosts;
+      this.#installed.hosts = hosts;
     }
     return parts.join('\n');
   }
 
-  #hosts(): string {
+  #createHostsFile(): string {
     const { addresses, networkState } = this.#options;
     const { shapes } = networkState();
     const known = [...addresses].filter(([node]) => shapes.get(node)?.unresolved !== true);
     return ['127.0.0.1 localhost', ...known.map(([node, ip]) => `${ip} ${node}`), ''].join('\n');
   }
 
-  #wantedOfAgent(): (AgentLink & { readonly to: NodeId })[] {
+  #listAgentLinks(): (AgentLink & { readonly to: NodeId })[] {
     const { shapes, netem } = this.#options.networkState();
     return [...shapes].flatMap(([to, whole]) => {
       const { unresolved: _, ...shape } = netem ? unqueuedPart(whole) : whole;
@@ -202,7 +207,7 @@ export class NodeNetwork {
     });
   }
 
-  async #orderAgent(links: readonly AgentLink[]): Promise<void> {
+  async #configureAgent(links: readonly AgentLink[]): Promise<void> {
     const { container } = this.#node;
     if (container === undefined) return;
     try {
@@ -217,7 +222,7 @@ export class NodeNetwork {
   }
 
   async #startAgent(container: Container): Promise<Agent<LinkAgent>> {
-    const script = await agentScript();
+    const script = await (agentScript ??= bundleScript(moduleBeside(import.meta.url, './agent-main')));
     const end = randomUUID();
     await this.#require(`cat > ${AGENT_PATH} <<'${end}'\n${script}\n${end}`);
     return new Agent(await container.spawn(['node', AGENT_PATH], `${AGENT_USER}:${AGENT_USER}`));
@@ -228,9 +233,7 @@ export class NodeNetwork {
     await endConnections(this.#options.id, ips, side, (script) => this.#require(script));
   }
 
-  /**
-   * The lines that the script writes; none when the node is down. Rejects with a HarnessError for any other failure.
-   */
+  /** The script's output, or no lines if the node is down. Rejects with a HarnessError for any other failure. */
   async #require(script: string): Promise<string[]> {
     return (await this.#run(script)) ?? [];
   }
@@ -252,7 +255,7 @@ export class NodeNetwork {
       if (found === 'paused') {
         // Files and the agent cannot be reached from another container; they follow when the node resumes.
         this.#pending = true;
-        this.#has.hosts = '';
+        this.#installed.hosts = '';
       }
       return this.#run(script, found === 'paused');
     }
@@ -283,12 +286,4 @@ export class NodeNetwork {
   #position(node: NodeId): number {
     return [...this.#options.addresses.keys()].indexOf(node);
   }
-}
-
-let script: Promise<string> | undefined;
-
-/** The agent's script, bundled once. */
-function agentScript(): Promise<string> {
-  script ??= bundleScript(moduleBeside(import.meta.url, './agent-main'));
-  return script;
 }

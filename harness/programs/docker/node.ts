@@ -15,7 +15,7 @@ import { unpackLive } from '../../platform/docker/archive.ts';
 import { Container } from '../../platform/docker/container.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../platform/descriptors.ts';
 import { execIn } from '../../platform/docker/exec.ts';
-import { diedOfMemory, endWords, stateAfterFailure } from '../../platform/docker/container-state.ts';
+import { diedOfMemory, describeExit, stateAfterFailure } from '../../platform/docker/container-state.ts';
 import {
   CLIENT_PORT,
   DATA_DIRECTORY,
@@ -24,28 +24,26 @@ import {
   PID_PATH,
 } from '../../platform/docker/layout.ts';
 import type { NetworkWork } from './links.ts';
-import { quotaOf, setLimits } from '../../platform/docker/quota.ts';
+import { createCpuLimits, setLimits } from '../../platform/docker/quota.ts';
 import { isPortConflict, onFreePorts } from '../../platform/docker/reach.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
-import { wholeLog } from './whole-log.ts';
+import { readWholeLog } from './whole-log.ts';
 
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 50;
-const READY_ANSWER_MS = 1000;
-/** The container's state is checked only at every nth poll, because that costs more than a request to the node. */
-const POLLS_A_LOOK = 5;
-const MADE_TIMEOUT_MS = 5000;
+const READY_RESPONSE_MS = 1000;
+/** Inspecting the container costs more than a request to the node, so it happens less often. */
+const POLLS_PER_INSPECTION = 5;
+const CREATE_TIMEOUT_MS = 5000;
 const PORT_ATTEMPTS = 5;
 const PORT_RETRY_MS = 300;
 const LOG_LINES_SHOWN = 8;
 
 export interface DockerNodeOptions extends NodeNetworkOptions {
-  /** The node's address in the run's network. */
   readonly ip: string;
   readonly memoryMiB: number;
   /** Other files for the node's nth incarnation, from 1: text by absolute path. */
   readonly files: (incarnation: number) => ReadonlyMap<string, string>;
-  /** Whether the node answers on its client port. */
   readonly isReady: (timeoutMs: number) => Promise<boolean>;
 }
 
@@ -77,10 +75,7 @@ export class DockerNode {
     return `http://${this.#options.infra.published.reachedAt}:${this.#hostPort ?? 0}`;
   }
 
-  /**
-   * Makes and starts the container; resolves when the node answers. If another program took the host port meanwhile,
-   * the engine gets another one.
-   */
+  /** Creates and starts the container, and resolves when the node responds. */
   launch(signal: AbortSignal): Promise<void> {
     return this.#serially(() => this.#launch(signal));
   }
@@ -96,20 +91,20 @@ export class DockerNode {
 
   /** Call it after a fault has used up the node's memory. */
   async diedOfMemory(): Promise<boolean> {
-    return diedOfMemory(await this.#made.inspect());
+    return diedOfMemory(await this.#created.inspect());
   }
 
   /** Sends SIGKILL, also to a paused node. */
   kill(): Promise<void> {
     return this.#serially(async () => {
-      await this.#made.kill();
+      await this.#created.kill();
       this.#wasKilled = true;
       this.isPaused = false;
     });
   }
 
   /**
-   * Restarts the node on its old disk, or starts a spare for the first time; resolves when it answers. The network
+   * Restarts the node on its old disk, or starts a spare for the first time; resolves when it responds. The network
    * rules in force apply before its program runs.
    *
    * A node counts as down while the engine starts it, so a second fault may ask for a restart meanwhile. Both then
@@ -126,7 +121,7 @@ export class DockerNode {
         await this.#startAgain();
         this.#wasKilled = false;
         this.isPaused = false;
-        await Promise.all([this.#network.started(), this.#untilReady(signal)]);
+        await Promise.all([this.#network.started(), this.#waitUntilReady(signal)]);
       } else {
         await this.#launch(signal);
         await this.#applyShare();
@@ -138,14 +133,14 @@ export class DockerNode {
 
   pause(): Promise<void> {
     return this.#serially(async () => {
-      await this.#made.pause();
+      await this.#created.pause();
       this.isPaused = true;
     });
   }
 
   resume(): Promise<void> {
     return this.#serially(async () => {
-      await this.#made.resume();
+      await this.#created.resume();
       this.isPaused = false;
       await this.#network.resumed();
       await this.#applyDescriptors();
@@ -179,12 +174,10 @@ export class DockerNode {
     });
   }
 
-  /** Works on the node's network, after all earlier actions on the node. */
   onNetwork<T>(work: NetworkWork<T>): Promise<T> {
     return this.#serially(() => work(this.#network));
   }
 
-  /** Closes the connections to the container. */
   close(): void {
     this.#network.close();
   }
@@ -193,15 +186,10 @@ export class DockerNode {
   async collectLog(directory: string): Promise<void> {
     if (this.container === undefined) return;
     await mkdir(directory, { recursive: true });
-    const { text, doubt } = await wholeLog({
-      write: (line) =>
-        this.#runInside(
-          ['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'],
-          'splitbrain could not write an end marker to the container output',
-          {
-            LINE: line,
-          },
-        ),
+    const command = ['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'];
+    const problem = 'splitbrain could not write an end marker to the container output';
+    const { text, doubt } = await readWholeLog({
+      write: (LINE) => this.#runInside(command, problem, { LINE }),
       read: () => this.log(),
     });
     await writeFile(join(directory, 'node.log'), hideInLines(text + this.#silentExits));
@@ -212,22 +200,21 @@ export class DockerNode {
   async collectDisk(directory: string): Promise<void> {
     if (this.container === undefined) return;
     await mkdir(directory, { recursive: true });
-    await this.#made.askPatiently('copy the files of', async (container) => {
+    await this.#created.askPatiently('copy the files of', async (container) => {
       await unpackLive(() => container.getArchive({ path: DATA_DIRECTORY }), directory);
     });
   }
 
   #launch(signal: AbortSignal): Promise<void> {
-    return onFreePorts(this.#options.id, this.#options.infra.published, 1, ([port]) =>
-      this.#launchAt(port, signal),
-    );
+    const { id, infra } = this.#options;
+    return onFreePorts(`Node ${id}`, infra.published, 1, ([port]) => this.#launchAt(port, signal));
   }
 
   async #launchAt(port: number, signal: AbortSignal): Promise<void> {
     const { NodeContainer } = await import('./node-container.ts');
     this.#hostPort = port;
     const { id, infra } = this.#options;
-    const made = Promise.withResolvers<undefined>();
+    const created = Promise.withResolvers<undefined>();
     const files = this.#filesOfNextStart();
     this.#written = new Map(files);
     const container = new NodeContainer({
@@ -236,7 +223,7 @@ export class DockerNode {
       files,
       onCreated: (containerId) => {
         this.container = new Container(infra.engine, containerId, `node ${id}`);
-        made.resolve(undefined);
+        created.resolve(undefined);
       },
     });
     const started = container.startOn(infra.engine).catch((error: unknown) => {
@@ -245,14 +232,14 @@ export class DockerNode {
     });
     const failed = new AbortController();
     try {
-      // Both conditions are needed: `start` waits for the ports of a container that ended at once, and a port that
-      // answers may belong to another program.
-      await Promise.all([started, this.#untilReady(AbortSignal.any([signal, failed.signal]))]);
+      // Both conditions are needed: `start` waits for the ports of a container that exited at once, and a port that
+      // responds may belong to another program.
+      await Promise.all([started, this.#waitUntilReady(AbortSignal.any([signal, failed.signal]))]);
       await this.#network.started();
     } catch (error) {
       failed.abort();
       // Waits until the container exists, because the clean-up would miss one that is still being created.
-      await settledWithin(Promise.race([made.promise, started]), MADE_TIMEOUT_MS);
+      await settledWithin(Promise.race([created.promise, started]), CREATE_TIMEOUT_MS);
       if (isPortConflict(error)) await this.#discard();
       throw error;
     }
@@ -261,7 +248,7 @@ export class DockerNode {
   /** The kernel's scheduler gives the node this share of each tenth of a second. */
   async #applyShare(): Promise<void> {
     if (this.container === undefined) return;
-    await setLimits(this.#options.id, this.container, quotaOf(this.#processorShare));
+    await setLimits(this.#options.id, this.container, createCpuLimits(this.#processorShare));
   }
 
   async #applyDescriptors(): Promise<void> {
@@ -280,19 +267,19 @@ export class DockerNode {
   async #putFiles(files: ReadonlyMap<string, string>): Promise<void> {
     const changed = new Map([...files].filter(([path, text]) => this.#written.get(path) !== text));
     if (changed.size === 0) return;
-    await this.#made.putFiles(changed);
+    await this.#created.putFiles(changed);
     for (const [path, text] of changed) this.#written.set(path, text);
   }
 
   async #recordExit(): Promise<void> {
-    const state = await this.#made.inspect();
-    if (!state.Running) this.#silentExits += silentExitLine(await this.log(), endWords(state));
+    const state = await this.#created.inspect();
+    if (!state.Running) this.#silentExits += silentExitLine(await this.log(), describeExit(state));
   }
 
   async #startAgain(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#made.start();
+        await this.#created.start();
         return;
       } catch (error) {
         if (!isPortConflict(error)) throw error;
@@ -307,12 +294,12 @@ export class DockerNode {
     }
   }
 
-  async #untilReady(signal: AbortSignal): Promise<void> {
+  async #waitUntilReady(signal: AbortSignal): Promise<void> {
     const deadline = performance.now() + READY_TIMEOUT_MS;
     for (let poll = 1; !signal.aborted; poll++) {
-      if (await this.#options.isReady(READY_ANSWER_MS)) return;
-      if (poll % POLLS_A_LOOK === 0) await this.#failIfEnded();
-      if (performance.now() > deadline) throw await this.#neverReady();
+      if (await this.#options.isReady(READY_RESPONSE_MS)) return;
+      if (poll % POLLS_PER_INSPECTION === 0) await this.#failIfEnded();
+      if (performance.now() > deadline) throw await this.#explainTimeout();
       await sleep(READY_POLL_MS, signal);
     }
     throw this.#error('stopped while it was starting');
@@ -320,34 +307,31 @@ export class DockerNode {
 
   async #failIfEnded(): Promise<void> {
     if (this.container === undefined) return;
-    const state = await this.#made.inspect();
+    const state = await this.#created.inspect();
     if (state.Status !== 'exited' && state.Status !== 'dead') return;
     throw this.#error(
-      `its program exited with ${endWords(state)} before it was ready. ${await this.#lastWords()}`,
+      `its program exited with ${describeExit(state)} before it was ready. ${await this.#quoteLog()}`,
     );
   }
 
-  async #neverReady(): Promise<HarnessError> {
+  async #explainTimeout(): Promise<HarnessError> {
     const waited = `no response on its client port ${CLIENT_PORT} (${this.endpoint}) in ${READY_TIMEOUT_MS / 1000} s`;
     return this.#error(
-      `${waited}. Check that \`start()\` of the node program returns. ${await this.#lastWords()}`,
+      `${waited}. Check that \`start()\` of the node program returns. ${await this.#quoteLog()}`,
     );
   }
 
   /** The end of the log, for an error message. Throws a UsageError if the first start shows a bug in the program. */
-  async #lastWords(): Promise<string> {
+  async #quoteLog(): Promise<string> {
     if (this.container === undefined) return 'Docker did not create the container of the node.';
     const log = await this.log();
     const mistake = this.#incarnation === 1 ? mistakeInLog(this.#options.id, log) : undefined;
     if (mistake !== undefined) throw mistake;
-    const words = lastLines(log, LOG_LINES_SHOWN);
-    return words === '' ? 'The node logged nothing.' : `The last lines of its log:\n${words}`;
+    const lines = lastLines(log, LOG_LINES_SHOWN);
+    return lines === '' ? 'The node logged nothing.' : `The last lines of its log:\n${lines}`;
   }
 
-  /**
-   * Returns false when the node is paused or down. Rejects with a HarnessError that names the problem when the command
-   * fails for another reason.
-   */
+  /** Returns false if the node is paused or down. Any other failure is a HarnessError that names the `problem`. */
   async #runInside(
     command: readonly string[],
     problem: string,
@@ -355,7 +339,7 @@ export class DockerNode {
   ): Promise<boolean> {
     const { engine } = this.#options.infra;
     try {
-      const { exitCode, output } = await execIn(engine, this.#made.id, command, environment);
+      const { exitCode, output } = await execIn(engine, this.#created.id, command, environment);
       if (exitCode !== 0) throw this.#error(`${problem}: ${output.trim()}`);
       return true;
     } catch (error) {
@@ -365,7 +349,7 @@ export class DockerNode {
   }
 
   async log(): Promise<string> {
-    return this.#made.log();
+    return this.#created.log();
   }
 
   writeFaultFile(text: string): Promise<void> {
@@ -379,7 +363,7 @@ export class DockerNode {
     this.#incarnation--;
   }
 
-  get #made(): Container {
+  get #created(): Container {
     if (this.container === undefined) throw this.#error('it was never started');
     return this.container;
   }

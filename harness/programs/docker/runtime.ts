@@ -44,7 +44,6 @@ export const dockerRuntime: Runtime = {
   },
 };
 
-/** Tells the user how to repair an engine that does not answer. */
 export function remedyFor(problem: string): string {
   const podman = remedyForPodman();
   if (podman !== undefined) return podman;

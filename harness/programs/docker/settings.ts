@@ -8,7 +8,7 @@ const MEMORY_MIB_DEFAULT = 512;
 export const MEMORY_MIB_MIN = 64;
 
 /** Throws a UsageError for a wrong limit. */
-export function memoryMiBOf({ memoryMiB = MEMORY_MIB_DEFAULT }: JsonObject = {}): number {
+export function readMemoryMiB({ memoryMiB = MEMORY_MIB_DEFAULT }: JsonObject = {}): number {
   if (typeof memoryMiB === 'number' && Number.isInteger(memoryMiB) && memoryMiB >= MEMORY_MIB_MIN)
     return memoryMiB;
   throw new UsageError(

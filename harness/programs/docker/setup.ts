@@ -65,7 +65,6 @@ export async function installPrograms(
   throw new HarnessError(`${reasons}; install it yourself if you want that, or use --runtime process`);
 }
 
-/** Starts this machine's engine and waits until it answers. */
 export async function startEngine(progress: (line: string) => void): Promise<void> {
   const engine = findEngine(1000);
   if (!existsSync('/run/systemd/system')) {
@@ -80,12 +79,12 @@ export async function startEngine(progress: (line: string) => void): Promise<voi
     timeoutMs: READY_TIMEOUT_MS,
   });
   if (code !== 0) throw new HarnessError(`systemctl start docker failed: ${lastLines(output, 5)}`);
-  await untilReady(engine, () => undefined);
+  await waitUntilReady(engine, () => undefined);
 }
 
 /**
- * A dockerd that runs without answering may be starting or shutting down, and no second dockerd can start meanwhile.
- * Returns true once it answers, and false once no dockerd runs. Rejects with a HarnessError if it stays silent.
+ * A dockerd that runs without responding may be starting or shutting down, and no second dockerd can start meanwhile.
+ * Returns true once it responds, and false once no dockerd runs. Rejects with a HarnessError if it stays silent.
  */
 async function waitForRunningDockerd(
   engine: DockerEngine,
@@ -102,8 +101,8 @@ async function waitForRunningDockerd(
 }
 
 /**
- * Starts a daemon that outlives this process, and waits until the engine answers. Rejects with a HarnessError that
- * shows the end of the daemon's log when the daemon ends at once or never answers.
+ * Starts a daemon that outlives this process, and waits until the engine responds. Rejects with a HarnessError that
+ * shows the end of the daemon's log when the daemon ends at once or never responds.
  */
 export async function startDaemon(
   engine: DockerEngine,
@@ -125,14 +124,14 @@ export async function startDaemon(
   );
   daemon.unref();
   try {
-    await untilReady(engine, () => ended);
+    await waitUntilReady(engine, () => ended);
   } catch (error) {
-    const words = lastLines(readFileSync(logFile).toString('utf8', earlierBytes), LOG_LINES_SHOWN);
-    throw new HarnessError(`${program}: ${messageOf(error)}. The end of its log, ${logFile}:\n${words}`);
+    const lines = lastLines(readFileSync(logFile).toString('utf8', earlierBytes), LOG_LINES_SHOWN);
+    throw new HarnessError(`${program}: ${messageOf(error)}. The end of its log, ${logFile}:\n${lines}`);
   }
 }
 
-async function untilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
+async function waitUntilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
   const isDecided = (isUp: boolean): boolean => isUp || ended() !== undefined;
   if (await poll(() => answers(engine), isDecided, UNTIL_READY)) return;
   throw new HarnessError(ended() ?? describeSilence(engine));

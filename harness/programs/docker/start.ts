@@ -11,7 +11,7 @@ import { CONFIG_PATH, PID_PATH, PROGRAM_PATH, NETWORK_PATH } from '../../platfor
  * The network rules apply before the program starts, so that a restarted node cannot send a packet over a cut link.
  * Everything that differs from start to start is in files.
  *
- * @param fakesClock whether the wall clock of the program, and of no other process, can be set wrong
+ * @param fakesClock whether the wall clock of the program, and of no other process, can be shifted
  */
 export function startScript(fakesClock: boolean): string {
   const node = `node --enable-source-maps ${PROGRAM_PATH}`;

@@ -10,7 +10,7 @@ import { formatDuration } from '../../base/time.ts';
 const MARK = 'splitbrain-log-mark-';
 /** A mark can land within a long line, which a pipe takes in pieces. */
 const MARKS = new RegExp(`${MARK}[\\da-f-]{36}\n`, 'g');
-const PATIENCE = { withinMs: 30_000, everyMs: 100 };
+const POLLING = { withinMs: 30_000, everyMs: 100 };
 
 export interface Output {
   /** Adds a line to the output. False if the container is paused or down, and so has stopped writing. */
@@ -19,9 +19,9 @@ export interface Output {
 }
 
 /** The log without marks. If its end may be missing, `doubt` says why. */
-export async function wholeLog(
+export async function readWholeLog(
   { write, read }: Output,
-  polling: Polling = PATIENCE,
+  polling: Polling = POLLING,
 ): Promise<{ readonly text: string; readonly doubt: string | undefined }> {
   const mark = MARK + randomUUID();
   let doubt: string | undefined;
@@ -29,9 +29,9 @@ export async function wholeLog(
     doubt = messageOf(error);
     return false;
   });
-  const isWhole = (text: string): boolean => !isMarked || text.includes(`${mark}\n`);
-  const text = await poll(read, isWhole, polling);
-  if (!isWhole(text))
+  const isComplete = (text: string): boolean => !isMarked || text.includes(`${mark}\n`);
+  const text = await poll(read, isComplete, polling);
+  if (!isComplete(text))
     doubt =
       `Docker did not deliver the complete log in ${formatDuration(polling.withinMs)}; ` +
       `check whether Docker's log driver drops lines`;

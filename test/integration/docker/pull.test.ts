@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
 import { ensureUserImage } from '../../../harness/external/pods/image.ts';
-import { tarOf } from '../../../harness/platform/docker/archive.ts';
+import { packTexts } from '../../../harness/platform/docker/archive.ts';
 import { findEngine, ifMissing } from '../../../harness/platform/docker/engine.ts';
 import { hasImage } from '../../../harness/platform/image/image.ts';
 import { requireDocker } from './engine.ts';
@@ -15,7 +15,7 @@ const digestOf = (bytes) => `sha256:${createHash('sha256').update(bytes).digest(
 
 /** The responses of a registry with the image `shop:latest`, by path. `broken:latest` lacks its layer. */
 function listResponses(architecture) {
-  const tar = tarOf(new Map([['/unique', randomUUID()]]));
+  const tar = packTexts(new Map([['/unique', randomUUID()]]));
   const layer = gzipSync(tar);
   const rootfs = { type: 'layers', diff_ids: [digestOf(tar)] };
   const config = Buffer.from(JSON.stringify({ architecture, os: 'linux', rootfs }));

@@ -1,5 +1,5 @@
 /**
- * The agent (platform/agents/agent.ts) in the holder of a pod. It answers link probes on behalf of the user's program,
+ * The agent (platform/agents/agent.ts) in the holder of a pod. It responds to probes on behalf of the user's program,
  * reads its assertions, and disturbs the packets that leave the pod. Beside a database, it runs the statement proxy.
  */
 import { chmodSync } from 'node:fs';

@@ -64,11 +64,10 @@ export class Detour {
     configure(routes.map((route) => `route replace ${route} table ${TABLE}`));
   }
 
-  /** Each read yields one packet. */
   #read(buffer: Buffer): void {
     read(this.#device, buffer, 0, buffer.length, null, (error, length) => {
       if (error !== null) throw error;
-      // The destination in the header of IPv4 (RFC 791).
+      // Each read yields one packet. This is the destination in the header of IPv4 (RFC 791).
       const receiver = buffer.subarray(16, 20).join('.');
       this.#lines.get(receiver)?.send(Buffer.copyBytesFrom(buffer, 0, length));
       this.#read(buffer);

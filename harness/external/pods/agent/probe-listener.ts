@@ -88,12 +88,12 @@ export class ProbeListener {
   ping({ to, nonce, times = 1 }: Pings & { readonly to: NodeId }): JsonObject {
     const peer = this.#peers.get(to);
     if (peer === undefined) throw new RangeError(`there is no peer "${to}"`);
-    for (const each of numberNonces(nonce, times)) peer.pings.send(each);
+    for (const numbered of numberNonces(nonce, times)) peer.pings.send(numbered);
     return {};
   }
 
   heard({ nonce, times = 1 }: Pings): JsonObject {
-    return tallyProbes(numberNonces(nonce, times).map((each) => this.#heard.find(each)));
+    return tallyProbes(numberNonces(nonce, times).map((numbered) => this.#heard.find(numbered)));
   }
 
   connections(): Record<NodeId, PeerConnections> {

@@ -1,5 +1,5 @@
 /**
- * Limits the processor time and memory of one user's container. The engine sets the limits, and a script beside the
+ * Limits the CPU time and memory of one user's container. The engine sets the limits, and a script beside the
  * program (tools.ts) runs into them.
  *
  * A low memory limit alone kills no program: cgroup v1 refuses a limit below the present use, and an idle program never
@@ -10,7 +10,7 @@ import type Docker from 'dockerode';
 import type { Container } from '../../../platform/docker/container.ts';
 import type { DockerEngine } from '../../../platform/docker/engine.ts';
 import { diedOfMemory, stateAfterFailure } from '../../../platform/docker/container-state.ts';
-import { quotaOf, setLimits } from '../../../platform/docker/quota.ts';
+import { createCpuLimits, setLimits } from '../../../platform/docker/quota.ts';
 import { HarnessError, messageOf } from '../../../base/errors.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { runBeside } from './tools.ts';
@@ -21,11 +21,11 @@ const HEADROOM_MIB = 32;
 /** The script is slow in a container that is throttled as well. */
 const EXHAUST_MS_MAX = 60_000;
 const ENDED_MS_MAX = 10_000;
-/** The unit of processor time in /proc. */
+/** The unit of CPU time in /proc. */
 const TICK_MS = 10;
 
 /**
- * A script that uses $1 ticks of processor time, and prints the elapsed, user and kernel seconds. It gives up after two
+ * A script that uses $1 ticks of CPU time, and prints the elapsed, user and kernel seconds. It gives up after two
  * seconds, because a busy program leaves the script little of the container's quota.
  */
 const COMPUTE = `
@@ -38,7 +38,7 @@ time while ((ticks <= goal && now < deadline)); do used; done`;
  * effect. It uses eight processes, because the OOM killer would choose one big process over a tiny program. Each
  * process blocks on a full pipe, and so keeps its memory.
  */
-const DEVOUR = `
+const ALLOCATE = `
 for process in /proc/[0-9]*; do
   [[ $process == /proc/$$ ]] || echo 1000 > $process/oom_score_adj
 done
@@ -51,7 +51,7 @@ export class Limits {
   readonly #node: NodeId;
   readonly #container: Container;
   /** The settings before the first fault. */
-  #own: Docker.HostConfig | undefined;
+  #original: Docker.HostConfig | undefined;
 
   constructor(engine: DockerEngine, node: NodeId, container: Container) {
     this.#engine = engine;
@@ -61,14 +61,16 @@ export class Limits {
 
   /** A share of 1 restores the container's own limit. */
   async throttle(share: number): Promise<void> {
-    const { CpuQuota = 0, CpuPeriod } = await this.#ownSettings();
+    const { CpuQuota = 0, CpuPeriod } = await this.#readOriginalSettings();
     const isOwn = share >= 1 && CpuQuota > 0;
-    await this.#set(isOwn ? { CpuQuota, CpuPeriod } : quotaOf(share * (await this.#ownSpeed())));
+    await this.#set(
+      isOwn ? { CpuQuota, CpuPeriod } : createCpuLimits(share * (await this.#readNormalSpeed())),
+    );
   }
 
   /** Computes for about `cpuMs` at the container's own speed, and measures how long that takes. */
   async compute(cpuMs: number): Promise<{ cpuMs: number; ms: number }> {
-    const speed = await this.#ownSpeed();
+    const speed = await this.#readNormalSpeed();
     const ticks = Math.ceil((cpuMs * speed) / TICK_MS);
     const { output } = await runBeside(this.#engine, this.#container.id, COMPUTE, [ticks]);
     const times = /^took (.*)$/m.exec(output)?.[1];
@@ -82,39 +84,42 @@ export class Limits {
 
   /** Resolves when the program is down: the kernel has ended it for lack of memory, unless it ended just before. */
   async exhaust(): Promise<void> {
-    const { Memory = 0, MemorySwap } = await this.#ownSettings();
-    const stats = await this.#container.ask('measure', (it) => it.stats({ stream: false, 'one-shot': true }));
+    const { Memory = 0, MemorySwap } = await this.#readOriginalSettings();
+    const stats = await this.#container.ask('measure', (container) =>
+      container.stats({ stream: false, 'one-shot': true }),
+    );
     const { usage, limit } = stats.memory_stats;
     if ((await this.#container.state()) === 'down') return;
-    const tight = Math.min(limit, usage + HEADROOM_MIB * MIB);
+    const tightBytes = Math.min(limit, usage + HEADROOM_MIB * MIB);
     try {
-      await this.#set({ Memory: tight, MemorySwap: tight });
-      await this.#devour(Math.ceil(tight / MIB));
+      await this.#set({ Memory: tightBytes, MemorySwap: tightBytes });
+      await this.#allocate(Math.ceil(tightBytes / MIB));
     } finally {
       // The engine cannot remove a limit. A container that had none gets all memory of the machine.
       await this.#set(Memory > 0 ? { Memory, MemorySwap } : { Memory: limit, MemorySwap: -1 });
     }
   }
 
-  async #devour(limitMiB: number): Promise<void> {
+  async #allocate(limitMiB: number): Promise<void> {
     const container = this.#container;
-    const said = await runBeside(this.#engine.within(EXHAUST_MS_MAX), container.id, DEVOUR, [limitMiB]).then(
-      ({ exitCode, output }) => `exit code ${exitCode} ${output}`.trim(),
-      messageOf,
-    );
-    const failure = new HarnessError(`The out-of-memory fault did not kill node ${this.#node} (${said})`);
+    const outcome = await runBeside(this.#engine.within(EXHAUST_MS_MAX), container.id, ALLOCATE, [
+      limitMiB,
+    ]).then(({ exitCode, output }) => `exit code ${exitCode} ${output}`.trim(), messageOf);
+    const failure = new HarnessError(`The out-of-memory fault did not kill node ${this.#node} (${outcome})`);
     await stateAfterFailure(failure, 'running', () => container.state(), ENDED_MS_MAX);
     if (!diedOfMemory(await container.inspect())) throw failure;
   }
 
   /** The container's normal speed as a share of one processor: 0.5 if its own limit is half of one, and at most 1. */
-  async #ownSpeed(): Promise<number> {
-    const { CpuQuota = 0, CpuPeriod = 0 } = await this.#ownSettings();
+  async #readNormalSpeed(): Promise<number> {
+    const { CpuQuota = 0, CpuPeriod = 0 } = await this.#readOriginalSettings();
     return CpuQuota > 0 ? Math.min(1, CpuQuota / CpuPeriod) : 1;
   }
 
-  async #ownSettings(): Promise<Docker.HostConfig> {
-    return (this.#own ??= (await this.#container.ask('inspect', (it) => it.inspect())).HostConfig);
+  async #readOriginalSettings(): Promise<Docker.HostConfig> {
+    return (this.#original ??= (
+      await this.#container.ask('inspect', (container) => container.inspect())
+    ).HostConfig);
   }
 
   #set(limits: Docker.HostConfig): Promise<void> {

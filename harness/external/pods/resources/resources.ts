@@ -25,7 +25,6 @@ const DISK_MIB = 256;
 export interface ResourcesOptions {
   readonly engine: DockerEngine;
   readonly runId: string;
-  /** The abilities that the test needs. */
   readonly needs: ReadonlySet<Ability> | undefined;
   /** The data volume of each node. Bystanders are left out. */
   readonly pods: ReadonlyMap<
@@ -46,14 +45,14 @@ export class Resources {
     },
   };
   readonly processors: Parts['processors'] = {
-    throttle: (node, share) => this.#limitsOf(node).throttle(share),
+    throttle: (node, share) => this.#findLimits(node).throttle(share),
   };
   readonly #options: ResourcesOptions;
   readonly #tools: Tools;
   readonly #limits = new Map<NodeId, Limits>();
   readonly #full = new Set<NodeId>();
   /** The last potentially fatal fault on each program since it started. */
-  readonly #suffered = new Map<NodeId, string>();
+  readonly #fatalFaults = new Map<NodeId, string>();
   #image: string | undefined;
 
   constructor(options: ResourcesOptions) {
@@ -87,17 +86,17 @@ export class Resources {
 
   /** Call when the program exits. Returns the fault that explains the exit, even if that fault is already over. */
   causeOfExit(node: NodeId): string | undefined {
-    const cause = this.#suffered.get(node);
-    if (this.#full.has(node)) this.#suffered.set(node, 'full disk');
-    else this.#suffered.delete(node);
+    const cause = this.#fatalFaults.get(node);
+    if (this.#full.has(node)) this.#fatalFaults.set(node, 'full disk');
+    else this.#fatalFaults.delete(node);
     return cause;
   }
 
-  /** Answers the probes `disk` and `processor`. Like a node program, it answers only while the node runs. */
+  /** Handles the probes `disk` and `processor`. Like a node program, it responds only while the node runs. */
   async probe(node: NodeId, name: string, { cpuMs, file, offset }: JsonObject): Promise<JsonObject> {
     const state = await this.#options.state(node);
     if (state !== 'running') throw new Error(`${node} is ${state}`);
-    if (name === 'processor') return this.#limitsOf(node).compute(Number(cpuMs));
+    if (name === 'processor') return this.#findLimits(node).compute(Number(cpuMs));
     if (name !== 'disk') throw new Error(`a pod has no probe ${name}`);
     const disk = this.disks.of(node);
     if (typeof file !== 'string') return { ...(await disk('tryWrite')) };
@@ -108,7 +107,7 @@ export class Resources {
     this.#require('disk-full');
     if (isFull) {
       this.#full.add(node);
-      this.#suffered.set(node, 'full disk');
+      this.#fatalFaults.set(node, 'full disk');
     }
     await this.disks.of(node)('setFull', isFull);
     if (!isFull) this.#full.delete(node);
@@ -116,11 +115,11 @@ export class Resources {
 
   async exhaustMemory(node: NodeId): Promise<void> {
     this.#require('memory');
-    this.#suffered.set(node, 'out of memory');
-    await this.#limitsOf(node).exhaust();
+    this.#fatalFaults.set(node, 'out of memory');
+    await this.#findLimits(node).exhaust();
   }
 
-  #limitsOf(node: NodeId): Limits {
+  #findLimits(node: NodeId): Limits {
     const { engine, container } = this.#options;
     return getOrInsert(this.#limits, node, () => new Limits(engine, node, container(node)));
   }

@@ -21,7 +21,6 @@ const TOOLS = '/.splitbrain-tools';
 const SIZE_MIB = 32;
 
 export class Tools {
-  /** The mount to add to the user's containers. */
   readonly mount: Docker.MountSettings;
   readonly #toolbox: Remote<Toolbox>;
 

@@ -3,7 +3,11 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
-import { awaitTurn, closeToDrivers, takenAmong } from '../../../../../harness/external/pods/host-ports.ts';
+import {
+  awaitTurn,
+  closeToDrivers,
+  findTakenPorts,
+} from '../../../../../harness/external/pods/host-ports.ts';
 
 describe("the ports of the user's own stack", () => {
   let stack, port, received;
@@ -19,13 +23,13 @@ describe("the ports of the user's own stack", () => {
 
   it('should be refused only if they are taken and needed', async () => {
     const needed = { ...port, isNeeded: true };
-    assert.deepEqual(await takenAmong([port]), [port]);
-    await assert.rejects(takenAmong([needed]), {
+    assert.deepEqual(await findTakenPorts([port]), [port]);
+    await assert.rejects(findTakenPorts([needed]), {
       name: 'UsageError',
       message: /^here: db seems to advertise port \d+/,
     });
     await once(stack.close(), 'close');
-    assert.deepEqual(await takenAmong([needed]), []);
+    assert.deepEqual(await findTakenPorts([needed]), []);
   });
 
   it('should go to one test at a time', async () => {

@@ -10,7 +10,7 @@ import { findEndpoint, remedyForNamed } from '../../../../../harness/platform/do
 import { findEngine } from '../../../../../harness/platform/docker/engine.ts';
 import { inspectMachine } from '../../../../../harness/platform/docker/machine.ts';
 import { prepareTestcontainers } from '../../../../../harness/platform/docker/transport.ts';
-import { buildImage, contextOf } from '../../../../../harness/platform/image/build.ts';
+import { buildImage, packDockerfile } from '../../../../../harness/platform/image/build.ts';
 import { dockerRuntime } from '../../../../../harness/programs/docker/runtime.ts';
 import {
   ADDRESSES,
@@ -110,7 +110,7 @@ describe('address of the docker engine', () => {
       settings.writeConfig({ proxies });
       await buildImage(
         findEngine(),
-        contextOf('FROM a'),
+        packDockerfile('FROM a'),
         { t: 'b', buildargs },
         new AbortController().signal,
       );

@@ -5,7 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import * as fc from 'fast-check';
-import { demultiplex, tarOf, unpack, unpackLive } from '../../../../../harness/platform/docker/archive.ts';
+import {
+  demultiplex,
+  packTexts,
+  unpack,
+  unpackLive,
+} from '../../../../../harness/platform/docker/archive.ts';
 
 function frame(stream: 1 | 2, payload: string): Buffer {
   const bytes = Buffer.from(payload);
@@ -35,7 +40,7 @@ describe('docker archive', () => {
 
   it('should create an archive with files of any size that tar can read', async () => {
     const files = ['', 'x', '*filter\nCOMMIT\n', 'y'.repeat(512), 'ü'.repeat(5000)];
-    const archive = tarOf(new Map(files.map((text, index) => [`/folder/${index}`, text])));
+    const archive = packTexts(new Map(files.map((text, index) => [`/folder/${index}`, text])));
     await unpack(Readable.from([archive]), directory);
     for (const [index, text] of files.entries())
       assert.equal(readFileSync(join(directory, 'folder', String(index)), 'utf8'), text);
@@ -43,7 +48,7 @@ describe('docker archive', () => {
 
   it('should set the date of the files in an archive', async () => {
     const before = Math.floor(Date.now() / 1000) * 1000;
-    await unpack(Readable.from([tarOf(new Map([['/dated', '']]))]), directory);
+    await unpack(Readable.from([packTexts(new Map([['/dated', '']]))]), directory);
     assert.ok(statSync(join(directory, 'dated')).mtimeMs >= before);
   });
 
@@ -53,7 +58,7 @@ describe('docker archive', () => {
   });
 
   it('should copy again if an archive breaks off, but not for ever', async () => {
-    const whole = tarOf(new Map([['/live', 'x'.repeat(2000)]]));
+    const whole = packTexts(new Map([['/live', 'x'.repeat(2000)]]));
     const breaking = (times) => () =>
       Promise.resolve(Readable.from([times-- > 0 ? whole.subarray(0, 512) : whole]));
     await assert.rejects(unpackLive(breaking(Infinity), directory), /Cannot unpack/);

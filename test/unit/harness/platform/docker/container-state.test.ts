@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { NodeState } from '../../../../../harness/cluster/cluster.ts';
 import {
   diedOfMemory,
-  endWords,
+  describeExit,
   stateAfterFailure,
 } from '../../../../../harness/platform/docker/container-state.ts';
 
@@ -45,8 +45,8 @@ describe('state of containers', () => {
   });
 
   it('should only suspect memory if a container was killed without a fault', () => {
-    assert.equal(endWords({ ExitCode: 137, OOMKilled: true }), 'exit code 137, out of memory');
-    assert.equal(endWords({ ExitCode: 137, OOMKilled: false }), 'exit code 137, perhaps out of memory');
-    assert.equal(endWords({ ExitCode: 1, OOMKilled: false }), 'exit code 1');
+    assert.equal(describeExit({ ExitCode: 137, OOMKilled: true }), 'exit code 137, out of memory');
+    assert.equal(describeExit({ ExitCode: 137, OOMKilled: false }), 'exit code 137, perhaps out of memory');
+    assert.equal(describeExit({ ExitCode: 1, OOMKilled: false }), 'exit code 1');
   });
 });

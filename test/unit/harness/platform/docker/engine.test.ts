@@ -10,7 +10,7 @@ import {
   findEngine,
   isRefusal,
 } from '../../../../../harness/platform/docker/engine.ts';
-import { buildImage, contextOf } from '../../../../../harness/platform/image/build.ts';
+import { buildImage, packDockerfile } from '../../../../../harness/platform/image/build.ts';
 import { builtImages, removeImage } from '../../../../../harness/platform/image/remove.ts';
 
 describe('docker engine', () => {
@@ -67,7 +67,8 @@ describe('docker engine', () => {
     const engine = await engineThat((request, response) =>
       request.resume().on('end', () => response.end(`{"stream":"a step\\n"}\n${JSON.stringify(last)}\n`)),
     );
-    const build = () => buildImage(engine, contextOf('FROM a'), { t: 'b' }, new AbortController().signal);
+    const build = () =>
+      buildImage(engine, packDockerfile('FROM a'), { t: 'b' }, new AbortController().signal);
     for (last of [{ errorDetail: { message: 'it broke' } }, { error: 'it broke' }])
       await assert.rejects(build(), { message: 'it broke', output: 'a step\n' });
     last = { stream: 'done' };

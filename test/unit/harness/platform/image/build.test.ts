@@ -5,7 +5,7 @@ import { connect, type ClientHttp2Session } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
 import { DockerEngine } from '../../../../../harness/platform/docker/engine.ts';
-import { BUILDKIT, buildImage, contextOf } from '../../../../../harness/platform/image/build.ts';
+import { BUILDKIT, buildImage, packDockerfile } from '../../../../../harness/platform/image/build.ts';
 
 /** The status of a gRPC call, and the length of its answer. */
 async function call(session: ClientHttp2Session, path: string): Promise<[string, number]> {
@@ -34,7 +34,10 @@ describe('a build with BuildKit', () => {
     });
     const docker = new DockerEngine(`tcp://127.0.0.1:${await listenOnLoopback(engine)}`);
     const { signal } = new AbortController();
-    await assert.rejects(buildImage(docker, contextOf(''), { t: 'a', version: BUILDKIT }, signal), /no room/);
+    await assert.rejects(
+      buildImage(docker, packDockerfile(''), { t: 'a', version: BUILDKIT }, signal),
+      /no room/,
+    );
     assert.deepEqual(seen, ['2', 'close', ['0', 5], ['0', 5], ['12', 0]]);
     assert.equal((await Promise.all(ends)).length, 1);
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { wholeLog } from '../../../../../harness/programs/docker/whole-log.ts';
+import { readWholeLog } from '../../../../../harness/programs/docker/whole-log.ts';
 
 const POLLING = { withinMs: 60_000, everyMs: 0 };
 
@@ -17,17 +17,17 @@ function lagging(text, step) {
   return output;
 }
 
-describe('wholeLog', () => {
+describe('readWholeLog', () => {
   it('should wait for late lines each time, and take its marks out even within a line', async () => {
     const output = lagging('started\ncra', 1);
-    assert.deepEqual(await wholeLog(output, POLLING), { text: 'started\ncra', doubt: undefined });
+    assert.deepEqual(await readWholeLog(output, POLLING), { text: 'started\ncra', doubt: undefined });
     output.text += 'shed\n';
-    assert.deepEqual(await wholeLog(output, POLLING), { text: 'started\ncrashed\n', doubt: undefined });
+    assert.deepEqual(await readWholeLog(output, POLLING), { text: 'started\ncrashed\n', doubt: undefined });
   });
 
   it('should wait for no mark from a container that does not run', async () => {
     const output = { write: async () => false, read: async () => 'ended\n' };
-    assert.deepEqual(await wholeLog(output, POLLING), { text: 'ended\n', doubt: undefined });
+    assert.deepEqual(await readWholeLog(output, POLLING), { text: 'ended\n', doubt: undefined });
   });
 
   for (const [what, write, reason] of [
@@ -35,7 +35,7 @@ describe('wholeLog', () => {
     ['cannot be written', () => Promise.reject(new Error('no shell')), /no shell/],
   ]) {
     it(`should keep the log and doubt its end if the mark ${what}`, async () => {
-      const { text, doubt } = await wholeLog(
+      const { text, doubt } = await readWholeLog(
         { write, read: async () => 'started\n' },
         { ...POLLING, withinMs: 0 },
       );
