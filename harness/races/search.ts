@@ -1,10 +1,8 @@
 /**
- * The entry point of `splitbrain races`, which kind/drive.ts calls with a started application. The application serves
- * as its own model: two requests that run at once must leave the same data as they do one after the other, in either
- * order. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
+ * The entry point of `splitbrain races`. The application serves as its own model: two requests that run at once must
+ * leave the same data as they do one after the other. This is the idea of Line-Up (Burckhardt and others, PLDI 2010).
  *
- * This file picks the source of the requests (sources/), which then drives the search. It also builds the report, even
- * if the search ends early. README.md describes the whole pipeline.
+ * This file picks the source of the requests, which drives the search, and builds the report, even after an early end.
  */
 import { formatDuration } from '../base/time.ts';
 import { plural } from '../base/words.ts';
@@ -96,9 +94,8 @@ function createReport(search: SearchContext): RaceReport {
 }
 
 /**
- * Lists the *noise*: the columns that differ between equal runs, such as ids and timestamps. Only the part of a value
- * that varies is left out of comparisons. So a finding can still be about such a column, for example about whether
- * `used_at` is set at all, and the list must then not claim that the whole column was left out.
+ * Lists the noisy columns. Only the part of a value that varies is masked, so a finding can still be about such a
+ * column, as about whether `used_at` is set at all. The list must then not claim that the whole column was left out.
  */
 function describeNoise(noiseColumns: ReadonlySet<string>, findings: RaceReport['findings']): string[] {
   const columnsInFindings = findings.flatMap(({ origin, rows }) => [

@@ -17,10 +17,11 @@ import {
 } from './search.ts';
 
 const ROWS_MAX = 10;
+/** The longest text in a cell, for a column that differs and for any other. Messages get the longer limit too. */
 const VALUE_MAX = { differing: 2000, other: 60 };
-/** Shorter lists of statements are shown whole, and shorter runs within a list. */
-const UNFOLDED_MAX = { list: 16, run: 2 };
-const EVENTS = {
+/** Unrelated statements are folded away only in a list, and in a group of neighbours, that is longer than this. */
+const UNFOLDED_MAX = { list: 16, group: 2 };
+const EVENT_LABELS = {
   held: 'Held before this statement, while the others ran',
   'held inside': 'Wrote before the other request ran, and committed afterwards',
   waited: 'Waited for a lock',
@@ -29,28 +30,36 @@ const EVENTS = {
   killed: 'Its process was killed before this statement arrived, and started again',
   'left open': 'Began a transaction that was neither committed nor rolled back',
 };
-const STALE = {
+const STALE_LABELS = {
   read: 'Acted on this reply, which the other request made outdated',
   write: 'Wrote the result of its subquery, which the other request made outdated',
 };
-/** For each fault: the heading of the rows that it has left, and what became of its statement. */
-const FAULTS: Partial<Record<string, readonly [string, string]>> = {
-  broken: ['Connection broken', 'was broken off'],
-  'reply lost': ['Reply lost', 'lost its reply'],
-  killed: ['Process killed', 'the kill cut off'],
+
+interface FaultWording {
+  /** The heading of the rows that the fault has left. */
+  readonly heading: string;
+  /** Completes "the statement that …". */
+  readonly statementRole: string;
+}
+const FAULTS: Partial<Record<string, FaultWording>> = {
+  broken: { heading: 'Connection broken', statementRole: 'was broken off' },
+  'reply lost': { heading: 'Reply lost', statementRole: 'lost its reply' },
+  killed: { heading: 'Process killed', statementRole: 'the kill cut off' },
 };
 const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 
 export function findingCard(finding: ShownFinding): Markup {
   const { number, sentence, name, requests, pairs, remedy, fails, place, followers } = finding;
-  const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
+  const otherPairs = pairs.filter(
+    (pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()),
+  );
   const ignoreLine = formatIgnore(finding);
   return markup`
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
       <h3>${number}. ${withCode(sentence)}</h3>
       <p>${findingBadge(finding)} <code>${name}</code></p>
       ${describeTest(finding).map((line) => markup`<p>${line}</p>`)}
-      ${others.length === 0 ? '' : markup`<p>Also shown by: ${others.map(describePair).join('; ')}.</p>`}
+      ${otherPairs.length === 0 ? '' : markup`<p>Also shown by: ${otherPairs.map(describePair).join('; ')}.</p>`}
       ${dataFigures(finding)}
       ${followers.length === 0 ? '' : followerList(finding)}
       ${statementsFigure(finding)}
@@ -60,13 +69,12 @@ export function findingCard(finding: ShownFinding): Markup {
     </article>`;
 }
 
-/** Of the statement whose line is shown. */
+/** Says what happened to the statement whose line of code the card shows. */
 function describeRole(finding: ShownFinding): string {
   const placed = finding.statements.filter(({ place }) => place !== undefined);
   if (placed.some(({ event }) => event === 'left open')) return 'began the open transaction';
-  return placed.some(({ isStale }) => isStale)
-    ? 'read outdated data'
-    : (findFault(finding)?.[1] ?? 'was held');
+  if (placed.some(({ isStale }) => isStale)) return 'read outdated data';
+  return findFault(finding)?.statementRole ?? 'was held';
 }
 
 function followerList({ followers, outcomes }: ShownFinding): Markup {
@@ -87,14 +95,15 @@ function exceptionLine(exception: string | undefined): Child {
   return exception && markup`<code class="exception">${cut(exception, VALUE_MAX.differing)}</code>`;
 }
 
-function findFault({ statements }: NamedRace): readonly [string, string] | undefined {
+function findFault({ statements }: NamedRace): FaultWording | undefined {
   return statements.map(({ event = '' }) => FAULTS[event]).find(Boolean);
 }
 
 function dataFigures(race: NamedRace): Child {
   const fault = findFault(race);
-  const sides = fault === undefined ? ['At once', 'One after the other'] : [fault[0], 'Without a fault'];
-  return race.rows.map((difference) => rowsTable(difference, sides));
+  const headings =
+    fault === undefined ? ['At once', 'One after the other'] : [fault.heading, 'Without a fault'];
+  return race.rows.map((difference) => rowsTable(difference, headings));
 }
 
 export function findingBadge({ fails }: NamedRace): Markup {
@@ -103,32 +112,38 @@ export function findingBadge({ fails }: NamedRace): Markup {
 
 /** Sentences have the names of tables and columns between backticks. */
 export function withCode(sentence: string): Child {
-  return sentence.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : markup`<code>${part}</code>`));
+  return sentence
+    .split(/`([^`]+)`/)
+    .map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`));
 }
 
-/** The columns that differ come right after the first, so that a wide row shows them without scrolling. */
+/** @param headings the labels of the found rows and of the expected rows */
 function rowsTable(
   { service, table, found, expected, columns }: RowDifference,
-  sides: readonly string[],
+  headings: readonly string[],
 ): Markup {
-  const keys = [...found, ...expected].flatMap((row) => Object.keys(row));
-  const names = [...new Set([...keys.slice(0, 1), ...columns, ...keys])];
+  const allColumns = [...found, ...expected].flatMap((row) => Object.keys(row));
+  // The columns that differ come right after the first, so that a wide row shows them without scrolling.
+  const names = [...new Set([...allColumns.slice(0, 1), ...columns, ...allColumns])];
   const cell = (row: JsonObject, name: string): Markup => {
     const text = Object.hasOwn(row, name) ? JSON.stringify(row[name]) : '';
     return columns.includes(name)
       ? markup`<td><mark>${cut(text, VALUE_MAX.differing)}</mark></td>`
       : markup`<td>${cut(text, VALUE_MAX.other)}</td>`;
   };
+  const body = (heading: string, rows: readonly JsonObject[]): Markup => {
+    const lines: Child[] = rows.slice(0, ROWS_MAX).map((row) => names.map((name) => cell(row, name)));
+    const addNote = (text: string): number => lines.push(markup`<td colspan="${names.length}">${text}</td>`);
+    if (rows.length === 0) addNote('no such row');
+    if (rows.length > ROWS_MAX) addNote(`and ${plural(rows.length - ROWS_MAX, 'more row')}`);
+    const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${heading}</th>`;
+    return markup`<tbody>${lines.map((line, index) => markup`<tr>${index === 0 ? head : ''}${line}</tr>`)}</tbody>`;
+  };
   // The rows that an invariant has returned belong to no service, and are not compared with others.
   const isInvariant = service === '';
-  const bodies = (isInvariant ? [found] : [found, expected]).map((rows, side) => {
-    const lines: Child[] = rows.slice(0, ROWS_MAX).map((row) => names.map((name) => cell(row, name)));
-    const rest = rows.length === 0 ? 'no such row' : `and ${plural(rows.length - ROWS_MAX, 'more row')}`;
-    if (rows.length === 0 || rows.length > ROWS_MAX)
-      lines.push(markup`<td colspan="${names.length}">${rest}</td>`);
-    const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${isInvariant ? 'Found' : sides[side]}</th>`;
-    return markup`<tbody>${lines.map((line, at) => markup`<tr>${at === 0 ? head : ''}${line}</tr>`)}</tbody>`;
-  });
+  const bodies = isInvariant
+    ? [body('Found', found)]
+    : [body(headings[0], found), body(headings[1], expected)];
   const heads = names.map(
     (name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`,
   );
@@ -150,50 +165,56 @@ function statementsFigure(finding: ShownFinding): Markup {
       ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}
       ${exceptionLine(exception)}</p>`;
   });
-  const items = splitIntoRuns(finding).map(({ isRelated, run }) => {
-    const shown = run.map(statementItem);
-    if (isRelated || run.length <= UNFOLDED_MAX.run || statements.length <= UNFOLDED_MAX.list) return shown;
-    return markup`<li class="${sideClass(run[0])} fold"><details>
-      <summary>${label(run[0].by)}: ${plural(run.length, 'other statement')}</summary><ol>${shown}</ol></details></li>`;
+  const items = groupNeighbours(finding).map(({ isRelated, members }) => {
+    const shown = members.map(statementItem);
+    const isShort = members.length <= UNFOLDED_MAX.group || statements.length <= UNFOLDED_MAX.list;
+    if (isRelated || isShort) return shown;
+    const [first] = members;
+    const summary = `${label(first.by)}: ${plural(members.length, 'other statement')}`;
+    return markup`<li class="${sideClass(first)} fold"><details>
+      <summary>${summary}</summary><ol>${shown}</ol></details></li>`;
   });
   return markup`<figure class="statements ${requests.length === 1 ? '' : 'two'}">
     <figcaption>Statements <span class="hint">in the order in which they arrived</span></figcaption>
     <div class="sides">${heads}</div><ol>${items}</ol></figure>`;
 }
 
-/** Neighbouring statements of one request that all explain the finding, or all do not. */
-function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean; run: RaceStatement[] }[] {
+/** Consecutive statements of one request, of which all or none help to explain the finding. */
+interface StatementGroup {
+  readonly isRelated: boolean;
+  readonly members: RaceStatement[];
+}
+
+function groupNeighbours({ statements, rows }: ShownFinding): StatementGroup[] {
   const splitWords = (text: string): string[] => text.toLowerCase().match(/[\p{L}\d_]+/gu) ?? [];
   // A statement need not name the schema.
   const tables = rows.map(({ table }) => splitWords(table.slice(table.indexOf('.') + 1)));
-  const runs: ReturnType<typeof splitIntoRuns> = [];
+  const groups: StatementGroup[] = [];
   for (const statement of statements) {
     const { text, kind, event, isStale, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
     const isWrite = kind !== 'read' && kind !== 'other';
-    const isRelated =
-      namesTable || (event ?? isStale) !== undefined || outcome.startsWith('error') || isWrite;
-    const last = runs.at(-1);
-    if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
-    else runs.push({ isRelated, run: [statement] });
+    const isMarked = event !== undefined || isStale !== undefined;
+    const isRelated = namesTable || isMarked || outcome.startsWith('error') || isWrite;
+    const last = groups.at(-1);
+    if (last?.isRelated === isRelated && last.members[0].by === by) last.members.push(statement);
+    else groups.push({ isRelated, members: [statement] });
   }
-  return runs;
+  return groups;
 }
 
 function statementItem(statement: RaceStatement): Markup {
   const { by, isJob, isStale, instance, service, text, kind, outcome, event, place } = statement;
-  const about = [
-    `${service} → ${outcome || 'no reply'}`,
-    ...(place === undefined ? [] : [placeWords(place)]),
-  ];
-  return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
-    ${isStale === true ? markup`<mark>${STALE[kind === 'write' ? kind : 'read']}</mark>` : ''}
+  const details = [`${service} → ${outcome || 'no reply'}`];
+  if (place !== undefined) details.push(placeWords(place));
+  return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENT_LABELS[event]}</mark>`}
+    ${isStale === true ? markup`<mark>${STALE_LABELS[kind === 'write' ? kind : 'read']}</mark>` : ''}
     <b>${label(by)}${isJob === true ? `'s job on ${instance}` : ''}</b>
-    <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
+    <code>${text}</code> <small>${details.join(' · ')}</small></li>`;
 }
 
-/** The letters tell the two sides apart also if both have the same request, or the page is narrow. */
+/** Labels the requests A and B, which tells them apart even if they have the same name or the page is narrow. */
 function label(by: number | undefined): string {
   return by === undefined ? 'Background' : 'AB'[by];
 }

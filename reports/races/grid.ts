@@ -1,10 +1,10 @@
-/** The grid of all pairs. Its columns have only the numbers of its rows, so that long names fit. */
+/** The grid of all pairs. Each column is headed by the number of a row, and not by its name, so that long names fit. */
 import { plural } from '../../harness/base/words.ts';
 import type { PairResult } from '../../harness/history/external/races.ts';
 import { markup, scrolling, type Child, type Markup } from '../html/markup.ts';
 import { describePair, type ShownSearch } from './search.ts';
 
-/** A recording can have hundreds of requests, and the cells grow with the square. */
+/** A recording can have hundreds of requests, and the number of cells is the square of theirs. */
 const REQUESTS_MAX = 80;
 /** The worst state first. */
 const SIGNS = { failed: '✗', unknown: '?', warned: '!', passed: '✓', independent: '○' };
@@ -14,6 +14,8 @@ const LEGEND = `✗ failed, ! warned, ? unknown, ✓ passed, ○ independent (th
   single request.`;
 
 const toKey = (names: readonly string[]): string => JSON.stringify(names.toSorted());
+const compareWorstFirst = (a: PairResult, b: PairResult): number =>
+  STATES.indexOf(a.state) - STATES.indexOf(b.state);
 
 export function pairsGrid(search: ShownSearch): Child {
   const { names, omitted } = chooseRequests(search);
@@ -21,21 +23,22 @@ export function pairsGrid(search: ShownSearch): Child {
   // A recording may try a pair from several starting states.
   const results = Map.groupBy(search.pairs, ({ requests }) => toKey(requests));
   const cell = (...pair: string[]): Markup => pairCell(pair, results.get(toKey(pair)) ?? [], search);
-  const heads = names.map((name, at) => markup`<th scope="col" title="${name}">${at + 1}</th>`);
+  const heads = names.map((name, index) => markup`<th scope="col" title="${name}">${index + 1}</th>`);
   const rows = names.map(
-    (name, at) => markup`<tr><th scope="row"><span>${at + 1}</span> ${name}</th>
+    (name, index) => markup`<tr><th scope="row"><span>${index + 1}</span> ${name}</th>
       ${cell(name)}${names.map((other) => cell(name, other))}</tr>`,
   );
   const table = markup`<table class="pairs">
     <thead><tr><th scope="col">Request</th><th scope="col">Alone</th>${heads}</tr></thead>
     <tbody>${rows}</tbody></table>`;
-  const rest = omitted === 0 ? '' : ` Not shown: ${plural(omitted, 'request')}; history.jsonl has all pairs.`;
-  return markup`<p class="hint">${LEGEND}${rest}</p>${scrolling('Grid of pairs', table)}`;
+  const omittedNote =
+    omitted === 0 ? '' : ` Not shown: ${plural(omitted, 'request')}; history.jsonl has all pairs.`;
+  return markup`<p class="hint">${LEGEND}${omittedNote}</p>${scrolling('Grid of pairs', table)}`;
 }
 
-/** The requests that were tried, in their own order. Of too many, those with the best results are left out. */
+/** Returns the tried requests in their original order. If there are too many, those with the best results go. */
 function chooseRequests({ requests, pairs, findings }: ShownSearch): { names: string[]; omitted: number } {
-  const worstFirst = pairs.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
+  const worstFirst = pairs.toSorted(compareWorstFirst);
   const tried = new Set([
     ...findings.flatMap((finding) => finding.pairs.flat()),
     ...worstFirst.flatMap((pair) => pair.requests),
@@ -47,6 +50,7 @@ function chooseRequests({ requests, pairs, findings }: ShownSearch): { names: st
   };
 }
 
+/** A cell links to the pair's findings and to the reason why it is unknown. Otherwise it shows its worst state. */
 function pairCell(
   pair: readonly string[],
   results: readonly PairResult[],
@@ -62,15 +66,12 @@ function pairCell(
   const links = findings
     .filter(({ pairs }) => pairs.some((requests) => toKey(requests) === key))
     .map(({ fails, number }) => link(fails ? 'failed' : 'warned', `finding-${number}`, number));
-  const ofPair = doubts.findIndex(({ requests }) => toKey(requests) === key);
+  let reasonIndex = doubts.findIndex(({ requests }) => toKey(requests) === key);
   // Without a reason of its own, a pair is unknown because of one of its requests, or of the whole search.
-  const wider = doubts.findIndex(({ requests }) => requests.every((name) => pair.includes(name)));
-  const reason = ofPair === -1 && results.some(({ state }) => state === 'unknown') ? wider : ofPair;
-  if (reason !== -1) links.push(link('unknown', `doubt-${reason + 1}`));
-  const worst = results
-    .map(({ state }) => state)
-    .sort((a, b) => STATES.indexOf(a) - STATES.indexOf(b))
-    .at(0);
+  if (reasonIndex === -1 && results.some(({ state }) => state === 'unknown'))
+    reasonIndex = doubts.findIndex(({ requests }) => requests.every((name) => pair.includes(name)));
+  if (reasonIndex !== -1) links.push(link('unknown', `doubt-${reasonIndex + 1}`));
+  const worst = results.toSorted(compareWorstFirst).at(0)?.state;
   if (links.length > 0 || worst === undefined) return markup`<td>${links}</td>`;
   return markup`<td class="${worst}" title="${title(worst)}">${SIGNS[worst]}</td>`;
 }

@@ -9,8 +9,8 @@ import { type ShownSearch, listRemarks } from './search.ts';
 const FINDINGS_MAX = 50;
 
 export function listRaceBlocks(search: ShownSearch): string[] {
-  const { found, tried, reason, findings, problems, doubts, noise, ignored, notes } = search;
-  const first = (texts: readonly string[]): readonly string[] =>
+  const { found, tried, reason, findings, problems, doubts: unknownReasons, noise, ignored, notes } = search;
+  const truncate = (texts: readonly string[]): readonly string[] =>
     texts.length <= ROWS_MAX
       ? texts
       : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
@@ -18,7 +18,7 @@ export function listRaceBlocks(search: ShownSearch): string[] {
     const { fails, sentence, name, place } = finding;
     const facts = [
       place === undefined ? name : `${name} at ${placeWords(place)}`,
-      ...listRemarks(finding, first),
+      ...listRemarks(finding, truncate),
     ];
     return [
       `- **${fails ? 'FAIL' : 'WARNING'}** ${escaped(sentence)}`,
@@ -29,11 +29,11 @@ export function listRaceBlocks(search: ShownSearch): string[] {
     escaped(`${capitalized(found)}. ${tried && `Tried ${tried}.`} ${reason}`),
     items.join('\n'),
     findings.length > FINDINGS_MAX ? `The report has ${findings.length - FINDINGS_MAX} more.` : '',
-    paragraph('Problems of the run', first(problems.map(formatProblem))),
-    paragraph('Unknown', first(doubts.map(({ sentence }) => sentence))),
+    paragraph('Problems of the run', truncate(problems.map(formatProblem))),
+    paragraph('Unknown', truncate(unknownReasons.map(({ sentence }) => sentence))),
     paragraph(`Noise (${plural(noise.length, 'column')})`, noise.length === 0 ? [] : [noise.join(', ')]),
     paragraph('Ignored', ignored.length === 0 ? [] : [ignored.join(', ')]),
-    paragraph('Excused', first(listExcused(search))),
-    paragraph('Notes', first(notes)),
+    paragraph('Excused', truncate(listExcused(search))),
+    paragraph('Notes', truncate(notes)),
   ];
 }

@@ -16,28 +16,28 @@ import type { ShownSearch } from './search.ts';
 import { RACES_STYLE } from './style.ts';
 
 const HEADLINE_MAX = 400;
-const RULE = `Two requests that run at once must leave the data as they would one after the other, in either order,
-  and succeed only as they do in that order. An interleaving holds one request before a statement while the other
-  runs. Each finding has occurred again after a fresh start.`;
-const BREAKS = `Each request also runs alone, with its connection broken at each write and commit. A lost reply or a
-  kill must neither repeat its work nor lose its job.`;
-const NOISE =
+const HOW_PAIRS_ARE_JUDGED = `Two requests that run at once must leave the data as they would one after the other,
+  in either order, and succeed only as they do in that order. An interleaving holds one request before a statement
+  while the other runs. Each finding has occurred again after a fresh start.`;
+const HOW_FAULTS_ARE_JUDGED = `Each request also runs alone, with its connection broken at each write and commit.
+  A lost reply or a kill must neither repeat its work nor lose its job.`;
+const NOISE_HINT =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
-const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
-const UNPAIRED =
+const IGNORED_HINT = "The target's ignore names this data, so a race that shows only in it is not found.";
+const UNPAIRED_HINT =
   'These routes write the same table, but were not raced with each other. A test that sends both would pair them.';
-const EXCUSED =
+const EXCUSED_HINT =
   'This data differed from every serial run, and a rule has accepted that. An invariant would check it.';
 
 export function renderRacesPage(record: RunRecord, search: ShownSearch): string {
   const { plan, results } = record;
-  const { findings, doubts, noise, ignored, excused = [], unpaired = [], notes } = search;
+  const { findings, doubts: unknownReasons, noise, ignored, excused = [], unpaired = [], notes } = search;
   const problems = search.problems.map(
     (problem) =>
       markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
   );
-  const doubtItems = doubts.map(
-    ({ sentence }, at) => markup`<li id="doubt-${at + 1}">${withCode(sentence)}</li>`,
+  const unknownItems = unknownReasons.map(
+    ({ sentence }, index) => markup`<li id="doubt-${index + 1}">${withCode(sentence)}</li>`,
   );
   const excuses = excused.map(
     ({ table, rule, reason }) => markup`<li><code>${table}</code>: ${rule}. ${reason}</li>`,
@@ -50,11 +50,11 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     ['findings', 'Findings', findings.length === 0 ? undefined : findings.map(findingCard)],
     ['problems', 'Problems of the run', problems.length === 0 ? undefined : problems],
     ['pairs', 'Pairs', pairsGrid(search)],
-    ['unpaired', 'Never paired', list(unpairedItems, UNPAIRED)],
-    ['doubts', 'What is unknown', list(doubtItems)],
-    ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noise.map(codeItem), NOISE)],
-    ['ignored', 'Ignored', list(ignored.map(codeItem), IGNORED)],
-    ['excused', 'Excused', list(excuses, EXCUSED)],
+    ['unpaired', 'Never paired', list(unpairedItems, UNPAIRED_HINT)],
+    ['doubts', 'What is unknown', list(unknownItems)],
+    ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noise.map(codeItem), NOISE_HINT)],
+    ['ignored', 'Ignored', list(ignored.map(codeItem), IGNORED_HINT)],
+    ['excused', 'Excused', list(excuses, EXCUSED_HINT)],
     ['notes', 'Notes', list(notes.map((note) => markup`<li>${withCode(note)}</li>`))],
   ];
   const sections = candidates.filter(([, , content]) => content !== undefined);
@@ -75,6 +75,7 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
   });
 }
 
+/** Returns undefined for an empty list, so that its section is left out. */
 function list(items: readonly Markup[], hint = ''): Child {
   return items.length === 0
     ? undefined
@@ -86,7 +87,8 @@ function firstScreen(record: RunRecord, { findings, found, tried }: ShownSearch)
   const { word, meaning, exitCode } = verdictWords(results.valid);
   const hasFailures = findings.some(({ fails }) => fails);
   const headline = hasFailures || results.valid === true ? `${targetWords(plan)}: ${found}` : results.summary;
-  const rule = plan.races?.tests === undefined ? `${RULE} ${BREAKS}` : RULE;
+  const injectsFaults = plan.races?.tests === undefined;
+  const rule = injectsFaults ? `${HOW_PAIRS_ARE_JUDGED} ${HOW_FAULTS_ARE_JUDGED}` : HOW_PAIRS_ARE_JUDGED;
   const index = findings.map(
     (finding) =>
       markup`<li>${findingBadge(finding)} <a href="#finding-${finding.number}">${withCode(finding.sentence)}</a></li>`,

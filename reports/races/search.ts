@@ -1,4 +1,4 @@
-/** A search for races as all reports tell it, so that they agree on its order, its names and its counts. */
+/** Prepares a search for races for all reports, so that they agree on its order, its names and its counts. */
 import { defined } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
@@ -19,7 +19,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';
 
 export interface NamedRace extends Race {
-  /** As `knownFailures` accepts it. */
+  /** The finding's name, in the form that `knownFailures` accepts. */
   readonly name: string;
 }
 
@@ -29,7 +29,7 @@ export interface ShownFinding extends NamedRace {
   readonly number: number;
   readonly place: CodePlace | undefined;
   readonly followers: readonly NamedRace[];
-  /** For each request that has failed with one: `pay threw TypeError: …`. */
+  /** A line such as `pay threw TypeError: …` for each request that has failed with an exception. */
   readonly exceptions: readonly string[];
 }
 
@@ -37,7 +37,7 @@ export interface ShownSearch extends Omit<RaceReport, 'findings'> {
   /** Failures before warnings. */
   readonly findings: readonly ShownFinding[];
   readonly ignored: readonly string[];
-  /** `2 failures and 1 warning`. */
+  /** A phrase such as "2 failures and 1 warning". */
   readonly found: string;
   /** The pairs, schedules and broken connections, in words. Empty if the run ended before its report. */
   readonly tried: string;
@@ -62,33 +62,40 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
   if (plan.races === undefined) return undefined;
   const entry = findRaceEntry(history);
   const report = entry ?? NO_REPORT;
-  const findings = groupRaces(report).map((group, at) => toShownFinding(group, at + 1));
+  const findings = groupRaces(report).map((group, index) => toShownFinding(group, index + 1));
   const failing = findings.filter(({ fails }) => fails);
-  const counts = Object.entries({ failure: failing.length, warning: findings.length - failing.length });
   const problems = groupProblems(results).flatMap((group) =>
     group.decides && group.foundBy !== RACES ? [group.problems[0]] : [],
   );
   const isExplained = results.valid === true || failing.length + report.doubts.length + problems.length > 0;
-  // The check's notes repeat the report, for those who read only the results.
-  const repeated = results.checks.find(({ checker }) => checker === RACES)?.notes ?? [];
-  const notes = (results.notes ?? []).filter((note) => !repeated.includes(note));
-  const nothing = results.valid === true ? 'no race found' : 'the search for races has not passed';
+  // The checker's notes repeat what the report says, so only the run's other notes are added.
+  const checkerNotes = results.checks.find(({ checker }) => checker === RACES)?.notes ?? [];
+  const notes = (results.notes ?? []).filter((note) => !checkerNotes.includes(note));
   return {
     ...report,
     findings,
     ignored: report.ignored ?? [],
     notes: [...report.notes, ...notes],
-    found: formatList(counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)))) || nothing,
+    found: describeFindings(failing.length, findings.length - failing.length, results.valid === true),
     tried: entry === undefined ? '' : describeTrials(report),
     problems,
     reason: isExplained ? '' : results.summary,
   };
 }
 
+function describeFindings(failureCount: number, warningCount: number, hasPassed: boolean): string {
+  const counts = [];
+  if (failureCount > 0) counts.push(plural(failureCount, 'failure'));
+  if (warningCount > 0) counts.push(plural(warningCount, 'warning'));
+  if (counts.length > 0) return formatList(counts);
+  return hasPassed ? 'no race found' : 'the search for races has not passed';
+}
+
 function toShownFinding(group: readonly Race[], number: number): ShownFinding {
-  // To ignore one table would hide a part of a bug that also spoils data which requests read.
-  const spoilt = group.filter(({ severity, rows }) => severity === 'failure' && rows.length > 0);
-  const mayIgnore = spoilt.every(({ ignore }) => ignore !== undefined);
+  // `ignore` is suggested only if no request reads any of the group's wrong data. Otherwise it would hide part of a
+  // bug.
+  const failuresWithData = group.filter(({ severity, rows }) => severity === 'failure' && rows.length > 0);
+  const mayIgnore = failuresWithData.every(({ ignore }) => ignore !== undefined);
   const [first, ...followers] = group.map(({ ignore, ...race }): NamedRace => ({
     ...race,
     name: formatName(race.key),
@@ -112,7 +119,7 @@ function toShownFinding(group: readonly Race[], number: number): ShownFinding {
 
 export const IF_BOOKKEEPING = 'No request reads this data. If it is only bookkeeping, add to the target:';
 
-/** The line of the target that leaves out the data of a cause: `ignore: ['access_log']`. Empty if there is none. */
+/** Returns a line for the target such as `ignore: ['access_log']`, or '' if the finding suggests none. */
 export function formatIgnore({ ignore }: ShownFinding): string {
   return ignore === undefined ? '' : `ignore: ['${ignore.replaceAll(/['\\]/g, '\\$&')}']`;
 }
@@ -146,9 +153,9 @@ function describeTrials(report: RaceReport): string {
     const count = pairs.filter((pair) => pair.state === state).length;
     return count === 0 ? [] : `${count} ${state}`;
   });
-  const among = states.length === 0 ? '' : ` (${states.join(', ')})`;
+  const stateCounts = states.length === 0 ? '' : ` (${states.join(', ')})`;
   return [
-    `${plural(pairs.length, 'pair')} of ${plural(requests.length, 'request')}${among}`,
+    `${plural(pairs.length, 'pair')} of ${plural(requests.length, 'request')}${stateCounts}`,
     plural(countSchedules(report), 'interleaving'),
     plural(breaks, 'broken connection'),
     ...listFurtherFaults(report),

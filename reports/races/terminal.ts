@@ -14,6 +14,7 @@ import {
   labelFollower,
 } from './search.ts';
 
+/** The labels of the parts, in the order in which they are shortened if the summary is too long. */
 export const RACES_SHORTENED_FIRST = [
   'Noise',
   'Ignored',
@@ -25,98 +26,108 @@ export const RACES_SHORTENED_FIRST = [
   'Failure',
 ];
 
-export function listRaceParts(search: ShownSearch, room: number): Part[] {
-  const { findings, doubts, problems, noise, ignored, notes, tried, reason } = search;
-  const failures = findings.filter(({ fails }) => fails).map((finding) => findingLines(finding, room));
-  const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, room));
+/** @param width the number of columns for the text of a part */
+export function listRaceParts(search: ShownSearch, width: number): Part[] {
+  const { findings, doubts: unknownReasons, problems, noise, ignored, notes, tried, reason } = search;
+  const failures = findings.filter(({ fails }) => fails).map((finding) => findingLines(finding, width));
+  const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, width));
   const excused = failures.length === 0 ? listExcused(search) : [];
-  const sentences = (texts: readonly string[]): Item[] =>
-    [...new Set(texts)].map((text) => [wrap(text, room, 1), wrap(text, room, 8)]);
+  const toItems = (texts: readonly string[]): Item[] =>
+    [...new Set(texts)].map((text) => [wrap(text, width, 1), wrap(text, width, 8)]);
+  const unknownLinesMin = failures.length > 0 ? 2 : 8;
   return [
-    { label: '', lines: () => wrap(reason, room, 4), size: [4, 4] },
+    { label: '', lines: () => wrap(reason, width, 4), size: [4, 4] },
     listPart('Failure', failures, [Infinity, 6]),
     listPart('Warning', warnings, [Infinity, 3]),
-    listPart('Problem', sentences(problems.map(formatProblem)), [6, 2]),
-    listPart('Unknown', sentences(doubts.map(({ sentence }) => sentence)), [
-      Infinity,
-      failures.length > 0 ? 2 : 8,
-    ]),
-    { label: 'Tried', lines: () => wrap(tried, room, 2), size: [2, 2] },
-    omittedPart('Ignored', `${plural(ignored.length, 'name')} in the target's ignore`, ignored, room),
-    omittedPart('Excused', `differences in ${plural(excused.length, 'table')}`, excused, room),
-    omittedPart('Noise', `${plural(noise.length, 'column')} not compared`, noise, room),
-    listPart('Note', sentences(notes), [6, 1]),
+    listPart('Problem', toItems(problems.map(formatProblem)), [6, 2]),
+    listPart('Unknown', toItems(unknownReasons.map(({ sentence }) => sentence)), [Infinity, unknownLinesMin]),
+    { label: 'Tried', lines: () => wrap(tried, width, 2), size: [2, 2] },
+    omittedPart('Ignored', `${plural(ignored.length, 'name')} in the target's ignore`, ignored, width),
+    omittedPart('Excused', `differences in ${plural(excused.length, 'table')}`, excused, width),
+    omittedPart('Noise', `${plural(noise.length, 'column')} not compared`, noise, width),
+    listPart('Note', toItems(notes), [6, 1]),
   ];
 }
 
-/** One entry of a list in its forms: the first has one line, and each of the others says more. */
+/** The alternative forms of one entry, as lists of lines. The first has one line, and each further one says more. */
 type Item = readonly (readonly string[])[];
 
-/** Names and the line for the target are never cut, because people copy them. */
-function findingLines(finding: ShownFinding, room: number): Item {
-  const { name, sentence, place, exceptions, followers } = finding;
-  const at = place === undefined ? [] : [`at ${printable(place.file)}:${place.line}`];
-  const join = (start: string, ends: readonly string[], width: number): string[] => {
-    const both = [start, ...ends].join(' ');
-    return both.length <= width ? [both] : [start, ...ends];
-  };
-  const [first, ...rest] = join(plain(name), at, room);
-  const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
-  const offer =
-    finding.ignore === undefined ? [] : join(IF_BOOKKEEPING, [plain(formatIgnore(finding))], room - 4);
-  const title = (race: NamedRace): string => `${labelFollower(race)} ${plain(race.name)}`;
-  const story = [
-    ...wrap(sentence, room - 2, 3),
-    ...rest,
-    ...[...describeTest(finding), ...exceptions].flatMap((line) => wrap(line, room - 2, 2)),
-  ];
-  const told = (race: NamedRace): string[] => [title(race), ...indent(wrap(race.sentence, room - 4, 2))];
-  const tables = new Set(
-    followers.flatMap(({ table = finding.table }) => (table === finding.table ? [] : `\`${table}\``)),
-  );
-  const more =
-    tables.size === 0
-      ? plural(followers.length, 'more name') + ' in the report'
-      : `Also affects ${formatList([...tables])}`;
-  const summary = followers.length === 0 ? [] : wrap(more, room - 2, 2);
-  const remedy = wrap(`Remedy: ${finding.remedy}`, room - 2, 3);
-  return [
-    [],
-    [...story, ...summary],
-    [...story, ...summary, ...remedy],
-    [...story, ...followers.map(title), ...remedy, ...offer],
-    [...story, ...followers.flatMap(told), ...remedy, ...offer],
-  ].map((lines) => [first, ...indent(lines)]);
+const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+
+/** Puts the texts on one line if they fit there, and otherwise each on its own line. */
+function joinIfFits(texts: readonly string[], width: number): readonly string[] {
+  const line = texts.join(' ');
+  return line.length <= width ? [line] : texts;
 }
 
-/** Each item gets a line. Then they grow in turns, the first ones first, as long as there is room. */
+/** Names and the suggested `ignore` are never cut, because people copy them. */
+function findingLines(finding: ShownFinding, width: number): Item {
+  const { name, sentence, place, exceptions, followers } = finding;
+  const location = place === undefined ? [] : [`at ${printable(place.file)}:${place.line}`];
+  const [heading, ...wrappedLocation] = joinIfFits([plain(name), ...location], width);
+  const details = [
+    ...wrap(sentence, width - 2, 3),
+    ...wrappedLocation,
+    ...[...describeTest(finding), ...exceptions].flatMap((line) => wrap(line, width - 2, 2)),
+  ];
+  const nameFollower = (race: NamedRace): string => `${labelFollower(race)} ${plain(race.name)}`;
+  const describeFollower = (race: NamedRace): string[] => [
+    nameFollower(race),
+    ...indent(wrap(race.sentence, width - 4, 2)),
+  ];
+  const followerSummary = followers.length === 0 ? [] : wrap(summarizeFollowers(finding), width - 2, 2);
+  const remedy = wrap(`Remedy: ${finding.remedy}`, width - 2, 3);
+  const ignoreHint =
+    finding.ignore === undefined ? [] : joinIfFits([IF_BOOKKEEPING, plain(formatIgnore(finding))], width - 4);
+  return [
+    [],
+    [...details, ...followerSummary],
+    [...details, ...followerSummary, ...remedy],
+    [...details, ...followers.map(nameFollower), ...remedy, ...ignoreHint],
+    [...details, ...followers.flatMap(describeFollower), ...remedy, ...ignoreHint],
+  ].map((lines) => [heading, ...indent(lines)]);
+}
+
+function summarizeFollowers({ table: causeTable, followers }: ShownFinding): string {
+  const otherTables = new Set(
+    followers.flatMap(({ table }) => (table === undefined || table === causeTable ? [] : `\`${table}\``)),
+  );
+  if (otherTables.size === 0) return `${plural(followers.length, 'more name')} in the report`;
+  return `Also affects ${formatList([...otherTables])}`;
+}
+
 function listPart(label: string, items: readonly Item[], size: Part['size']): Part {
-  const lines = (most: number): string[] => {
-    const shown = items.map(([short]) => short);
-    for (let form = 1; items.length <= most && items.some(({ length }) => form < length); form++)
-      for (const [at, item] of items.entries()) {
-        const longer = item.at(form) ?? shown[at];
-        if (shown.with(at, longer).flat().length <= most) shown[at] = longer;
-      }
-    // Sentences that begin alike are equal once they are cut.
-    const different = [...new Map(shown.map((item) => [item.join('\n'), item])).values()];
-    if (different.length === items.length && items.length <= most) return shown.flat();
-    const told = different.slice(0, most - 1);
-    return [
-      ...told.flat(),
-      `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`,
-    ];
+  const lines = (linesMax: number): string[] => {
+    const forms = pickForms(items, linesMax);
+    // Sentences that begin alike are equal once they are cut, and are then shown once.
+    const distinctForms = [...new Map(forms.map((form) => [form.join('\n'), form])).values()];
+    if (distinctForms.length === items.length && items.length <= linesMax) return forms.flat();
+    const shown = distinctForms.slice(0, linesMax - 1);
+    const omitted = linesMax === 1 ? items.length : `… and ${items.length - shown.length} more`;
+    return [...shown.flat(), `${omitted} in the report`];
   };
   return { label, lines, size };
 }
 
-/** The data that was not compared. */
-function omittedPart(label: string, head: string, names: readonly string[], room: number): Part {
-  const lines = (most: number): string[] => {
-    const whole = names.length === 0 ? [] : wrap(`${head}: ${names.join(', ')}`, room, Infinity);
-    return whole.length <= most
+/** Begins with each item's shortest form. In each round, every item gets its next form if the lines still fit. */
+function pickForms(items: readonly Item[], linesMax: number): (readonly string[])[] {
+  const forms = items.map(([shortest]) => shortest);
+  if (items.length > linesMax) return forms;
+  for (let round = 1; items.some(({ length }) => round < length); round++)
+    for (const [index, item] of items.entries()) {
+      const longer = item.at(round) ?? forms[index];
+      if (forms.with(index, longer).flat().length <= linesMax) forms[index] = longer;
+    }
+  return forms;
+}
+
+/** Lists data that was not compared. If the list must be cut, the part refers to the report. */
+function omittedPart(label: string, head: string, names: readonly string[], width: number): Part {
+  const lines = (linesMax: number): string[] => {
+    const whole = names.length === 0 ? [] : wrap(`${head}: ${names.join(', ')}`, width, Infinity);
+    return whole.length <= linesMax
       ? whole
-      : wrap(`${head}, listed in the report: ${names.join(', ')}`, room, most);
+      : wrap(`${head}, listed in the report: ${names.join(', ')}`, width, linesMax);
   };
   return { label, lines, size: [4, 1] };
 }

@@ -1,13 +1,7 @@
 /**
- * Runs trials on one started application. This is the entry point of the folder: search/ opens a session on a cluster,
- * enters a starting state, and calls `run` for each trial.
- *
- * A *starting state* is a state of the application's data, with the requests that can be sent from there. A *trial*
- * sends one or two of those requests (trial-runner.ts), reads from the databases' change log what they have written,
- * checks the target's invariants, and then *undoes* the changes. The instances and their connection pools keep running,
- * so a trial takes milliseconds. They are restarted only if a trial has damaged them, or to empty their caches.
- *
- * A *job* is work that a worker or a timer does for a request. The `profile` holds what is known about such work.
+ * Runs trials on one started application. A trial sends its requests (trial-runner.ts), reads their changes from the
+ * change log, checks the target's invariants, and undoes the changes. The instances keep running, so a trial takes
+ * milliseconds. They are restarted only if a trial has damaged them, or to empty their caches.
  */
 import assert from 'node:assert/strict';
 import { HarnessError } from '../../base/errors.ts';
@@ -35,7 +29,7 @@ import { hasInstanceExited, haveAllWorkersStopped, inspectSingleRequest } from '
 import type { TrialPlan, TrialRecord } from './trial-plan.ts';
 import { TrialRunner } from './trial-runner.ts';
 import { type Baseline, findNewViolations } from './violations.ts';
-import { createWatchOptions } from './watch-options.ts';
+import { type ExtraWaits, createWatchOptions } from './watch-options.ts';
 
 /** How often a trial is run before its background work counts as never ending. Each try waits longer for that work. */
 const LATE_WORK_TRIES_MAX = 3;
@@ -72,16 +66,11 @@ export interface SessionOptions extends Pick<RunningApp, 'profile' | 'signal' | 
 }
 
 /** Measures that make a trial slower but more reliable. The search adds them when a quick trial looks suspicious. */
-export interface Precautions {
-  /** Whether to wait after each response for jobs that are not known yet. */
-  readonly isPatient?: boolean;
-  /** Whether to wait longer for jobs that are known already, because a busy machine may delay them. */
-  readonly isCareful?: boolean;
+export interface Precautions extends Partial<ExtraWaits> {
   /** Whether to restart the instances before the trial, which empties their caches. */
   readonly restarts?: boolean;
 }
 
-/** The result of a trial. */
 export interface Trial extends ObservedTrial, Omit<TrialRecord, 'responses'> {
   /** Where each of `requests` was redirected to, if it was redirected and has succeeded. */
   readonly redirects: readonly (Redirect | undefined)[];
@@ -306,9 +295,8 @@ export class AppSession implements RunningApp {
 
   /** Returns a function that sends the trial's requests. The search for leaked transactions may call it again. */
   #createSender(requests: readonly string[], plan: TrialPlan, precautions: Precautions): SendRequests {
-    const { isPatient: awaitsUnknownJobs = false, isCareful: awaitsSlowJobs = false } = precautions;
     const functions = requests.map((name) => this.#current.state.requests[name]);
-    const options = createWatchOptions(requests, plan, { awaitsUnknownJobs, awaitsSlowJobs }, this.profile);
+    const options = createWatchOptions(requests, plan, precautions, this.profile);
     return () => new TrialRunner(this, plan, functions, options).run();
   }
 

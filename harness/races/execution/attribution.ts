@@ -1,17 +1,13 @@
 /**
- * Works out which request each database statement of a trial belongs to, and whether the request itself or one of its
- * background jobs has sent it. A *trial* runs one or two requests, and a request's *position* is its index there. The
- * statements carry no mark of their request, so trial-requests.ts calls this to infer the owners from these clues:
+ * Infers which request each statement of a trial belongs to, and whether one of its jobs has sent it. Statements carry
+ * no mark of their request, so these clues are used:
  *
- * - The statement's *turn*: for most of a trial only one request runs, and the statement records which.
+ * - The statement's turn. That is enough in a serial trial.
  * - All statements of a transaction have the same owner.
  * - If the two requests went to different instances, the sending instance shows the request.
- * - A worker works for the request whose job it has last taken. The statement that takes a job is a *claim*. Queues are
- *   assumed to hand out jobs in the order in which the requests began.
- *
- * In a *serial* trial, the requests and their jobs do not overlap, so the turn is enough to tell the request.
+ * - A worker works for the request whose job it has last claimed. Queues are assumed to hand out jobs in the order in
+ *   which the requests began.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import {
   type ClassifiedStatement,
   type ObservedStatement,
@@ -75,8 +71,9 @@ function measurePauseMs(
 function mapInstancesToPositions(statements: Statements, { requests }: SentRequests): Map<string, number> {
   const senders = new Set(statements.map(({ from }) => from));
   const positions = new Map(requests.map(({ instance }, position) => [instance, position]));
-  const isTelling = positions.size === 2 && requests.every(({ instance }) => senders.has(instance));
-  return isTelling ? positions : new Map<string, number>();
+  const canTellRequestsApart =
+    positions.size === 2 && requests.every(({ instance }) => senders.has(instance));
+  return canTellRequestsApart ? positions : new Map<string, number>();
 }
 
 /** Returns the names of the statements that the requests' jobs typically send, and the requests themselves do not. */
@@ -133,7 +130,7 @@ class OwnerTracker {
     // Some ORMs never end a transaction that only reads, so in a serial run one transaction may serve both requests.
     const maySpanRequests = this.#trial.isSerial && !this.hasClaim(transaction);
     if (maySpanRequests) return this.#inferOwner([statement]);
-    return getOrInsert(this.#ownersByTransaction, transaction, () =>
+    return this.#ownersByTransaction.getOrInsertComputed(transaction, () =>
       this.#inferOwner(this.#statementsByTransaction.get(transaction) ?? [statement]),
     );
   }

@@ -1,11 +1,8 @@
 /**
- * Waits for the work that an application does by itself: after its start, on timers, or for requests that were sent to
- * set up data. A search for races compares the data of short *trials*, each a run of one or two requests, so none of
- * that work may fall into a trial. search/ and sources/ call this between trials, through `AppSession.background`.
- *
- * Some traffic never stops, such as the *polls* with which workers look for jobs. `watchIdle` learns this *idle
- * traffic*, and from then on the application counts as silent if it sends nothing else. A *scheduler* runs periodic
- * tasks, such as cron jobs. It shows as work that keeps coming beside the idle traffic.
+ * Waits for the work that an application does by itself, so that none of it falls into a trial: after its start, on
+ * timers, or for requests that have set up data. Once `watchIdle` has learned the idle traffic, the application counts
+ * as silent if it sends nothing else. Work that keeps coming beside that traffic is taken for a scheduler, such as
+ * cron.
  */
 import type { Reading } from '../../history/external/statement.ts';
 import { now } from '../observation/statement.ts';

@@ -1,10 +1,6 @@
 /**
- * Adds to a statement from a database proxy what a search for races needs to know: its tables, its transaction and its
- * role. traffic.ts passes each statement through here when it arrives, and again with each update until it has ended.
- *
- * The role `idle` is for what the application also sends without requests, such as a worker's *poll* of an empty queue.
- * A `claim` is a poll that has found a job. Everything else is `work`. A statement's *turn* is the index of the request
- * that was allowed to run when the statement came.
+ * Adds to a statement from a database proxy its tables, its transaction and its role. Each statement passes through
+ * here when it arrives, and again with each update until it has ended.
  */
 import type { TracedStatement } from '../../cluster/application.ts';
 import { findFootprint } from '../../databases/footprint.ts';
@@ -20,7 +16,6 @@ import {
 } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-/** The circumstances in which a proxy has reported a statement. */
 interface Arrival {
   readonly service: string;
   readonly protocol: WireProtocol;

@@ -1,10 +1,8 @@
 /**
- * Finds the exception behind a response such as "500 Internal Server Error" in the output of the application's
- * instances. search/confirm.ts adds it to the finding about a request that has failed in a race.
+ * Finds the exception behind a response such as "500 Internal Server Error" in the output of the instances.
  *
- * Frameworks hide the exception from the client, and log it among other lines that also mention errors. So a line with
- * the name of an exception class is preferred. Of several such lines the last counts, because Python ends a chain with
- * the exception that escaped, and Java ends it with the root cause.
+ * Many logged lines mention errors, so a line with the name of an exception class is preferred. Of several such lines
+ * the last counts, because Python ends a chain with the exception that escaped, and Java ends it with the root cause.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { poll } from '../../base/polling.ts';
@@ -16,7 +14,6 @@ import type { NodeId } from '../../node/program.ts';
 
 /** A server may respond first and log afterwards. The wait is short, because a server that logs nothing uses it all. */
 const LOG_WAIT = { withinMs: 500, everyMs: 25 };
-/** A longer exception is cut, because the report shows it in one line. */
 const EXCEPTION_LENGTH_MAX = 200;
 
 const EXCEPTION_STARTS = [

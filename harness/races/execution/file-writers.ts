@@ -1,9 +1,8 @@
 /**
- * Knows the recorded routes that change files or SQLite. No undo reaches those changes, so such a route gets no further
- * copies, and the search cannot pass. The guards of project/files report and stop the changes.
+ * Tracks the recorded routes that change files or SQLite. An undo cannot restore those, so such a route gets no further
+ * copies, and the search cannot pass. The `FileWatch` of project/files reports the changes, and stops those of copies.
  *
- * Only the preloaded script can tell which copy has made a change. Any other change is blamed on the *suspects*: the
- * requests that were sent last.
+ * Only the preload script can tell which copy has made a change. Other changes are attributed to the latest requests.
  */
 import { fromHere } from '../../base/shell.ts';
 import { sleep } from '../../base/time.ts';
@@ -12,58 +11,59 @@ import type { FileWatch } from '../../project/files/watch.ts';
 import { toRouteName } from '../observation/observation.ts';
 import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 
-/** A request of the trial may not change files, so the trial shows nothing about the application. */
+/** A request of the trial was kept from changing a file, so the trial shows nothing about the application. */
 export class StoppedCopy extends Error {}
 
-/** A search of the project takes milliseconds, so their number is limited for each route. */
-const SEARCHES_PER_ROUTE_MAX = 3;
+/** Without the barrier, changes are found by scanning the project's folders, which is too slow to do always. */
+const SCANS_PER_ROUTE_MAX = 3;
 const REMEDY = 'Keep such files in the temporary folder, or pass --allow with a path that copies may change';
 /** Each reason continues the sentence "POST /orders was not raced: …". */
 const REASONS = {
-  original: (file: string) => `it changes \`${file}\`, which splitbrain cannot restore. ${REMEDY}`,
-  copy: (file: string) =>
+  changedByOriginal: (file: string) => `it changes \`${file}\`, which splitbrain cannot restore. ${REMEDY}`,
+  stoppedCopy: (file: string) =>
     `a copy was stopped from changing \`${file}\`, which splitbrain cannot restore. ${REMEDY}`,
-  file: (file: string) => `without the barrier, nothing keeps copies from changing \`${file}\`. ${REMEDY}`,
-  instance: (node: string) =>
+  unguardedFile: (file: string) =>
+    `without the barrier, nothing keeps copies from changing \`${file}\`. ${REMEDY}`,
+  unguardedInstance: (node: string) =>
     `without the barrier, only Node processes can be kept from changing your files, and ${node} has another. ` +
     'Use --runtime docker, or pass --allow ./ if copies may change any file',
 };
 
+/** Returns why copies could change files unnoticed, or undefined if the barrier or the preload script stops them. */
 async function explainMissingGuard(watch: FileWatch | undefined): Promise<string | undefined> {
   if (watch === undefined || (await findBarrierObstacle()) === undefined) return undefined;
   const node = await watch.findUnguardedInstance();
-  if (node !== undefined) return REASONS.instance(node);
+  if (node !== undefined) return REASONS.unguardedInstance(node);
   const file = await watch.findUnguardedFile();
-  return file === undefined ? undefined : REASONS.file(fromHere(file));
+  return file === undefined ? undefined : REASONS.unguardedFile(fromHere(file));
 }
 
-/** One object serves a whole search. */
 export class FileWriters {
   /** Why each route gets no copies. */
   readonly reasons = new Map<string, string>();
   readonly #routesByRequest = new Map<string, string>();
-  readonly #searchCounts = new Map<string, number>();
+  readonly #scanCountsByRoute = new Map<string, number>();
   #watch: FileWatch | undefined;
-  #suspects: readonly string[] = [];
+  #latestRoutes: readonly string[] = [];
   #isGuarding = false;
-  /** Why no copy at all may be sent. */
-  #missingGuard: string | undefined;
+  /** If defined, no copy at all may be sent. */
+  #missingGuardReason: string | undefined;
   /** When a change was last stopped, by `performance.now()`. */
   #lastStopMs = -Infinity;
 
-  get suspects(): readonly string[] {
-    return this.#suspects;
+  get latestRoutes(): readonly string[] {
+    return this.#latestRoutes;
   }
 
   /** Call it for each start of the application. Without a watch, nothing is guarded. */
   use(watch: FileWatch | undefined): void {
-    this.#readReports();
+    this.#processReports();
     this.#watch = watch;
-    this.#suspects = [];
+    this.#latestRoutes = [];
     this.#isGuarding = false;
   }
 
-  /** For a request that is made from a recorded request, and has a name of its own. */
+  /** Notes that the derived request with this name goes to this route. */
   addVariant(request: string, route: string): void {
     this.#routesByRequest.set(request, route);
   }
@@ -79,15 +79,16 @@ export class FileWriters {
     record: () => Promise<Recorded>,
   ): Promise<Recorded> {
     const watch = this.#watch;
-    this.#readReports();
+    this.#processReports();
     watch?.setPhase('reporting');
-    const search = (await findBarrierObstacle()) === undefined ? undefined : watch?.prepareSearch();
+    const hasBarrier = (await findBarrierObstacle()) === undefined;
+    const scanForChange = hasBarrier ? undefined : watch?.prepareSearch();
     const recorded = await record();
-    // Otherwise the phase stays, so that the request's late work is seen too.
+    // If the processes do nothing but serve requests, the watch stays on, so that it also sees the request's late work.
     if (watch?.hasOnlyRequests === false) watch.setPhase('none');
-    this.#suspects = [recorded.name];
-    this.#readReports();
-    if (search !== undefined && recorded.mayWrite) this.#searchProject(recorded.name, search);
+    this.#latestRoutes = [recorded.name];
+    this.#processReports();
+    if (scanForChange !== undefined && recorded.mayWrite) this.#scanProject(recorded.name, scanForChange);
     return recorded;
   }
 
@@ -97,18 +98,18 @@ export class FileWriters {
    */
   async guard(work: () => Promise<void>, { isLast = false } = {}): Promise<void> {
     const watch = this.#watch;
-    this.#missingGuard = await explainMissingGuard(watch);
+    this.#missingGuardReason = await explainMissingGuard(watch);
     watch?.setPhase('stopping');
     this.#isGuarding = true;
     await work();
-    this.#readReports();
+    this.#processReports();
     if (isLast) return;
-    // The copies before the stop may have left the same work in a queue.
+    // Earlier copies may have enqueued jobs that would make the same change, so the guards wait for those.
     const remainingMs = this.#lastStopMs + LATE_WORK_WAIT_MS - performance.now();
     if (remainingMs > 0) await sleep(remainingMs);
     this.#isGuarding = false;
     watch?.setPhase('none');
-    this.#readReports();
+    this.#processReports();
   }
 
   /** A program may change files as it starts, such as its pid file. */
@@ -121,36 +122,38 @@ export class FileWriters {
   /** Runs a trial. Throws StoppedCopy if one of its requests has tried a change. */
   async checkTrial<Result>(requests: readonly string[], runTrial: () => Promise<Result>): Promise<Result> {
     if (!this.#isGuarding) return runTrial();
-    this.#readReports();
+    this.#processReports();
     const routes = requests.map((request) => this.toRoute(request));
-    this.#suspects = routes;
-    if (this.#missingGuard !== undefined) {
-      this.#blame(routes, this.#missingGuard);
+    this.#latestRoutes = routes;
+    if (this.#missingGuardReason !== undefined) {
+      this.#exclude(routes, this.#missingGuardReason);
       throw new StoppedCopy();
     }
     const result = await runTrial();
-    if (this.#readReports().some((route) => routes.includes(route))) throw new StoppedCopy();
+    const blamedRoutes = this.#processReports();
+    if (blamedRoutes.some((route) => routes.includes(route))) throw new StoppedCopy();
     return result;
   }
 
-  #searchProject(route: string, search: () => string | undefined): void {
-    const count = this.#searchCounts.get(route) ?? 0;
-    if (count === SEARCHES_PER_ROUTE_MAX || this.reasons.has(route)) return;
-    this.#searchCounts.set(route, count + 1);
-    const path = search();
-    if (path !== undefined) this.#blame([route], REASONS.original(fromHere(path)));
+  #scanProject(route: string, scanForChange: () => string | undefined): void {
+    const count = this.#scanCountsByRoute.get(route) ?? 0;
+    if (count === SCANS_PER_ROUTE_MAX || this.reasons.has(route)) return;
+    this.#scanCountsByRoute.set(route, count + 1);
+    const path = scanForChange();
+    if (path !== undefined) this.#exclude([route], REASONS.changedByOriginal(fromHere(path)));
   }
 
-  /** Returns the routes that get the blame. */
-  #readReports(): string[] {
-    return (this.#watch?.takeReports() ?? []).flatMap(({ path, isStopped, routes = this.#suspects }) => {
+  /** Takes the watch's new reports, and returns the routes to which their changes are attributed. */
+  #processReports(): string[] {
+    return (this.#watch?.takeReports() ?? []).flatMap(({ path, isStopped, routes = this.#latestRoutes }) => {
       if (isStopped) this.#lastStopMs = performance.now();
-      this.#blame(routes, REASONS[isStopped ? 'copy' : 'original'](fromHere(path)));
+      const explain = isStopped ? REASONS.stoppedCopy : REASONS.changedByOriginal;
+      this.#exclude(routes, explain(fromHere(path)));
       return routes;
     });
   }
 
-  #blame(routes: readonly string[], reason: string): void {
+  #exclude(routes: readonly string[], reason: string): void {
     for (const route of routes) if (!this.reasons.has(route)) this.reasons.set(route, reason);
   }
 }

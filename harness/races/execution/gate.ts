@@ -1,11 +1,7 @@
 /**
- * Makes the background jobs of one trial begin one at a time, and only after their request has responded. A *trial* is
- * one run of one or two requests, and trial-runner.ts creates a gate for each.
- *
- * Without the gate, a job could overtake the rest of its request, or overlap with another job. There would then be no
- * run without overlap to compare a race with. A worker looks for jobs with a statement called a *poll*. While the gate
- * is closed, the database proxy holds the polls back (databases/statements/steering.ts), and `admitNext` lets them
- * through one by one.
+ * Makes the jobs of one trial begin one at a time, and only after their request has responded. Otherwise there would be
+ * no run without overlap to compare a race with. While the gate is closed, the database proxy holds the workers' polls
+ * back, and `admitNext` lets them through one by one.
  */
 import type { ClassifiedStatement, Poll } from '../observation/statement.ts';
 import type { JobWatch } from './job-watch.ts';
@@ -39,7 +35,7 @@ export class Gate {
     const polls = this.#listPollsToGate();
     this.#isClosed = polls.length > 0 && profile.jobs.mayGate(this.#watch.options.requests);
     if (!this.#isClosed) return;
-    // A signal is a command that only wakes its worker, and takes no job, so it may pass.
+    // A signal takes no job, so it may pass.
     await application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ pollName }) => pollName));
     // A poll that has passed just before the gate closed could still find the request's job, so it must end first.
     const isGatedKind = ({ poll }: ClassifiedStatement): boolean =>

@@ -1,12 +1,6 @@
 /**
- * Runs the competing work while one request of a trial is *held*: paused by the database proxy at a chosen statement.
- * This overlap is the race. trial-runner.ts calls `run` when the statement has arrived, and releases it afterwards.
- *
- * The competing work is the other request of the pair. If no request is left to send, it is the background jobs that
+ * Runs the competing work while one request of a trial is held: the other request of the pair, or else the jobs that
  * have been enqueued so far. The hold lasts until that work is over, or has to wait for the held request.
- *
- * A request's *position* is its index in the trial, 0 or 1. `traffic.turn` is the position whose work may run at
- * present. Each new statement is marked with the turn, which separates the competing work from the held request.
  */
 import { type SentStatement, now, toStatementKey } from '../observation/statement.ts';
 import type { JobWatch } from './job-watch.ts';
@@ -50,9 +44,8 @@ export class Hold {
     this.#heldPosition = plan.order[0];
   }
 
-  /** @param statement the statement that the proxy is holding */
-  run(statement: SentStatement): Promise<BreakpointResult> {
-    return this.#plan.breakpoint?.isInside ? this.#holdBeforeCommit(statement) : this.#runCompetingWork();
+  run(heldStatement: SentStatement): Promise<BreakpointResult> {
+    return this.#plan.breakpoint?.isInside ? this.#holdBeforeCommit(heldStatement) : this.#runCompetingWork();
   }
 
   /** Whether the statement was seen waiting for a lock during the hold. */

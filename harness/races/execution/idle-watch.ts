@@ -1,11 +1,7 @@
 /**
- * Watches an application while no request runs, to learn its *idle traffic*: the statements that it sends by itself.
- * The most important are the *polls*, with which workers look for jobs. background.ts decides when to watch,
- * and profile/idle-traffic.ts keeps the result.
- *
- * A watch that is too short misses a slow worker, and each second of it delays the search. So the watch ends as soon as
- * every expected worker has polled. It does not count the time in which workers finish a *backlog* of jobs from before
- * the watch, because those jobs would be mistaken for idle traffic.
+ * Watches an application while no request runs, to learn its idle traffic. A short watch misses a slow worker, and a
+ * long one delays the search, so it ends as soon as every expected worker has polled. The time in which workers finish
+ * a backlog of earlier jobs does not count, because those jobs would be mistaken for idle traffic.
  */
 import {
   type SentStatement,

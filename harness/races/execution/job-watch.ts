@@ -1,15 +1,10 @@
 /**
- * Decides when the background jobs of one trial are over. A *trial* is one run of one or two requests. Its data can be
- * read only after all jobs have ended, but a search runs many trials, so it must not wait longer than needed.
+ * Decides when the jobs of one trial are over, so that its data can be read. Silence proves little on a busy machine,
+ * so the watch uses what earlier runs have shown. The work is over when two conditions hold:
  *
- * Silence proves little on a busy machine, so the watch uses what earlier runs have shown (profile/jobs.ts). The work
- * is over when two conditions hold:
- * 1. The application has been silent for long enough. A moment suffices once each job's *ending*, the statement that it
- *    normally sends last, has come. A job on a *detour*, such as an error path, sends no ending, and needs longer.
+ * 1. The application has been silent for long enough. A moment suffices once each job's ending, the statement that it
+ *    normally sends last, has come. A job on a detour, such as an error path, sends no ending, and needs longer.
  * 2. Each queue that may still have a job has been found empty (queue-watch.ts).
- *
- * A *poll* is a statement with which a worker looks for a job, and a *claim* is a poll that has found one. A *blocking*
- * poll, such as `BRPOP`, waits at the server. A statement's *turn* is the index of the request that ran when it came.
  */
 import { sum } from '../../base/collections.ts';
 import { type ClassifiedStatement, type Poll, countCompleted, isClaim } from '../observation/statement.ts';
@@ -73,12 +68,10 @@ export class JobWatch {
     this.#queueWatch = new QueueWatch(app, options, this.jobs);
   }
 
-  /** The polls that take the known jobs. */
   get jobPolls(): readonly Poll[] {
     return this.#queueWatch.jobPolls;
   }
 
-  /** Whether a worker has stopped polling for the known jobs. */
   get hasLostWorker(): boolean {
     return this.#queueWatch.hasLostWorker;
   }

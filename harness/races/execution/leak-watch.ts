@@ -1,13 +1,9 @@
 /**
- * Finds *leaked transactions*: SQL transactions that a request begins and never ends. After each *trial* (a run of one
- * or two requests), trial-runner.ts calls `awaitEnds`, and app-session.ts then calls `findLeaks`.
+ * Finds SQL transactions that began during a request, and stay open and silent long after its response.
  *
- * A transaction counts as leaked if it began during its request, and stays open and silent long after the response.
- * That excludes the transactions of tests and of workers, and a commit that comes shortly after the response.
- *
- * A driver without autocommit leaves a transaction open after each read, and continues it in a later request. At the
- * database proxy, that looks like a leak until the connection is used again. So if a transaction has only read, the
- * trial is repeated. It is a leak only if the application never returns to it, or begins another transaction inside it.
+ * A driver without autocommit leaves a transaction open after each read, and continues it in a later request, which
+ * looks like a leak until then. So if a transaction has only read, the trial is repeated. It is a leak only if the
+ * application never returns to it, or begins another transaction inside it.
  */
 import { ProcessTracer } from '../../external/origins/tracer.ts';
 import { type ObservedStatement, hasFailed, now, toConnectionKey } from '../observation/statement.ts';
@@ -32,7 +28,6 @@ type ResponseTimes = readonly (number | undefined)[];
 export interface OpenTransaction {
   /** The statement that has begun the transaction. */
   readonly opener: ObservedStatement;
-  /** The transaction's latest statement. */
   readonly last: ObservedStatement;
   /** Whether the transaction has written, holds a lock or has failed, so that no later request can safely reuse it. */
   readonly isHarmful: boolean;
@@ -40,7 +35,6 @@ export interface OpenTransaction {
   readonly silentSinceMs: number;
 }
 
-/** The part of `TrialRecord` (trial-plan.ts) that is needed here. */
 interface TrialResult {
   readonly sent: Statements;
   readonly responses: readonly Response[];

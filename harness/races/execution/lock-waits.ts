@@ -1,7 +1,6 @@
 /**
- * Detects that a request is waiting for a lock. While one request of a pair is paused, hold.ts lets the other
- * request run. If the paused request has a lock that the running request needs, the pause must end, or neither request
- * would finish. A request can wait inside the database (`findBlocked`), or by retrying in a loop (`isSpinning`).
+ * Detects that a request waits for a lock, inside the database or by retrying in a loop. If the held request has that
+ * lock, the hold must end, or neither request would finish.
  */
 import type { ChangeLog } from '../../external/change-log.ts';
 import type { Observation } from '../observation/observation.ts';

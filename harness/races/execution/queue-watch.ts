@@ -1,12 +1,9 @@
 /**
- * Checks that the job queues are empty, before job-watch.ts declares the work of a *trial* (a run of one or two
- * requests) to be over. The queues cannot be read directly. A queue counts as empty when a worker's *poll*, the
- * statement with which it looks for a job, has found nothing since the last write that may have added a job. A poll
- * that has found a job is a *claim*. A *blocking* poll, such as `BRPOP`, waits at the server until there is a job.
+ * Checks that the job queues are empty. They cannot be read directly, so a queue counts as empty when a poll has found
+ * nothing since the last write that may have added a job. That can take seconds, so only these polls are awaited:
  *
- * Waiting for a poll can take seconds, so only two kinds of polls are awaited:
- * - the polls that take the known jobs of the trial's requests, if more of those jobs may come;
- * - the polls of a table that has got an *unfamiliar write*: a write that is not yet known to create a job or no job.
+ * - those that take the known jobs of the trial's requests, if more of those jobs may come;
+ * - those of a table that has got an unfamiliar write, which is not yet known to create a job or no job.
  */
 import {
   type ClassifiedStatement,

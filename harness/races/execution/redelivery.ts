@@ -1,13 +1,9 @@
 /**
- * Finds a background job that a fault or a race has interrupted, and that may therefore be delivered again.
- * trial-runner.ts waits for such a job before the data of the run is judged. If the job does not come, app-session.ts
- * asks whether it may still come later (`mayBeRedelivered`), or is lost for good.
+ * Finds a job that a fault or a race has interrupted, by comparison with the serial runs. It may come again if:
  *
- * The statements of the disturbed run are compared with *serial runs*, in which the same requests ran undisturbed. A
- * job may come again in two cases:
- * - A worker has taken the job (a *claim*), but has not sent the *ack* that tells the queue that the job is done.
- * - The job's last statement is missing, and the application has a *sweeper*: a timer that searches the data for
- *   unfinished rows, such as orders without an email, and enqueues their jobs again.
+ * - a worker has claimed it, but has not sent the ack that tells the queue that it is done; or
+ * - its last statement is missing, and the application has a sweeper: a timer that searches the data for unfinished
+ *   rows, such as orders without an email, and enqueues their jobs again.
  */
 import type { Change } from '../../databases/change.ts';
 import type { Fault, Observation } from '../observation/observation.ts';

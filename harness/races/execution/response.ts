@@ -1,11 +1,6 @@
 /**
- * Decides the outcome of a request in a search for races, from what the user's function for that request has returned
- * or thrown (send.ts calls the function). The outcome is one of:
- *
- * - `ok`: the request has done its work.
- * - `refused`: the application has declined it, as with status 409, a GraphQL error or a redirect back to the form.
- * - `failed`: something went wrong, as with status 500, a timeout or a crash.
- *
+ * Decides the outcome of a request from what the user's function has returned or thrown. A request is `refused` by a
+ * 4xx status, a GraphQL error or a redirect back to its form, and has `failed` on a 5xx status, a timeout or a crash.
  * The function may use any HTTP client, so responses and errors are recognised by their fields.
  */
 import { attempt } from '../../base/attempt.ts';
@@ -19,10 +14,9 @@ import type { RequestOutcome } from '../../history/external/races.ts';
 import type { Operation } from '../../history/operation.ts';
 import { Refusal } from '../../node/program.ts';
 
-/** A longer message, such as a whole error page, is cut, because reports show it in one line. */
 const MESSAGE_LENGTH_MAX = 200;
 /** The value of `ProfileData.redirects` for a request that succeeds without a redirect. */
-const NO_REDIRECT = '';
+export const NO_REDIRECT = '';
 /** The only fields that the body of a GraphQL response may have. */
 const GRAPHQL_FIELDS = ['errors', 'data', 'extensions'];
 
@@ -59,7 +53,6 @@ interface FinishedCall {
   readonly visit: Visit;
 }
 
-/** Returns the response of a request whose function has returned `result`. */
 export function classifyResult(result: unknown, { name, successes, visit }: FinishedCall): Response {
   const status = findStatus(result);
   const bodyText = findBodyText(result);
@@ -86,7 +79,7 @@ export function classifyResult(result: unknown, { name, successes, visit }: Fini
   };
 }
 
-/** Returns the response of a request whose function has thrown `error`, or has timed out. */
+/** A timeout counts as an error too. */
 export function classifyError(error: unknown, successes: readonly Success[]): Response {
   // axios has the status in `error.response`.
   const status = findStatus(error) ?? findStatus(readField(error, 'response'));

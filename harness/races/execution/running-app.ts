@@ -1,8 +1,4 @@
-/**
- * A started application, as the helpers of a search for races see it. `AppSession` (app-session.ts) implements this
- * interface, and passes itself to its helpers, such as `TrialRunner` and `Background`. The interface lets them use the
- * session without importing it, which would be circular.
- */
+/** A started application, as the parts of `AppSession` see it. The interface spares them a circular import. */
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { ChangeLog } from '../../external/change-log.ts';
@@ -19,11 +15,8 @@ export interface RunningApp {
   readonly log: ChangeLog;
   /** The statements that have passed the proxies. */
   readonly traffic: Traffic;
-  /** Finds transactions that requests leave open. */
   readonly leakWatch: LeakWatch;
-  /** What the search has learned about the application so far. */
   readonly profile: AppProfile;
-  /** Aborts when the search is interrupted. */
   readonly signal: AbortSignal;
   /** The time that one request may take. */
   readonly timeoutMs: number;

@@ -7,11 +7,8 @@
  *       return { pay: () => ann.post('/pay'), cancel: () => ann.post('/cancel') };
  *     }
  *
- * `prepareRequests` calls that function once for each cluster, to set up the data from which the races start. `send`
- * then calls one of the returned functions, such as `pay`, each time the search runs that request.
- *
- * Each call of the user's code is a `Visit` (external/visit.ts), which directs the HTTP requests of `user(name)` to one
- * instance. Its counter `harmless` is not needed here, and just starts at 0.
+ * `prepareRequests` calls that function once for each cluster, and `send` calls one of the returned functions. Both
+ * run the user's code in a context that directs the HTTP requests of `user(name)` to one instance.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { UsageError } from '../../base/errors.ts';

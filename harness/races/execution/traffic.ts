@@ -1,11 +1,6 @@
 /**
- * Collects the statements that the application sends through the proxies in front of its databases. A search for races
- * has no other view into the application: the statements show when a request is paused, when it waits, and when its
- * background work is over. The proxies buffer the statements, so all state here is as of the last `refresh`.
- *
- * *Idle traffic* is what the application also sends without requests, such as a worker's poll of an empty queue.
- * classifier.ts recognises it. The *turn* is the index of the request that is allowed to run at present. Each statement
- * is marked with the turn in which it came.
+ * Collects the statements that the application sends through the proxies in front of its databases, which are the
+ * search's only view into the application. The proxies buffer them, so all state here is as of the last `refresh`.
  */
 import { sleep } from '../../base/time.ts';
 import type { Application, TracedStatement } from '../../cluster/application.ts';
@@ -80,12 +75,10 @@ export class Traffic {
     return this.#breakpointKey === undefined ? undefined : this.#statementsByKey.get(this.#breakpointKey);
   }
 
-  /** Whether the statement's transaction contains more than idle traffic. */
   isInWorkingTransaction({ transaction }: SentStatement): boolean {
     return this.#workingTransactions.has(transaction);
   }
 
-  /** Whether the statement is the latest of a transaction that is still open. */
   isLatestOfOpenTransaction(statement: SentStatement): boolean {
     return this.#openTransactionKeys.includes(toStatementKey(statement));
   }

@@ -1,9 +1,6 @@
 /**
- * Finds where SQL transactions begin and end among the statements that an application has sent. leak-watch.ts uses this
- * to blame a transaction that stays open on the statement that began it.
- *
- * A statement's `reading` is the result of the SQL parser. `continues` says that its connection was already inside a
- * transaction when the statement came, and `by` is the index of the request that has sent it.
+ * Finds where SQL transactions begin and end among an application's statements. A statement's `continues` says that its
+ * connection was already inside a transaction.
  */
 import {
   type ObservedStatement,

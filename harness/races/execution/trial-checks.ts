@@ -1,7 +1,6 @@
 /**
- * Checks a finished *trial* (a run of one or two requests) for trouble that its data does not show: a process that has
- * exited, a bug in the user's function for a request, or a request that has gone to the wrong instance. app-session.ts
- * calls these functions as soon as the requests and their jobs are over.
+ * Checks a finished trial for trouble that its data does not show: a process that has exited, a bug in the user's
+ * function for a request, or a request that has gone to the wrong instance.
  */
 import { UsageError } from '../../base/errors.ts';
 import { describeThrown } from '../../base/mistake.ts';

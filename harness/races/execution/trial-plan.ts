@@ -1,9 +1,4 @@
-/**
- * The input and the output of trial-runner.ts. A *trial* sends one or two requests to the application, and a request's
- * *position* is its index among them. A trial may have a *breakpoint*: a statement at which the database proxy *holds*
- * (pauses) one request, or injects a fault. A *serial run* is a trial without a breakpoint. A *job* is work that a
- * worker or a timer does for a request.
- */
+/** The input and the output of trial-runner.ts. */
 import type { IdRange } from '../../databases/change.ts';
 import type { Observation, Schedule } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';

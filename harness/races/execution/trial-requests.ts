@@ -1,7 +1,4 @@
-/**
- * Sends the one or two requests of a *trial*, and keeps track of which have begun, responded and succeeded. A request
- * is identified by its *position*, its index in the trial. trial-runner.ts and hold.ts decide when each request begins.
- */
+/** Sends the one or two requests of a trial, and keeps track of which have begun, responded and succeeded. */
 import assert from 'node:assert/strict';
 import type { RaceRequest } from '../../external/app/requests.ts';
 import { isHold, isOk } from '../observation/observation.ts';
@@ -36,7 +33,6 @@ export interface EndedRequest {
 }
 
 export class TrialRequests {
-  /** The names of the requests, by position. */
   readonly names: readonly string[];
   readonly #app: RunningApp;
   readonly #plan: TrialPlan;
@@ -99,7 +95,7 @@ export class TrialRequests {
     return this.#begunByPosition.get(position)?.end?.atMs;
   }
 
-  /** Returns the instance to which the request was sent. The request must have begun. */
+  /** The request must have begun. */
   getInstance(position: number): string {
     return this.#get(position).instance;
   }

@@ -1,9 +1,6 @@
 /**
- * Runs one *trial*: it sends one or two requests as the plan says, and waits until they and their background jobs are
- * over. app-session.ts creates a runner for each trial, and afterwards reads and undoes the changed data.
- *
- * The plan may have a *breakpoint*: a statement of the request at `order[0]`, at which the database proxy either
- * *holds* (pauses) that request while other work runs (hold.ts), or injects a fault. For the order A, B the trials are:
+ * Runs one trial: it sends the requests as the plan says, and waits until they and their jobs are over. For the order
+ * A, B the trials are:
  *
  *     breakpoint  defersJobs  what runs
  *     no          no          A, the jobs of A, B, the jobs of B

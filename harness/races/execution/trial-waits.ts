@@ -1,9 +1,6 @@
 /**
- * Waits for the requests of one *trial* (a run of one or two requests), and for their background jobs. A request is
- * identified by its *position*, its index in the trial.
- *
- * During a trial, the workers' polls for jobs wait at a *gate* (gate.ts), and no job begins unless a poll is let
- * through. So trial-runner.ts and hold.ts wait through this class, which lets the polls through while it waits.
+ * Waits for the requests of one trial, and for their jobs. No job begins unless the gate lets a poll through, so all
+ * waits during a trial go through this class, which admits the polls meanwhile.
  */
 import { now } from '../observation/statement.ts';
 import type { Gate } from './gate.ts';

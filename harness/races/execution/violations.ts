@@ -1,9 +1,6 @@
 /**
- * Decides which violations of the target's invariants a *trial* (a run of one or two requests) is to blame for.
- * app-session.ts calls this before it undoes the trial's changes. invariants.ts evaluates the invariants themselves.
- *
- * An invariant may compare the data with the requests that have succeeded, as in "there is one order for each `buy`".
- * So it gets the successes that have built the starting data, followed by the successes of the trial.
+ * Decides which violations of the target's invariants a trial has caused. An invariant may count successes, as in
+ * "there is one order for each `buy`", so it gets those that have built the starting state, followed by the trial's.
  */
 import { type Violation, isOk } from '../observation/observation.ts';
 import type { Invariants } from '../../invariants/races/check.ts';

@@ -1,7 +1,6 @@
 /**
- * Decides how thoroughly one *trial* (a run of one or two requests) waits for background jobs. A search runs many
- * trials, so most wait only briefly, and only for the jobs that earlier runs have shown. If a result looks suspicious,
- * the search repeats the trial with longer waits. app-session.ts creates these options, and job-watch.ts applies them.
+ * Decides how thoroughly one trial waits for jobs. Most trials wait only briefly, for the jobs that earlier runs have
+ * shown. If a result looks suspicious, the search repeats the trial with longer waits.
  */
 import type { Schedule } from '../observation/observation.ts';
 import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
@@ -29,7 +28,7 @@ export interface WatchOptions extends ExtraWaits {
 export function createWatchOptions(
   requests: readonly string[],
   { fault, breakpoint }: Schedule,
-  { awaitsUnknownJobs, awaitsSlowJobs }: ExtraWaits,
+  { awaitsUnknownJobs = false, awaitsSlowJobs = false }: Partial<ExtraWaits>,
   profile: AppProfile,
 ): WatchOptions {
   // A worker's polls show when its jobs are over. For the work of a timer, only a long silence shows that.

@@ -1,19 +1,13 @@
 /**
- * Lists what a correct application may leave after a *trial*, a run in which two requests have overlapped:
- *
- * - the data of a *serial order*, in which the requests run one after the other;
- * - no change at all, if neither request has succeeded in the trial;
- * - the data of one request alone, if the other request (the *loser*) was refused or has failed in the trial.
- *
- * The last two exist because an application may reject a request that meets a conflict, such as a deadlock.
+ * Lists the data that a correct application may leave after two requests have overlapped. Besides the serial orders,
+ * that is the data of one request alone, or no change at all, because an application may reject a request that meets a
+ * conflict, such as a deadlock.
  */
 import { isOk } from '../observation/observation.ts';
 import type { State } from '../observation/state.ts';
 import { type Evidence, hasSerialOutcome, otherPosition } from './evidence.ts';
 
-/** A result that a correct application may leave. A *position* is the index of a request in `trial.requests`. */
 export interface AllowedResult {
-  /** The rows that are changed in this result. */
   readonly expected: State;
   /** For each position: whether that request succeeds in this result. */
   readonly succeeded: readonly boolean[];

@@ -1,9 +1,6 @@
 /**
  * Tells in which direction a value is wrong after a fault. Work that was done twice moves a value too far, such as a
  * balance that falls from 100 to 80 instead of 90. A different status or token has no direction.
- *
- * Each function takes a *mismatch*: one row as the run with the fault has left it (`found`), and as a run without the
- * fault leaves it (`expected`). Either side is undefined if that run has not written the row.
  */
 import type { Mismatch } from '../observation/state.ts';
 import { isTime } from '../observation/words.ts';
@@ -58,7 +55,6 @@ function isAppendedTwice(found: unknown, expected: unknown, before: unknown): bo
   return found === expected + expected.slice(oldText.length);
 }
 
-/** Returns undefined, and does not throw, if the value is null or undefined. */
 function readProperty(value: unknown, name: string): unknown {
   return Reflect.get(Object(value), name);
 }

@@ -1,7 +1,4 @@
-/**
- * The cause of a race between two requests: a known pattern, such as a lost update, at a row. The cause gives a finding
- * its name, as in `lost update [item.stock]`. ranking.ts collects the possible causes, and orders them.
- */
+/** The cause of a race: a known pattern at a row. It gives a finding its name, as in `lost update [item.stock]`. */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { TableRef, Row } from '../observation/state.ts';
 

@@ -1,8 +1,7 @@
 /**
- * Finds the *checks* of two racing requests: the queries by which the application decides to refuse a request. The
- * *serial orders*, in which the requests run one after the other, show them. If the second `redeem` sends
- * `SELECT … FROM voucher` and is then refused, that query is a check. The heuristics that name a race rely on checks,
- * because a race usually means that both requests have passed a check that should have stopped one of them.
+ * Finds the checks of two requests in their serial orders: if the second `redeem` sends `SELECT … FROM voucher` and is
+ * then refused, that query is a check. A race usually means that both requests have passed a check that should have
+ * stopped one of them.
  */
 import { type Observation, isOk, listStatements } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';

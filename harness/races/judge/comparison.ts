@@ -1,10 +1,6 @@
 /**
- * Compares the data that two overlapping requests have left (the *trial*) with each result that would be correct
- * (allowed-results.ts). pair.ts draws the verdict from these comparisons.
- *
- * Not every difference counts. The rules in exemptions.ts *excuse* some, such as an empty cache, and turn others into
- * warnings. This file gathers the facts that those rules ask for. Many are about the *losers* of a result: the requests
- * that were rejected in the trial, and so must have left nothing but entries in logs.
+ * Compares the data that two overlapping requests have left with each allowed result, and gathers the facts that the
+ * rules in exemptions.ts need to excuse a difference.
  */
 import { listStatements } from '../observation/observation.ts';
 import {
@@ -78,11 +74,11 @@ function applyPairRules(
     const [table] = tableDifferences;
     const writesTable = (statement: ObservedStatement): boolean => writes(statement, table);
     const isWrittenByLoser = sentByLosers.some(writesTable);
-    const isIndependentOfLoss = isWrittenByLoser && !sentWhileLosing.some(writesTable);
+    const isWrittenOutsideConflict = isWrittenByLoser && !sentWhileLosing.some(writesTable);
     const tableFacts = {
       isWrittenByLoser,
       fitsOtherResult: rawComparisons.some(({ differingTables }) => !differingTables.has(toTableKey(table))),
-      looksLikeLogOfLoser: isIndependentOfLoss && tableDifferences.every(isInsertOrIncrement),
+      looksLikeLogOfLoser: isWrittenOutsideConflict && tableDifferences.every(isInsertOrIncrement),
       isWrittenBeforeAnyRead: isWrittenBeforeReads(table, trial, changedTables),
     };
     for (const mismatch of tableDifferences) {
@@ -100,8 +96,8 @@ function collectStatementsOfLosers(
   { result: { losers }, differingTables }: RawComparison,
   { trial, alone, aloneStates }: Evidence,
 ): Record<'sentByLosers' | 'sentWhileLosing', ObservedStatement[]> {
-  // The requests have raced for some table that they change. That is not a cache, and not a table that differs from
-  // this result, because there the loser's write has gone through.
+  // The contested tables are those that a request changes alone. Caches are left out, and so are the tables that differ
+  // from this result, because the loser's write to those was not rejected.
   const contestedTables = aloneStates
     .flatMap(listTables)
     .filter((table) => !isExpiringKey(table) && !differingTables.has(toTableKey(table)));

@@ -1,11 +1,4 @@
-/**
- * The conditions of the rules in exemptions.ts that do not fit into one line. Those rules decide which differences in
- * the data are harmless.
- *
- * The *trial* is the run that is judged: its requests have overlapped, or have met a fault. A *mismatch* is a row,
- * Redis key or call that differs between the trial (`found`) and an undisturbed run (`expected`). Either side is
- * undefined if that run has not written the row.
- */
+/** The longer conditions of the rules in exemptions.ts, which decide whether a difference in the data is harmless. */
 import { type Observation, findBreakpointStatement, listStatements } from '../observation/observation.ts';
 import {
   type TableRef,
@@ -44,11 +37,8 @@ export function isDifferentNewRow({ found, expected, row }: Mismatch): boolean {
 }
 
 /**
- * Whether the requests never read the table, and write it only before they read any of the data that they change. Such
- * a write, like the record of a visit, cannot depend on that data. If a request reads none of that data, nothing shows
- * that its write is a preliminary, and the result is false.
- *
- * @param changedRows the data that the requests change
+ * Whether the requests never read the table, and write it only before their first read of `changedRows`. Such a write,
+ * like the record of a visit, cannot depend on that data. False for a request that never reads that data.
  */
 export function isWrittenBeforeReads(table: TableRef, run: Observation, changedRows: State): boolean {
   if (run.sent.some((statement) => reads(statement, table))) return false;

@@ -1,8 +1,7 @@
 /**
- * Looks for the cause of a race in the *contested* rows: the existing rows that each of the two requests changes when
- * it runs alone. Such a row need not look wrong after the race. A voucher that was redeemed twice looks just like a
- * voucher that was redeemed once, and only the second gift shows the bug. These heuristics only choose the name and the
- * remedy of a finding, for ranking.ts.
+ * Looks for the cause of a race in the existing rows that both requests change. Such a row need not look wrong: a
+ * voucher that was redeemed twice looks like one that was redeemed once, and only the second gift shows the bug. These
+ * heuristics only choose the name and the remedy of a finding.
  */
 import { type Row, findRow, isDeleted, isInserted } from '../observation/state.ts';
 import type { Cause, CauseKind } from './cause.ts';

@@ -1,9 +1,6 @@
 /**
- * Puts a difference in the data into words, for the sentence of a finding. A *mismatch* is one row, Redis key or call
- * that differs between two runs: the run under test (`found`), and the run that it is compared with (`expected`). A
- * *state* is the list of all rows that a run has changed. A *masked* value, such as a time, differs in every run.
- *
- * Users publish reports, for example in CI. So every value goes through redact.ts, which hides secrets.
+ * Puts a mismatch into words, for the sentence of a finding. Users publish reports, for example in CI, so every value
+ * goes through redact.ts.
  */
 import { isJsonObject, ownField, type Json, type JsonObject } from '../../base/json.ts';
 import { hideSecrets, namesSecret } from '../../base/passwords.ts';
@@ -33,7 +30,6 @@ interface MismatchPhrases {
   readonly instead: string;
 }
 
-/** @param preferredColumn the column to describe, if that column differs */
 export function describeMismatch(
   mismatch: Mismatch,
   found: State,
@@ -77,19 +73,20 @@ export function describeWrite(write: Mismatch, half: 'made' | 'missing', sharesT
   const conjugate = (past: string, verb: string): string => (isMade ? past : `did not ${verb}`);
   const column = pickColumn(write, undefined);
   if (column === undefined) {
-    const one = `${sharesTable && !isMade ? 'another' : 'a'} ${row.kind}`;
-    if (row.kind === 'call') return `${conjugate('made', 'make')} ${one} to \`${table}\``;
-    if (isInserted(row)) return `${conjugate('added', 'add')} ${one} to \`${table}\``;
-    return `${conjugate('deleted', 'delete')} ${one} of \`${table}\``;
+    const aRow = `${sharesTable && !isMade ? 'another' : 'a'} ${row.kind}`;
+    if (row.kind === 'call') return `${conjugate('made', 'make')} ${aRow} to \`${table}\``;
+    if (isInserted(row)) return `${conjugate('added', 'add')} ${aRow} to \`${table}\``;
+    return `${conjugate('deleted', 'delete')} ${aRow} of \`${table}\``;
   }
   const { path, value, expectedValue } = showDifferingValues(write, column);
   const [from, to] = isMade ? [expectedValue, value] : [value, expectedValue];
   const place = [nameCell(row, column), ...path].join('.');
   const key = row.key.map((name) => `${name} ${showValue(row, name, readCell(row.before, name))}`);
-  const which = sharesTable && key.length > 0 && !isInserted(row) ? ` (${key.join(', ')})` : '';
+  const needsLabel = sharesTable && key.length > 0 && !isInserted(row);
+  const rowLabel = needsLabel ? ` (${key.join(', ')})` : '';
   // Two values can look equal once they are shortened or hidden.
   const values = from === to ? '' : ` from ${from} to ${to}`;
-  return `${conjugate('changed', 'change')} \`${place}\`${which}${values}`;
+  return `${conjugate('changed', 'change')} \`${place}\`${rowLabel}${values}`;
 }
 
 /** Returns undefined if no column differs, because the row exists after only one of the runs. */

@@ -1,8 +1,7 @@
 /**
- * Gathers the facts that tell whether two overlapping requests may both succeed, although only one succeeds when they
- * run one after the other. Two logouts may. Two withdrawals that lower a balance only once may not, and neither may two
- * password resets that each send a *token*, a generated value, of which only one is stored. The rules in the list
- * `doubleSuccess` of exemptions.ts decide on these facts. The *trial* is the run in which the requests have overlapped.
+ * Gathers the facts for the `doubleSuccess` rules of exemptions.ts: may two overlapping requests both succeed, although
+ * only one succeeds serially? Two logouts may. Two withdrawals that lower a balance only once may not, and neither may
+ * two password resets that each send a token of which only one is stored.
  */
 import type { Json } from '../../base/json.ts';
 import { type Observation, listStatements } from '../observation/observation.ts';

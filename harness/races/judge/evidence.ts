@@ -1,10 +1,4 @@
-/**
- * The input and the output that the parts of the judge share. judge.ts gathers the evidence once for each experiment.
- *
- * An *experiment* is a *trial*, in which requests overlap or meet a fault, together with undisturbed runs of the same
- * requests from the same data. A *state* is the list of rows that a run has changed. Values that differ in every run,
- * such as generated ids, are masked in a state. A *position* is the index of a request in `trial.requests`.
- */
+/** The input and the output that the parts of the judge share. */
 import { messageTemplate } from '../../history/failure-name.ts';
 import type { Anomaly, RequestOutcome } from '../../history/external/races.ts';
 import type { Experiment, Observation } from '../observation/observation.ts';
@@ -24,7 +18,6 @@ export interface JudgedAnomaly extends Anomaly {
 }
 
 export interface Evidence extends Experiment {
-  /** What the search has learned about the application. */
   readonly profile: AppProfile;
   /** Collects the rules that let a difference pass. The parts of the judge add to it. */
   readonly excuses: Excuses;
@@ -34,7 +27,6 @@ export interface Evidence extends Experiment {
    * The list ends with the further orders that background jobs allow.
    */
   readonly serialRuns: readonly Observation[];
-  /** The state after each of `serialRuns`. */
   readonly serialStates: readonly State[];
   /** For each position: the state after that request has run alone. */
   readonly aloneStates: readonly State[];
@@ -56,7 +48,6 @@ export function gatherEvidence(experiment: Experiment, profile: AppProfile): Evi
   };
 }
 
-/** Returns the position of the other request in a pair. */
 export const otherPosition = (position: number): number => 1 - position;
 
 /** Lists how the request at this position ends in the serial runs. If it is paired with itself, both copies count. */

@@ -1,12 +1,6 @@
 /**
- * The rules by which the judge accepts a difference in the data, or only warns about it. Any other difference between a
- * *trial*, in which requests overlap or meet a fault, and the undisturbed runs is reported.
- *
- * There is one list of rules for each situation (see `RuleInputs`). The first rule in a list that applies decides. The
- * report names each rule that has let a difference pass. To add a rule, give it a case in exemptions.test.ts too.
- *
- * Many rules are about *bookkeeping*: data that a request writes whether or not it succeeds, such as an access log or
- * the counter of a rate limiter. A *loser* is a request that was refused or has failed in a race.
+ * The rules by which the judge accepts a difference in the data, or only warns about it. Any other difference is a
+ * failure. There is one list of rules for each situation, and the first rule in a list that applies decides.
  */
 import type { Fault, Observation } from '../observation/observation.ts';
 import { type Mismatch, type State, isExpiringKey, hasTable, isExtraRow } from '../observation/state.ts';
@@ -20,7 +14,6 @@ import {
 } from './conditions.ts';
 
 interface Difference {
-  /** One row, Redis key or call that differs between the trial and an undisturbed run. */
   readonly mismatch: Mismatch;
   readonly trial: Observation;
   readonly profile: AppProfile;

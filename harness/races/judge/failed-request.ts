@@ -1,9 +1,7 @@
 /**
- * Judges a request that has failed or was refused after a fault, for fault.ts. Such a request should have made all of
- * its writes or none of them. It may also leave other values, such as the status `failed`, but no impossible amount.
- * An anomaly is a failure if something was lost or created (movements.ts), and otherwise a warning.
- *
- * The *trial* is the run with the fault. A *mismatch* is one row that differs from a run without the fault.
+ * Judges a request that has failed or was refused after a fault. It should have made all of its writes or none. It may
+ * also leave other values, such as the status `failed`, but no impossible amount. An anomaly is a failure if something
+ * was lost or created (movements.ts), and otherwise a warning.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import {
@@ -48,8 +46,8 @@ export function judgeLoss(evidence: FaultEvidence, keptRows: State): Anomaly[] {
 }
 
 /**
- * Whether the trial has left a row that the application reads, and that a success does not leave like this. From a
- * transfer with the status `pending`, or from a row for a retry, the application may finish the work later.
+ * Whether the trial has left a new row or a status that the application reads, such as a transfer that is `pending`.
+ * The application may then finish the work later.
  */
 function hasRecordedUnfinishedWork({ mismatches, profile }: FaultEvidence): boolean {
   return mismatches.some(({ found, columns }) => {

@@ -1,7 +1,4 @@
-/**
- * What the judge knows about one request that has met a fault: a broken connection, a lost reply or a killed process.
- * fault.ts gathers this evidence, and passes it to the files that each look for one type of anomaly.
- */
+/** What the judge knows about one request that has met a fault. */
 import type { Fault } from '../observation/observation.ts';
 import type { Mismatch, State } from '../observation/state.ts';
 import { describeMismatch } from './describe-mismatch.ts';

@@ -1,14 +1,6 @@
 /**
- * Judges a *trial* in which one request, or a background job of that request, has met a fault: a broken connection, a
- * lost reply or a killed process. The data is compared with a run of the same request without the fault. A *mismatch*
- * is a row that differs between the two runs. The rules in exemptions.ts *excuse* harmless mismatches, and the report
- * lists each rule that was used.
- *
- * This file asks three questions, and stops at the first that finds an anomaly:
- *
- * 1. Was work done twice (repeated-writes.ts)?
- * 2. Was a job never done (lost-jobs.ts)?
- * 3. Are writes of the request itself missing (lost-writes.ts after a success, or else failed-request.ts)?
+ * Judges a trial in which one request, or one of its jobs, has met a fault. It looks for repeated writes, then for lost
+ * jobs, and then for missing writes of the request itself, and stops at the first kind that it finds.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import {

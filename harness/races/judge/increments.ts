@@ -1,8 +1,7 @@
 /**
- * Corrects the cause of a race whose wrong value was only changed by atomic increments, for ranking.ts. Suppose that
- * two copies of a webhook each read `event`, find nothing, and run `SET credits = credits + 500`. The wrong balance
- * looks like a lost update, but an atomic increment cannot lose one. The cause is the *stale read* of `event`, which
- * has allowed the increment, so the finding must be `stale check [event]`.
+ * Corrects the cause of a race whose wrong value was only changed by atomic increments, which cannot lose an update. If
+ * two copies of a webhook each read `event`, find nothing, and run `SET credits = credits + 500`, the cause is `stale
+ * check [event]`.
  */
 import type { Observation } from '../observation/observation.ts';
 import { listUsedTables, reads, writes } from '../observation/statement.ts';
@@ -20,7 +19,7 @@ export function blameReadBeforeIncrement(cause: Cause, evidence: Evidence): Caus
     const staleTable = listUsedTables(staleRead).at(0);
     if (staleTable !== undefined) return { kind: 'stale check', row, column, staleTable };
   }
-  // Unlike `lost update`, this name is right for increments: both have counted, and together they have gone too far.
+  // `limit exceeded` is also right for increments: both have taken effect, and their sum is too large.
   if (cause.kind === 'limit exceeded') return cause;
   return { kind: readsWrongTable ? 'stale check' : 'inconsistent data', row, column };
 }

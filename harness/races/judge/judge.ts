@@ -1,12 +1,6 @@
 /**
- * The entry point of the judge, which decides what is wrong with one experiment of a search for races.
- *
- * An *experiment* is a *trial* (one run of one or two requests) together with undisturbed runs of the same requests
- * from the same data. The trial's *schedule* may have a *breakpoint*: the statement at which a request is held or meets
- * a fault. An *anomaly* is one thing that is wrong with the trial, such as a lost update.
- *
- * The judge sends no request and changes nothing in the application's profile. So search/findings.ts can judge an
- * experiment again after the search has learned more, and tests can judge a stored experiment without a database.
+ * The entry point of the judge, which decides what is wrong with one experiment. It sends no request and does not
+ * change the profile, so an experiment can be judged again after the search has learned more, or without a database.
  */
 import { isJsonObject } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';

@@ -1,8 +1,4 @@
-/**
- * Reports a *leaked transaction*: a database transaction that a request has begun, and has left open after its
- * response. execution/leak-watch.ts detects leaks, and judge.ts calls this file for each leak. A leak is always a bug,
- * so no comparison with other runs is needed.
- */
+/** Reports a transaction that a request has left open. A leak is always a bug, so no other run is compared. */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type ObservedTrial, toRouteName } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';
@@ -10,11 +6,7 @@ import { describeOutcome } from './show.ts';
 
 export const LEAKED_TRANSACTION = 'leaked transaction';
 
-/**
- * @param opener the statement that has begun the transaction
- * @param trial the run of one or two requests in which the leak has occurred
- * @param trialDescription a phrase such as "pay and cancel at once"
- */
+/** @param opener the statement that has begun the transaction */
 export function reportLeak(
   opener: ObservedStatement,
   trial: ObservedTrial,

@@ -1,6 +1,5 @@
 /**
- * Finds the statements in which a request has lost a race. comparison.ts uses them to tell a harmless log entry of the
- * loser from a partial commit.
+ * Finds the statements in which a request has lost a race, to tell its harmless log entries from a partial commit.
  *
  * For example, an edit sends `INSERT INTO access_log`, `SELECT … FROM cart`, and `UPDATE cart … WHERE version = 1`,
  * which finds no row because another edit was faster. The request loses from the SELECT to the UPDATE. What it writes
@@ -21,10 +20,6 @@ import {
 /**
  * Returns the statements from the loser's first read of the contested data to the statement that has stopped the loser.
  * If it is unclear what has stopped the loser, all its statements count.
- *
- * @param racedStatements what the loser has sent in the race
- * @param aloneStatements what the same request sends when it runs alone
- * @param contestedTables the tables for which the two requests may have raced, such as `cart`
  */
 export function listLosingStatements(
   racedStatements: readonly ObservedStatement[],

@@ -1,10 +1,6 @@
 /**
- * Finds a background *job* that was never done after a fault, for fault.ts. Once a request is accepted, or has left
- * lasting data, its job must run, even if a connection breaks or a process is killed. A job is *stuck* if a worker has
- * taken it and never gives it back. Otherwise it is *lost*.
- *
- * The *trial* is the run with the fault, and *alone* is a run of the same request without the fault. A *mismatch* is
- * one row that differs between the two runs.
+ * Finds a job that was never done after a fault. Once a request is accepted, or has left lasting data, its job must
+ * run. The job is `stuck` if a worker has claimed it and never gives it back, and otherwise `lost`.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, hasSucceeded } from '../observation/observation.ts';
@@ -53,7 +49,6 @@ export function judgeLostJob(evidence: FaultEvidence, keptRows: State): Anomaly[
   ];
 }
 
-/** Returns the mismatches that come from a missing write of the job. */
 function listLostJobWrites(evidence: FaultEvidence): Mismatch[] {
   const jobWrites = listJobStatements(evidence.alone[0]).filter((statement) => !isRead(statement));
   const uncommittedWrites = listUncommitted(jobWrites, evidence);

@@ -1,10 +1,6 @@
 /**
- * Judges a request that has reported success after a fault, for fault.ts. Such a request must have made all its writes.
- * A *lost write* is a failure, as when the application swallows the error of an INSERT. Any other difference in the
- * data is only a warning.
- *
- * The *trial* is the run with the fault, and *alone* is a run of the same request without the fault. A *mismatch* is
- * one row that differs between the two runs.
+ * Judges a request that has reported success after a fault. A missing write is then a failure, as when the application
+ * swallows the error of an INSERT. Any other difference in the data is only a warning.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, findBreakpointStatement } from '../observation/observation.ts';

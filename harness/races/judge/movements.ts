@@ -68,13 +68,13 @@ export function findCounterparts(
   return undefined;
 }
 
-/** Whether the write that the undisturbed request makes only counts. */
+/** Whether the expected write only increments counters. */
 export function isCounterWrite(write: Mismatch, evidence: Evidence): boolean {
   const computed = listMovements(write, write.row.before, write.expected, evidence).filter(isComputed);
   return computed.length > 0 && computed.every(isCounter);
 }
 
-/** Whether the write that the undisturbed request makes raises or lowers an amount in one of the differing columns. */
+/** Whether the expected write raises or lowers an amount in one of the differing columns. */
 export function isAmountWrite(write: Mismatch, evidence: Evidence): boolean {
   return listMovements(write, write.row.before, write.expected, evidence).some(
     (movement) =>
@@ -90,10 +90,11 @@ function areCounterparts(done: Movement, undone: Movement, { profile }: Evidence
   const isOneCell = done.write.found === undone.write.found && done.path === undone.path;
   if (isOneCell) return false;
   const areOpposite = done.delta * undone.delta < 0;
-  // The two amounts may differ by a fee or a rate. Across tables, a counter is a credit only after a debit of one.
   if (isComputed(done) && isComputed(undone)) {
-    const isMereCount = isCounter(done) || (isCounter(undone) && done.delta !== -1);
-    return areOpposite && (isOneTable || !isMereCount);
+    // A debit and its credit need not be equal, because of fees and exchange rates. But `+ 1` in another table is
+    // probably a statistic, unless it is the missing credit for a debit of exactly 1.
+    const looksLikeStatistic = isCounter(done) || (isCounter(undone) && done.delta !== -1);
+    return areOpposite && (isOneTable || !looksLikeStatistic);
   }
   // Flags and versions also move by one, so only a larger size is unlikely to be equal by chance.
   const size = Math.abs(done.delta);
@@ -107,7 +108,7 @@ function areCounterparts(done: Movement, undone: Movement, { profile }: Evidence
 /** Subtracting decimals leaves an error of rounding. */
 const isClose = (a: number, b: number): boolean => Math.abs(a - b) < 1e-6;
 
-/** Finds an amount that was taken, as from a stock, although a write that one transaction could include is missing. */
+/** Finds a debit, as from a stock, together with a missing write that could have been in the same transaction. */
 function findUnusedDebit(
   made: readonly Mismatch[],
   missing: readonly Mismatch[],

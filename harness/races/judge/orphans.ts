@@ -1,10 +1,7 @@
 /**
- * Recognises an *orphaned row*, for patterns.ts: one request has written a row that refers to a parent, while the other
- * request has deleted that parent. For example, a comment has `post_id` 7, and post 7 is gone.
- *
- * Many schemas declare no foreign keys, so a reference is first recognised by its value alone, as a *link*. Small ids
- * are often equal by chance, so the schema and the *serial orders*, in which the requests ran one after the other, then
- * sort out the coincidences. The *trial* is the run with the race.
+ * Recognises an orphaned row: one request has written a row that refers to a parent, while the other has deleted that
+ * parent. Many schemas declare no foreign keys, so a reference is first recognised by its value. Small ids are often
+ * equal by chance, so the schema and the serial orders then rule out the coincidences.
  */
 import { type Mismatch, type Row, type State, filterByTable, isDeleted } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
@@ -21,11 +18,7 @@ interface Link {
   readonly parent: Row;
 }
 
-/**
- * Returns the cause `orphaned row` if the wrong row is an orphan.
- *
- * @param fallback the cause of the mismatch if the row is not an orphan
- */
+/** Returns the cause `orphaned row` if the wrong row is an orphan, and otherwise `fallback` or a correction of it. */
 export function considerOrphan(mismatch: Mismatch, fallback: Cause, evidence: Evidence): Cause {
   const { row, found, columns } = mismatch;
   const links = found === undefined ? [] : listLinksToDeletedRows(found, evidence);

@@ -1,8 +1,6 @@
 /**
- * Judges a race between one request and its own background jobs. In such a *trial*, the search pauses the request while
- * its jobs run, or pauses a job while the other workers run. For example, a job may look for an order that its request
- * has not committed yet. The data must equal that of a *serial run*, in which the jobs run one at a time after the
- * request. A *mismatch* is a row that differs, and the rules in exemptions.ts *excuse* harmless mismatches.
+ * Judges a race between one request and its own jobs, as when a job looks for an order that its request has not
+ * committed yet. The data must equal that of a serial run, in which the jobs run one at a time after the request.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { findBreakpointStatement, hasSucceeded } from '../observation/observation.ts';

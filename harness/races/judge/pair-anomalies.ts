@@ -1,11 +1,4 @@
-/**
- * Builds the anomalies for the wrong data that two overlapping requests have left: their names, sentences, remedies and
- * rows. pair.ts decides which of these functions applies.
- *
- * A *comparison* lists the rows (*mismatches*) in which the data differs from one result that would be correct, such as
- * that of a *serial order*, in which the requests run one after the other. A *cause* is the pattern after which an
- * anomaly is named, such as a lost update of `item.stock`.
- */
+/** Builds the anomalies for the wrong data that two overlapping requests have left: names, sentences and rows. */
 import { isOk } from '../observation/observation.ts';
 import {
   type Mismatch,

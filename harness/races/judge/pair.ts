@@ -1,12 +1,9 @@
 /**
- * Judges a *trial* in which two requests have overlapped. Its data must match an *allowed result*, such as the data
- * that the requests leave when they run one after the other (allowed-results.ts). A *comparison* lists the rows, called
- * *mismatches*, in which the trial differs from one such result. `judgePair` tells three cases apart:
+ * Judges a trial in which two requests have overlapped. There are three cases:
  *
- * 1. The data matches a result. Then only the responses can be wrong.
- * 2. The data matches no result, and one request, the *loser*, was rejected only because of the race. Whatever the
- *    loser has left is a partial commit. That anomaly also quotes the loser's error, so nothing else is reported.
- * 3. The data matches no result in any other way.
+ * 1. The data matches an allowed result. Then only the responses can be wrong.
+ * 2. It matches none, and one request was rejected only because of the race. Its leftovers are a partial commit.
+ * 3. It matches none for any other reason.
  */
 import { isOk } from '../observation/observation.ts';
 import { toTableKey } from '../observation/state.ts';

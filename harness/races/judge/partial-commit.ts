@@ -1,10 +1,7 @@
 /**
- * Reports a *partial commit*: a request, the *loser*, was refused or has failed in a race, but some of its writes have
- * stayed. For example, a checkout takes the stock, then fails on a duplicate key in `cart`, and does not give the stock
- * back. A *mismatch* is a row that differs from the data that the other request, the winner, leaves alone.
- *
- * The first failure is named after the table at which the loser has failed, as in `partial commit [cart]`, because that
- * is where the race is. Any other anomaly is named after the table with the leftovers.
+ * Reports a partial commit: a request was rejected in a race, but some of its writes have stayed. For example, a
+ * checkout takes the stock, fails on a duplicate key in `cart`, and does not give the stock back. The first failure is
+ * named after the table where the request failed, because the race is there. The others are named after their tables.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { listStatements } from '../observation/observation.ts';

@@ -1,11 +1,6 @@
 /**
  * Recognises the pattern of a race, such as a lost update or a duplicate row, in each wrong row. These heuristics only
- * choose the name and the remedy of a finding, for ranking.ts. comparison.ts has already decided that the data is
- * wrong. `inconsistent data` is the name if no pattern fits.
- *
- * They compare three kinds of runs from the same data: the *trial*, in which two requests have overlapped, the *serial
- * orders*, in which the requests ran one after the other, and each request *alone*. A *mismatch* is a row that the
- * trial has left differently than a serial order. A *check* is a query of a request that a serial order refuses.
+ * choose the name and the remedy of a finding. `inconsistent data` is the name if no pattern fits.
  */
 import {
   type Mismatch,
@@ -29,7 +24,7 @@ import { sampleRows } from './sample-rows.ts';
  * text, they have probably just copied the same old value.
  */
 const SERIAL_NUMBER = /^"[\w/-]{0,20}\d"$/;
-/** Returns the causes that a sample of the mismatches suggests. */
+
 export function classifyMismatches(mismatches: readonly Mismatch[], race: RaceEvidence): Cause[] {
   return absorbRenumberedRows(sampleRows(mismatches).map((mismatch) => classifyMismatch(mismatch, race)));
 }

@@ -1,11 +1,8 @@
 /**
- * Lists the possible causes of a race between two requests, with the likeliest cause first. A finding is named after
- * that cause, as in `used twice [voucher.used]`.
+ * Lists the possible causes of a race between two requests, with the likeliest first.
  *
  * Wrong data spreads: a voucher that is redeemed twice also leaves two gifts and two lines in an audit log. So every
- * wrong row yields a candidate (patterns.ts), and so does a row that both requests change (contested-rows.ts). The
- * table on which the requests have based their decision ranks first. The *serial orders*, in which the requests run one
- * after the other, show that table: a request that is refused there has just read it, in a *check* (checks.ts).
+ * wrong row and every row that both requests change is a candidate, and the table that a check reads ranks first.
  */
 import { type Mismatch, isExtraRow } from '../observation/state.ts';
 import { reads } from '../observation/statement.ts';

@@ -8,11 +8,10 @@ import { HIDDEN, hidePasswords, hideSecrets, nameField, namesSecret } from '../.
 import type { Row } from '../observation/state.ts';
 import { WORD, isTime, looksRandom, parseEmbeddedJson } from '../observation/words.ts';
 
-/** Applies to one cell or one message. A higher limit shows more of a large document, and makes reports longer. */
 const TEXT_LENGTH_MAX = 200;
 /** A random word of this length may be a credential, whatever its column is called. */
 const TOKEN_LENGTH_MIN = 20;
-/** So many characters of a token are kept, which is enough to tell rows apart. */
+/** Enough of a token to tell rows apart. */
 const TOKEN_PREFIX_LENGTH = 6;
 
 /** Returns the first line of an error message. */

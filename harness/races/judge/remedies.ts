@@ -1,7 +1,6 @@
 /**
- * Chooses the *remedy* of a race: the sentence in a finding that tells the user how to fix the bug. A remedy must not
- * advise something that the application already has. For example, if a table with duplicates has a unique constraint,
- * the remedy explains why that constraint did not help. So the choice looks at the statements and at the schema too.
+ * Chooses the remedy of a race: the sentence that tells the user how to fix the bug. It looks at the statements and the
+ * schema, so that it does not advise a lock or a constraint that the application already has.
  */
 import { type Row, isExpiringKey } from '../observation/state.ts';
 import { type ObservedStatement, isLocking, isWrite, writes } from '../observation/statement.ts';

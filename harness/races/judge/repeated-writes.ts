@@ -1,10 +1,7 @@
 /**
- * Finds work that was done twice after a fault. For example, the reply to a charge is lost, the application retries,
- * and the card is charged twice. A queue that delivers an interrupted job again can have the same effect.
- *
- * fault.ts passes the rows (*mismatches*) in which the run with the fault, the *trial*, differs from a run of the same
- * request without the fault. A write counts as repeated only on two signs: its data has gone too far, and its statement
- * has taken effect more often than without the fault.
+ * Finds work that was done twice after a fault, as when the reply to a charge is lost and the application retries. A
+ * write counts as repeated only if its data has gone too far, and its statement has also taken effect more often than
+ * without the fault.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -71,8 +68,8 @@ function classifyRepetition(
 ): { severity: Anomaly['severity']; kind: 'repeated effect' | 'repeated job' } {
   const { trial, profile, fault, isInJob } = evidence;
   const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
-  // A queue promises to deliver a job again after a broken connection or a kill, and a second email may be the price
-  // of that. An amount in the application's own database need never move twice.
+  // Queues deliver a job again after a broken connection or a kill, so a second email may be unavoidable. But the
+  // application can always avoid moving an amount twice in its own database.
   if (fault !== 'lose') {
     const movesAmountTwice = !hasWarningRule && isAmountWrite(mismatch, evidence);
     return { severity: movesAmountTwice ? 'failure' : 'warning', kind: 'repeated job' };

@@ -1,9 +1,6 @@
 /**
- * Checks that serial runs, in which requests do not overlap, are a sound baseline for judging races. The search reports
- * the verdict unknown if they are not.
- *
- * *Noise* is data that differs between equal runs, such as generated ids, and is masked in every comparison. A baseline
- * is sound if equal runs differ in nothing but noise, and if the masks do not hide the data that the requests race for.
+ * Checks that the serial runs are a sound baseline: equal runs must differ in nothing but noise, and the masks must not
+ * hide the data that the requests race for. Otherwise the verdict of the search is unknown.
  */
 import type { Experiment, Observation } from '../observation/observation.ts';
 import {

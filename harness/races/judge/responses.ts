@@ -1,8 +1,4 @@
-/**
- * Warns about requests that end in an error only because of another request. The data may well be right, but a client
- * gets an error for a valid request. The *trial* is the run that is judged. In a *serial order*, its two requests run
- * one after the other. A *position* is the index of a request in `trial.requests`.
- */
+/** Warns about requests that end in an error only because of another request, even if the data is right. */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Experiment, isOk, listStatements } from '../observation/observation.ts';
 import { type ObservedStatement, hasFailed } from '../observation/statement.ts';

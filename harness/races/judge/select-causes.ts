@@ -1,8 +1,7 @@
 /**
- * Decides how many anomalies a race between two requests gives, for pair-anomalies.ts. A *cause* is a pattern, such as
- * a lost update of `item.stock`, and ranking.ts offers one for nearly every *mismatch*, or wrong row. Most of them are
- * the same bug. But if a user lists one race as a known failure, a second race must still fail the search. So each
- * wrong table gets a cause of its own, and so does each separate race within a table.
+ * Decides how many anomalies a race between two requests gives. Most causes that ranking.ts offers are the same bug.
+ * But a race that is listed as a known failure must not hide a second one, so each wrong table gets a cause of its own,
+ * and so does each separate race within a table.
  */
 import { type Mismatch, isSameTable, toTableKey } from '../observation/state.ts';
 import type { Cause, CauseKind } from './cause.ts';

@@ -1,10 +1,4 @@
-/**
- * Builds the tables of rows that a finding shows. A *mismatch* is one row, Redis key or call that differs between two
- * runs: the run under test (`found`), and the run that it is compared with (`expected`). A *state* is the list of all
- * rows that a run has changed.
- *
- * Users publish reports, for example in CI. So every value goes through redact.ts, which hides secrets.
- */
+/** Builds the tables of rows that a finding shows. Reports get published, so every value goes through redact.ts. */
 import type { JsonObject } from '../../base/json.ts';
 import type { Anomaly, RowDifference } from '../../history/external/races.ts';
 import { type Mismatch, type State, filterByTable, groupByTable, isInserted } from '../observation/state.ts';

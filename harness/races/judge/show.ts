@@ -1,7 +1,4 @@
-/**
- * The phrases about requests that the sentences of findings share. They quote the application's own names and error
- * messages, so they hide secrets and can be reduced to one line. describe-mismatch.ts has the phrases about data.
- */
+/** Phrases about requests for the sentences of findings. They quote error messages, so they hide secrets. */
 import { printable } from '../../base/words.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';

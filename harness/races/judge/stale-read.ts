@@ -1,12 +1,8 @@
 /**
- * Finds the statement to blame for a race between two requests, so that the finding can name its line of code. That is
- * usually a *stale read*: a request reads data, the other request changes the data, and the first request then acts on
- * the old value.
+ * Finds the statement to blame for a race, so that the finding can name its line of code. That is usually a stale read.
  *
- * The proxy cannot see which replies an application uses. So this file compares the *trial*, in which the requests have
- * overlapped, with the *serial orders*, in which they ran one after the other. A read is *suspect* if it got the reply
- * that it gets when its request comes first, but gets another reply when its request comes second. For example, both
- * requests have read `stock = 1`, although the second request of a serial order reads `stock = 0`.
+ * The proxy cannot see which replies an application uses, so the trial is compared with the serial orders. For example,
+ * both requests have read `stock = 1`, although the second request of a serial order reads `stock = 0`.
  */
 import { type TableRef, type Row, type State, isUpdated } from '../observation/state.ts';
 import {
@@ -83,13 +79,12 @@ export function findStaleRead(
   return suspects.at(-1)?.statement;
 }
 
-/** Returns the rows that the other request, which has not sent the statement, changes when it runs alone. */
 function listChangesOfOtherRequest({ aloneStates }: Evidence, statement: ObservedStatement): State {
   return aloneStates[otherPosition(statement.by)];
 }
 
 /**
- * Whether the read can see a meaningful change in the row. A *masked* value, such as a timestamp, differs in every run,
+ * Whether the read can see a meaningful change in the row. A masked value, such as a timestamp, differs in every run,
  * so its change does not count. The exception is a column like `used_at`, which was null, and may stop the request.
  */
 function seesChange({ statement, changesPath }: Suspect, row: Row): boolean {

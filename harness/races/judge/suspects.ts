@@ -1,11 +1,6 @@
 /**
- * Lists the statements of a race that may have missed what the other request did, for stale-read.ts. The *trial* is the
- * run in which two requests have overlapped. In a *serial order*, they ran one after the other. So each statement of
- * the trial has up to two counterparts: one from the order in which its request came first, and one from the other
- * order.
- *
- * A statement is a *suspect* if it has both counterparts, and has got the same reply as when its request came first. It
- * has then seen nothing of the other request.
+ * Lists the suspects of a race: the statements that have seen nothing of the other request. A suspect occurs in both
+ * serial orders, and has got the same reply in the trial as in the order in which its request came first.
  */
 import { findInSerialRun, listStatements } from '../observation/observation.ts';
 import {
@@ -29,7 +24,6 @@ export interface Suspect {
   readonly changesPath: boolean;
 }
 
-/** Selects the statements that may become suspects. The parameters are those of `Suspect`. */
 type SuspectFilter = (statement: ObservedStatement, asSecond: ObservedStatement) => boolean;
 
 /**
@@ -46,7 +40,6 @@ export function listSuspects(evidence: Evidence, isWanted: SuspectFilter): Suspe
   return positions.flatMap((position) => listSuspectsOfRequest(evidence, position, isWanted));
 }
 
-/** @param position the index of the request in `trial.requests` */
 function listSuspectsOfRequest(
   { trial, orders }: Evidence,
   position: number,

@@ -1,11 +1,7 @@
 /**
- * Keeps a race from being named after a column such as `updated_at`, for ranking.ts. If both requests set a timestamp
- * that was null, contested-rows.ts suggests the cause `used twice`. That is right for `voucher.used_at`, but wrong for
- * `updated_at`, which only says that the row was touched. Any other *masked* column, whose values differ in each run,
- * has the same problem.
- *
- * So such a cause is *doubtful* unless a query checks its column, and a doubtful cause is dropped if something else
- * explains the race.
+ * Keeps a race from being named after a column such as `updated_at`. If both requests set a masked column that was
+ * null, contested-rows.ts suggests the cause `used twice`, which is right only for a column such as `used_at`. So if no
+ * query checks the column, the cause is doubtful, and is dropped when something else explains the race.
  */
 import { isSameTable } from '../observation/state.ts';
 import { isRead, mayRead, reads } from '../observation/statement.ts';

@@ -1,10 +1,6 @@
 /**
- * Judges a request that has reported success, although the data looks as if it had been refused. For example, two users
- * book the last seat at once and both get status 201, but only one booking is stored. The data alone is right there,
- * because it matches a *serial order*, in which the requests run one after the other.
- *
- * pair.ts calls this file if no result that matches the data also explains the responses. Two successes can still be
- * harmless, as with two logouts. double-success.ts has the facts for that.
+ * Judges a request that has reported success, although the data matches a serial order in which it is refused. For
+ * example, two users book the last seat at once and both get status 201, but only one booking is stored.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk } from '../observation/observation.ts';
@@ -39,9 +35,10 @@ export function judgeUnexplainedSuccess(
   // Without a cause, any changed row names the anomaly. If the requests change nothing, no success can be wrong.
   const row = cause?.row ?? [...trialState, ...aloneStates.flat()].at(0);
   if (row === undefined) return [];
-  const haveBothSucceeded = trial.outcomes.every(isOk);
-  if (haveBothSucceeded && excuses.tryExcuse(row.table, 'doubleSuccess', compareSuccesses(evidence, row)))
-    return [];
+  const isHarmless =
+    trial.outcomes.every(isOk) &&
+    excuses.tryExcuse(row.table, 'doubleSuccess', compareSuccesses(evidence, row));
+  if (isHarmless) return [];
 
   const did = describeRow(row, cause?.column, trialState);
   return [

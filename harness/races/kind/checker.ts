@@ -1,12 +1,9 @@
 /**
- * Turns the report of `splitbrain races` into the run's verdict. The search has already compared all data, and drive.ts
- * has put its report into the run's history, so this checker only reads that entry.
+ * Turns the search's report, which is an entry in the run's history, into the run's verdict.
  *
  * - The run fails if the report has a finding that is a failure. With `--strict`, a warning counts as a failure too.
  * - Otherwise the verdict is unknown if the search is incomplete, or has tested nothing.
  * - Otherwise the run passes, and warnings become notes.
- *
- * One bug may cause several findings, for example in two tables. `groupRaces` groups them, with the cause first.
  */
 import { capitalized, formatCount, plural } from '../../base/words.ts';
 import type { Checker, Problem, Verdict } from '../../history/checker.ts';
@@ -112,7 +109,6 @@ function explainNothingTested(report: RaceEntry, history: History): string | und
   // `breaks` counts the runs with a broken connection. `part` is the shard.
   const { pairs, breaks, only, part } = report;
   const isShard = part !== undefined && part.count > 1;
-  // A schedule is an interleaving: a run in which one request was paused while another request or a job ran.
   const hasDisturbedAnyRequest = countSchedules(report) + breaks > 0;
   if (pairs.length === 0 && !hasDisturbedAnyRequest)
     return isShard ? undefined : 'No pair of requests was tried. The search needs a request that writes.';

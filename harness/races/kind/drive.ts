@@ -1,10 +1,6 @@
 /**
- * Connects the search for races (../search.ts) to the steps that every run of splitbrain shares (run/run.ts). Those
- * steps start a cluster, hand it to a *driver*, and then check the *history*, the record of the run. The driver of a
- * test runs clients and injects faults. This driver runs the search instead.
- *
- * The search sends its requests itself, so the history gets only a few entries: the search's results (search-run.ts),
- * and which services the application has used. checker.ts judges those entries.
+ * The driver of a search for races, which takes the place of a test's clients and nemesis in the steps that all runs
+ * share. The history gets only the search's report, and which services the application has used.
  */
 import { fileURLToPath } from 'node:url';
 import { startup } from '../../../checkers/standard/startup.ts';
@@ -22,9 +18,9 @@ import { type DriveOutcome, createEmptyOutcome } from '../../run/drive/request.t
 import type { Driver, StartedRun } from '../../run/test-request.ts';
 import { races } from './checker.ts';
 import { writeRaceRepro } from './repro.ts';
-import { type SearchContext, SearchRun } from './search-run.ts';
+import { type SearchRunContext, SearchRun } from './search-run.ts';
 
-/** Routine progress lines are shown only in a terminal. So that a CI log shows life too, one is kept this often. */
+/** Routine progress lines appear only in a terminal. One is logged this often, so that CI shows progress too. */
 const KEPT_PROGRESS_INTERVAL_MS = 60_000;
 
 /** @param begunMs when the search's time budget began, by `performance.now()` */
@@ -41,7 +37,10 @@ export function createRaceDriver(begunMs = performance.now()): Driver {
   };
 }
 
-/** If the script fails in an old Node, it does not report that it has loaded, and no copy is sent. */
+/**
+ * Returns the script that guards files if the barrier is missing. If the script fails in an old Node, it does not
+ * report that it has loaded, and no copy is sent.
+ */
 async function prepareFileGuard(): Promise<string | undefined> {
   if ((await findBarrierObstacle()) === undefined) return undefined;
   const main = fileURLToPath(moduleBeside(import.meta.url, '../../project/files/preload-main'));
@@ -60,7 +59,7 @@ async function driveRaces(
   const startedMs = cluster.time.wall();
   run.log.saveFacts({ startedMs });
   // Entries that come from no client belong to the process `nemesis`.
-  const addEntry: SearchContext['addEntry'] = (name, value) =>
+  const addEntry: SearchRunContext['addEntry'] = (name, value) =>
     recorder.record({ process: 'nemesis', type: 'info', f: name, time: time.now(), value: value as Json });
   const say = createProgressLogger(run);
   await new SearchRun({ run, cluster, addEntry, say, begunMs }).perform(searchRaces);
@@ -71,8 +70,7 @@ async function driveRaces(
   };
 }
 
-/** Returns the function with which the search reports progress. A *kept* line appears in every kind of log. */
-function createProgressLogger({ log }: StartedRun): SearchContext['say'] {
+function createProgressLogger({ log }: StartedRun): SearchRunContext['say'] {
   let lastKeptMs = performance.now();
   return (line, kind) => {
     const isKept = kind === undefined || performance.now() - lastKeptMs > KEPT_PROGRESS_INTERVAL_MS;
@@ -82,7 +80,7 @@ function createProgressLogger({ log }: StartedRun): SearchContext['say'] {
 }
 
 /**
- * Returns a note for the summary if the user's commands ran without the *barrier*, which keeps them from the user's own
+ * Returns a note for the summary if the user's commands ran without the barrier, which keeps them from the user's own
  * databases. There was a warning at the start too, but that is easy to miss in a CI log.
  */
 async function listBarrierNotes(settings: RaceSettings): Promise<string[]> {

@@ -1,10 +1,8 @@
 /**
- * Plans a search for races that is an *entry* of a suite: one item in the configuration's list of tests, such as
- * `{ target: './shop.ts', races: true }`. `splitbrain suite` offers each entry to `planRaceEntry` first.
+ * Plans a search for races that is an entry of a suite, such as `{ target: './shop.ts', races: true }`.
  *
- * A suite can be split into *shards* that run on different machines. The search is then split too: each of its runs is
- * a `splitbrain races --shard 2/4`, which tries one part of the pairs of requests. The suite tells an entry's runs
- * apart by their seeds. A search needs no seed, so the text of the part, such as `2/4`, serves as the seed.
+ * With shards, each of the entry's runs is a `splitbrain races --shard 2/4`. The suite tells an entry's runs apart by
+ * their seeds. A search needs no seed, so the text of the shard, such as `2/4`, serves as the seed.
  */
 import { relative } from 'node:path';
 import { UsageError } from '../../base/errors.ts';

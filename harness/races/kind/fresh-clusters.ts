@@ -1,7 +1,4 @@
-/**
- * Starts *fresh clusters* for a search for races: further copies of the application, with new databases, that run
- * beside the search's own cluster. The search repeats a finding there, to show that its earlier runs are not the cause.
- */
+/** Starts further copies of the application, with new databases, on which the search confirms its anomalies. */
 import { HarnessError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';

@@ -1,14 +1,6 @@
 /**
- * Plans a search for races. The command `splitbrain races`, entries of a suite (entry.ts) and replays all come here.
- *
- * To the rest of splitbrain, the whole search is one *run*, like a run of `splitbrain test`, with the same directory,
- * checks and reports. So this file builds an ordinary plan, but without clients or a schedule of faults. Their place is
- * taken by a *driver* (drive.ts), which performs the search on the started cluster.
- *
- * Planning has two steps. `loadRaceSubject` loads the *subject*: the target, and the runtime that starts it.
- * `planRaces` makes the plan. `assertReplayable` checks the flags of a replay against the stored search.
- *
- * `RaceSettings` holds the options of the search. With its field `tests`, the application runs inside the user's tests.
+ * Plans a search for races, for the command, for entries of a suite and for replays. To the rest of splitbrain, a
+ * search is one run. So this is an ordinary plan, with a driver (drive.ts) in place of clients and faults.
  */
 import { dirname, normalize, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';

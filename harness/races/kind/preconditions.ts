@@ -1,10 +1,6 @@
 /**
- * Checks, before anything is started, that `splitbrain races` can work with the target and the given options. plan.ts
- * calls this for the command, for entries of a suite, and for replays. Each error says what to change.
- *
- * The search needs an application whose databases splitbrain starts itself, because it changes their data and undoes
- * the changes. It also needs requests, which come from one of three sources: the target's `requests` function, a
- * recording (`--record`), or tests that run the application inside their own process (`--tests`).
+ * Checks, before anything is started, that `splitbrain races` can work with the target and the options. The search
+ * needs requests, and an application whose databases splitbrain starts itself, because it changes their data.
  */
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
@@ -17,7 +13,6 @@ import { type Target, findSystem } from '../../run/target/target.ts';
 import { assertHasProgram } from '../../stock/registry.ts';
 import { parseAllowed } from '../sources/in-tests/allow.ts';
 
-/** The flags that all commands share, as far as they matter to a search for races. */
 export type CommonFlags = Pick<RunOptions, 'runtime' | 'variant'> & { readonly json?: boolean | undefined };
 
 /** Throws a UsageError that names the option, or the part of the target, that a search for races cannot work with. */
@@ -65,8 +60,9 @@ function assertNoOptionsOfTests({ migrate, database, allow = [], record }: RaceS
     throw new UsageError("--migrate: it needs --tests; otherwise set migrate in the target's app(…)");
   if (database !== undefined)
     throw new UsageError("--database: it needs --tests; otherwise pass db.url in the target's env");
-  // A recording takes the paths of files that its copies may change.
-  if (allow.some((address) => record === undefined || parseAllowed(address).host !== ''))
+  // With `--record`, `--allow` takes only the paths of files that copies may change.
+  const isPath = (address: string): boolean => parseAllowed(address).host === '';
+  if (allow.some((address) => record === undefined || !isPath(address)))
     throw new UsageError(
       '--allow: it needs --tests, or --record and a path; only the requests inside tests are kept from other services',
     );

@@ -1,12 +1,9 @@
 /**
- * The *repro* of a failed search for races: the file from which `splitbrain replay` repeats the failure, and which
- * `splitbrain keep` stores in the user's repository as a *regression*. drive.ts writes the file, and those commands
- * reach the other functions through `RunKind` (tasks/common/run-kinds.ts).
+ * The repro of a failed search, which `splitbrain replay` repeats and `splitbrain keep` stores as a regression.
  *
- * The repro contains no statements, only names: for each finding, its name, one pair of requests that shows it, and its
- * table. A replay tries all interleavings of those pairs again, so the repro survives changes to the application's SQL.
- * But a replay could then pass for the wrong reason, for example because a login fails and the requests do nothing. So
- * a replay passes only if the requests still change the findings' tables (`mustChange`).
+ * It has no statements, only the name, a pair and the table of each finding, so it survives changes to the
+ * application's SQL. A replay could then pass because a login fails and the requests do nothing. So it passes only if
+ * the requests still change the findings' tables (`mustChange`).
  */
 import assert from 'node:assert/strict';
 import { UsageError } from '../../base/errors.ts';

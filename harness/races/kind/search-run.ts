@@ -1,9 +1,6 @@
 /**
- * Runs the search for races (../search.ts) for drive.ts, and adds its report to the *history*, the record of the run
- * that checker.ts judges.
- *
- * A finding is valid even if the search does not finish. So after Ctrl-C, or after an error, the history still gets a
- * report of what has been found so far.
+ * Runs the search, and adds its report to the run's history. A finding is valid even if the search does not finish, so
+ * after Ctrl-C or an error, the history still gets a report of what has been found.
  */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -28,10 +25,9 @@ import { listUntestedReasons } from './repro.ts';
 
 const EMPTY_REPORT = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
-export interface SearchContext {
+export interface SearchRunContext {
   readonly run: StartedRun;
   readonly cluster: Cluster;
-  /** Adds an entry with this name and value to the run's history. */
   readonly addEntry: (name: string, value: unknown) => unknown;
   /** Shows a line of progress. A `routine` line may be left out of a log that is not a terminal. */
   readonly say: (line: string, kind?: 'routine') => void;
@@ -40,14 +36,14 @@ export interface SearchContext {
 }
 
 export class SearchRun {
-  readonly #context: SearchContext;
+  readonly #context: SearchRunContext;
   readonly #settings: RaceSettings;
   readonly #freshClusters: FreshClusters;
   readonly #findings: RaceFinding[] = [];
   /** Creates a report of the search so far. The search provides this function once it has begun. */
   #createInterruptedReport: (() => RaceReport) | undefined;
 
-  constructor(context: SearchContext) {
+  constructor(context: SearchRunContext) {
     this.#context = context;
     this.#settings = readRaceSettings(context.run.plan);
     this.#freshClusters = new FreshClusters(context.run);

@@ -1,9 +1,6 @@
 /**
- * What `splitbrain suite` needs in order to run a search for races. The suite reaches these functions through `RunKind`
- * (tasks/common/run-kinds.ts), after entry.ts has planned the search. A *scenario* is the stored description of a run.
- *
- * The suite limits the search to the time that is left, and notes the findings of a failed search in its journal. It
- * may then try a finding on the *base commit*, to tell whether the race existed before the change under test.
+ * What `splitbrain suite` needs for a search for races. It limits the search to the time that is left, notes the
+ * findings in its journal, and may try them on the base commit, to tell whether a race existed before the change.
  */
 import {
   findRaceEntry,

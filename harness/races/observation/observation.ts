@@ -1,12 +1,6 @@
 /**
- * The values that describe what a search for races has run, and what each run has left behind. execution/ produces
- * them, and profile/, planning/ and judge/ read them. They are plain data, so a stored search can be judged again
- * without its application.
- *
- * A *trial* (here also called a run) sends one or two requests from a fixed starting state of the data. A request's
- * *position* is its index in the trial, 0 or 1. A *serial* run sends the requests one after the other. Any other run
- * has a *breakpoint*: the database statement at which a request is *held* (paused) or gets a fault. A *job* is work
- * that a worker or a timer does for a request.
+ * What a search for races has run, and what each run has left behind. These values are plain data, so that a stored
+ * search can be judged again without its application.
  */
 import type { Json } from '../../base/json.ts';
 import type { Change, IdRange } from '../../databases/change.ts';

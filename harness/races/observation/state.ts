@@ -1,13 +1,9 @@
 /**
- * Compares the data that two runs of requests have left, for the judge of races (judge/).
- *
- * A *state* is the list of rows that one run has changed. Keys of Redis and calls to a mock count as rows too. Values
- * that differ even between equal runs, such as generated ids, are *masked*: profile/noise.ts has replaced them with
- * placeholders such as `<fresh>`. A *mismatch* is a row in which two states differ. For example, if two concurrent
- * deposits leave `balance` at 110, and a serial run leaves 120, that row is a mismatch with the column `balance`.
+ * Compares the data that two runs have left. For example, if two concurrent deposits leave `balance` at 110, and a
+ * serial run leaves 120, that row is a mismatch in the column `balance`.
  */
 import assert from 'node:assert/strict';
-import { getOrInsert, sum } from '../../base/collections.ts';
+import { sum } from '../../base/collections.ts';
 import type { Change } from '../../databases/change.ts';
 import { hasMask, looksGenerated, splitWords } from './words.ts';
 
@@ -38,7 +34,6 @@ export interface Mismatch extends TableRef {
   readonly columns: readonly string[];
 }
 
-/** Returns the key for a table in a Map or Set. */
 export const toTableKey = ({ service, table }: TableRef): string => `${service}\n${table}`;
 export const isSameTable = (a: TableRef, b: TableRef): boolean =>
   a.table === b.table && a.service === b.service;
@@ -61,7 +56,7 @@ export function groupByTable<Item extends TableRef>(items: readonly Item[]): Ite
   return [...Map.groupBy(items, toTableKey).values()];
 }
 
-/** Lists each table once, represented by the first item that belongs to the table. */
+/** Returns the first item of each table. */
 export function listTables<Item extends TableRef>(items: readonly Item[]): Item[] {
   return groupByTable(items).map(([first]) => first);
 }
@@ -78,13 +73,15 @@ export function labelRow({ key, before }: Change): string {
 }
 
 const toRowKey = (row: Row): string => `${toTableKey(row)}\n${row.id}`;
-/** A cache for `findRow`: the rows of each state, by `toRowKey`. */
 const rowIndexes = new WeakMap<State, Map<string, Row>>();
 
 /** Looks up a row of another run in `state`. Returns undefined if `state` lacks the row, or if the row has no id. */
 export function findRow(state: State, row: Row): Row | undefined {
   if (row.id === undefined) return undefined;
-  const index = getOrInsert(rowIndexes, state, () => new Map(state.map((each) => [toRowKey(each), each])));
+  const index = rowIndexes.getOrInsertComputed(
+    state,
+    () => new Map(state.map((each) => [toRowKey(each), each])),
+  );
   return index.get(toRowKey(row));
 }
 

@@ -1,13 +1,6 @@
 /**
  * The statements that an application sends to its services (SQL, Redis commands, calls to a mock), and the questions
  * that a search for races asks about them. A proxy traces each statement, and the search adds to it in three stages:
- *
- * 1. `SentStatement`: its service, its transaction and the tables that it touches (execution/classifier.ts).
- * 2. `ClassifiedStatement`: whether it is real work, or traffic that an idle application sends too (same file).
- * 3. `ObservedStatement`: the request that it belongs to (execution/attribution.ts).
- *
- * A *poll* is a statement with which a worker looks for a job. A poll that finds a job is a *claim*. A request's
- * *position* is its index among the one or two requests that are being tested together.
  */
 import type { TracedStatement } from '../../cluster/application.ts';
 import type { Change } from '../../databases/change.ts';
@@ -83,7 +76,6 @@ export const touchesData = (statement: TableUser): boolean => isRead(statement) 
 export const isLocking = ({ reading }: SentStatement): boolean =>
   reading.tables?.some(([action]) => action === 'lock') === true;
 export const isClaim = ({ role }: ClassifiedStatement): boolean => role === 'claim';
-/** Whether the server keeps the command waiting until there is work, as with `BRPOP`. */
 export const isBlocking = ({ traits }: Pick<SentStatement, 'traits'>): boolean =>
   traits.blocksMs !== undefined;
 
@@ -151,11 +143,10 @@ export function matchStatements<Other extends SentStatement>(
   return statements.map(({ name }) => unmatched.get(name)?.pop());
 }
 
-/** Returns the key for a statement in a Map or Set. An `id` is unique only within its service. */
+/** A statement's `id` is unique only within its service. */
 export const toStatementKey = ({ service, id }: Pick<SentStatement, 'service' | 'id'>): string =>
   `${service} ${id}`;
 
-/** Returns the key in a Map or Set for the connection that has carried the statement. */
 export const toConnectionKey = ({
   service,
   connection,

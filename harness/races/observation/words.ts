@@ -1,10 +1,6 @@
 /**
- * Splits the values in a database into words, and recognises the words that are times or generated ids.
- *
- * Before two runs are compared, values that differ by chance are *masked*: replaced with a placeholder. Masking works
- * on words, so that masking the id 12 in "transfer 12 left 90" keeps the amount 90 visible. profile/variation.ts
- * decides what to mask. It does not mask a word only because the word looks random: the word's appearance serves to
- * explain a difference that equal runs have shown.
+ * Splits the values in a database into words, and recognises the words that are times or generated ids. Masking works
+ * on words, so that masking the id 12 in "transfer 12 left 90" keeps the amount 90 visible.
  */
 import { type Json, isJsonObject } from '../../base/json.ts';
 
@@ -51,7 +47,6 @@ export function isNumber(word: string): boolean {
   return NUMBER.test(word);
 }
 
-/** Whether the word looks like a generated id or token, or contains one. */
 export function looksRandom(word: string): boolean {
   if (isNumber(word)) return LONG_NUMBER.test(word);
   return word.length >= RANDOM_LENGTH_MIN && RANDOM_SEQUENCE.test(word);

@@ -1,11 +1,6 @@
 /**
- * Chooses the statements at which a single request is disturbed: its connection breaks, a reply is lost, its process
- * is killed, or it is paused while its own background jobs run. Such a statement is a *breakpoint*. search/ makes one
- * run for each breakpoint. (holds.ts chooses the breakpoints for a race between two requests.)
- *
- * The functions read the statements of an undisturbed run, usually `aloneRun`, in which the request ran by itself. A
- * *claim* is the statement with which a worker takes a job from its queue. A *step* is a statement with the tables that
- * it may read and write (steps.ts).
+ * Chooses the breakpoints at which a single request meets a fault, or is held while its own jobs run. The functions
+ * read the statements of an undisturbed run. holds.ts chooses the breakpoints for a pair.
  */
 import type { Breakpoint, Observation } from '../observation/observation.ts';
 import { type ObservedStatement, isClaim, isCommit, tookEffect } from '../observation/statement.ts';

@@ -1,10 +1,7 @@
 /**
- * Chooses the reads before which one request of a pair is *held* (paused) while the other request runs. holds.ts calls
- * this, and chooses the writes itself. A *step* is a statement with the tables that it may touch (steps.ts).
- *
- * A hold between two reads lets a request see half of the other request's work. For example, a report reads `orders`,
- * is held while an order is paid, and then reads `payments`. The serial runs show which reads can matter: a *changed
- * read* gets another result when the other request has run first.
+ * Chooses the reads before which one request of a pair is held. A hold between two reads lets a request see half of the
+ * other's work, as when a report reads `orders`, an order is paid, and the report reads `payments`. Only a read that
+ * gets another result when the other request has run first can matter.
  */
 import { type TableRef, hasTable } from '../observation/state.ts';
 import {
@@ -71,7 +68,6 @@ function compareSteps({ steps, sentAsSecond, otherWrites, changedTables }: Seria
   });
 }
 
-/** Whether the step is a read, other than a *claim*, with which a worker takes a job. */
 function isPlainRead({ statement }: Step): boolean {
   return isRead(statement) && !isClaim(statement);
 }

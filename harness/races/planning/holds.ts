@@ -1,19 +1,13 @@
 /**
- * Chooses where to pause one request of a pair while the other request runs. Each such *hold* costs a run of the pair
- * (search/pair.ts), so the planner uses the pair's *serial runs*, in which the requests ran one after the other, to
- * choose only the holds that can give a new result.
+ * Chooses where to hold one request of a pair. Each hold costs a trial, so the serial runs are used to choose only
+ * those that can give a new result. If both requests send `SELECT balance` and then `UPDATE wallet`, the only hold is
+ * before the UPDATE, because a hold before the SELECT would be a serial run again.
  *
- * Two statements *conflict* if they may touch the same table, and at least one of them writes. A request is held:
+ * Two statements conflict if they may touch the same table, and at least one of them writes. A request is held:
  * - before each write and commit that conflicts with the other request;
  * - before a statement that locks a whole table;
- * - *inside* some statements outside a transaction, which means between the write and its automatic commit;
+ * - inside some statements outside a transaction, which means between the write and its automatic commit;
  * - before a read whose result the other request changes (changed-reads.ts).
- *
- * A *step* is a statement with the tables that it may touch (steps.ts). A *claim* is the statement with which a worker
- * takes a job. *Noise* is data that differs even between equal runs, such as generated ids and current times.
- *
- * For example, if both requests send `SELECT balance` and then `UPDATE wallet`, the only hold is before the UPDATE. A
- * hold before the SELECT would let the other request run entirely first, which is just a serial run again.
  */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
@@ -24,10 +18,10 @@ import { listChangedReads } from './changed-reads.ts';
 import { type Step, listSteps, tablesOverlap, toBreakpoints } from './steps.ts';
 
 /**
- * An UPDATE that all requests send counts as routine only if there are this many requests. With fewer requests, the
- * UPDATE may be their actual purpose, and skipping its holds would save little time.
+ * An UPDATE that all requests send counts as incidental only if there are this many requests. With fewer, it may be
+ * their actual purpose, and skipping its holds would save little time.
  */
-const REQUESTS_FOR_ROUTINE_MIN = 6;
+const REQUESTS_FOR_INCIDENTAL_MIN = 6;
 
 /** Where the steps of the held request conflict with the other request. */
 interface Conflicts {
@@ -42,13 +36,13 @@ interface Conflicts {
 export class HoldPlanner {
   readonly #profile: AppProfile;
   /** The templates of the UPDATEs that every request sends, such as the update of a token's time of last use. */
-  readonly #routineUpdates: ReadonlySet<string>;
+  readonly #incidentalUpdates: ReadonlySet<string>;
 
   /** @param aloneRuns for each request that will be paired: a run of that request by itself */
   constructor(profile: AppProfile, aloneRuns: readonly Observation[] = []) {
     this.#profile = profile;
-    this.#routineUpdates =
-      aloneRuns.length < REQUESTS_FOR_ROUTINE_MIN
+    this.#incidentalUpdates =
+      aloneRuns.length < REQUESTS_FOR_INCIDENTAL_MIN
         ? new Set()
         : aloneRuns.map(collectUpdateTemplates).reduce((a, b) => a.intersection(b));
   }
@@ -65,7 +59,7 @@ export class HoldPlanner {
     const otherSteps = serialRuns.flatMap((run) => this.#listRacingSteps(run, 1 - heldPosition));
     // The second copy of a request may be refused before it writes. In a race, it may do all that the first copy does.
     if (serialRuns.length === 1) otherSteps.push(...steps);
-    const conflicts = findConflicts(steps, otherSteps, this.#listRoutineTables(serialRuns, steps));
+    const conflicts = findConflicts(steps, otherSteps, this.#listIncidentalTables(serialRuns, steps));
 
     const heldBefore = selectWritesToHoldBefore(conflicts);
     // A hold inside a plain write is tried only if the request has no write before which it can be held.
@@ -93,7 +87,6 @@ export class HoldPlanner {
     return readsChanges(first, second) || readsChanges(second, first);
   }
 
-  /** Returns the tables in which the run has changed more than noise. */
   #listChangedTables(run: Observation): TableRef[] {
     return listTables(this.#profile.noise.findState(run));
   }
@@ -103,13 +96,13 @@ export class HoldPlanner {
    * Writes there do not count as conflicts, or every pair would conflict. A time that only some requests set still
    * counts, because it may guard against repetition, as the time of the last daily reward does.
    */
-  #listRoutineTables(serialRuns: readonly Observation[], steps: readonly Step[]): TableRef[] {
+  #listIncidentalTables(serialRuns: readonly Observation[], steps: readonly Step[]): TableRef[] {
     const hasEffect = (table: TableRef): boolean =>
       serialRuns.some((run) =>
         this.#profile.noise.hasEffect({ ...run, changes: filterByTable(run.changes, table) }),
       );
-    const routineSteps = steps.filter(({ statement }) => this.#routineUpdates.has(statement.template));
-    return routineSteps
+    const incidentalSteps = steps.filter(({ statement }) => this.#incidentalUpdates.has(statement.template));
+    return incidentalSteps
       .flatMap(({ writes }) => writes)
       .filter((written) => written.table !== ANY && !hasEffect(written));
   }
@@ -141,14 +134,13 @@ function listSentAsSecond(serialRuns: readonly Observation[], heldPosition: numb
   return listStatements(serialRuns[1], heldPosition);
 }
 
-/** @param routineTables the tables in which writes do not count */
 function findConflicts(
   steps: readonly Step[],
   otherSteps: readonly Step[],
-  routineTables: readonly TableRef[],
+  ignoredTables: readonly TableRef[],
 ): Conflicts {
   const listWrites = (step: Step): TableRef[] =>
-    step.writes.filter((table) => !hasTable(routineTables, table));
+    step.writes.filter((table) => !hasTable(ignoredTables, table));
   const otherWrites = listTables(otherSteps.flatMap(listWrites));
   const otherUses = listTables([...otherSteps.flatMap((step) => step.reads), ...otherWrites]);
   const isConflictingWrite = (step: Step): boolean => tablesOverlap(listWrites(step), otherUses);

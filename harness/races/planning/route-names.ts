@@ -1,12 +1,8 @@
 /**
- * Keeps the names of recorded requests stable across all recordings of one search.
- * sources/record/namer.ts proposes two names for each request:
- *
- * - the *literal* name has the words of the path, as in `POST /rooms/oak/bookings`;
- * - the *general* name has `:id` for each word that names a row, as in `POST /rooms/:id/bookings`.
- *
- * The general name is preferred, because tests may put a random word into a path, and a rerun of the tests must find
- * the same request again. But a user who has written the literal name in `ignore` or `--only` means that one row.
+ * Keeps the names of recorded requests stable across all recordings of one search. Each request has a literal name,
+ * such as `POST /rooms/oak/bookings`, and a general one, such as `POST /rooms/:id/bookings`. The general name is
+ * preferred, because tests may put a random word into a path. But a user who writes the literal name means that one
+ * row.
  */
 import type { RaceSettings } from '../../history/external/races.ts';
 import { toRouteName } from '../observation/observation.ts';

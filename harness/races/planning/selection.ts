@@ -1,9 +1,6 @@
 /**
- * Decides which requests a search for races tests, according to `--only` and `--shard`. The sources of requests
- * (sources/) call this for each *starting state*: a state of the data, with the requests to race from there.
- *
- * `--only pay,cancel` selects that pair. `--only pay` selects the request by itself, which is then tested under faults
- * and against its own background jobs. Regressions use the same setting.
+ * Decides which requests a search tests, according to `--only` and `--shard`. `--only pay,cancel` selects that pair,
+ * and `--only pay` selects a single. Regressions use the same setting.
  */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { fnv1a } from '../../base/fnv.ts';

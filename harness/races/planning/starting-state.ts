@@ -1,9 +1,6 @@
 /**
- * The input of a search for races. A *starting state* is a state of the application's data, together with the requests
- * to race from there. The search restores that data after each run of the requests.
- *
- * The files in sources/ make starting states. A target's `requests` function gives a single state. A recording of the
- * user's tests gives many: the data as it was before a recorded request wrote to it.
+ * The input of a search. A target's `requests` function gives one starting state. A recording gives many: the data as
+ * it was before each recorded request that has written.
  */
 import type { RaceRequest } from '../../external/app/requests.ts';
 import type { Position } from '../../external/change-log.ts';
@@ -30,5 +27,5 @@ export interface StartingState {
   readonly source?: { readonly id: string; readonly test: TestName };
 }
 
-/** Returns the key for a pair, or a single request, in a Map or Set. The order of the names does not matter. */
+/** The order of the names does not matter. */
 export const toRequestsKey = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());

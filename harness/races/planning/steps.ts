@@ -1,9 +1,6 @@
 /**
- * Turns the recorded statements of one request into steps, and steps into breakpoints.
- *
- * A *step* is a statement together with all tables that it may read or write. holds.ts and breakpoints.ts select the
- * steps that are worth disturbing. A *breakpoint* names such a step so that a later run of the request can pause the
- * statement, or break its connection: "the second `UPDATE wallet SET …`".
+ * Turns the statements of one request into steps, and steps into breakpoints, which name a statement so that a later
+ * run can find it: "the second `UPDATE wallet SET …`".
  */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
@@ -28,7 +25,6 @@ export interface Step {
   readonly statement: ObservedStatement;
   /** Which of the request's statements with this name it is, counted from 1. */
   readonly occurrence: number;
-  /** The tables that the statement may read. */
   readonly reads: readonly TableRef[];
   /** The tables that the statement may write. A commit counts as writing all that its transaction has written. */
   readonly writes: readonly TableRef[];

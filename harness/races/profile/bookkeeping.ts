@@ -1,14 +1,9 @@
 /**
- * Learns which of a request's writes are *bookkeeping*: data that the request writes whether or not it succeeds, such
- * as a line in an access log or the count of a rate limiter. Bookkeeping says nothing about which request has won a
- * race, so the judge accepts many differences in it (judge/exemptions.ts).
+ * Learns which of a request's writes are bookkeeping. A table's name does not tell its purpose, so bookkeeping is:
  *
- * The name of a table does not tell its purpose, so bookkeeping is recognised by behaviour. It is:
  * - what a request writes even when it is refused (`learnRefusal`);
  * - what a request adds or counts after a broken connection has made it fail (`learnFailure`);
  * - any number in a Redis key that has an expiry.
- *
- * A `State` is the rows that a run has changed, and a `Mismatch` is a row in which two states differ.
  */
 import { type Observation, hasSucceeded, listStatements } from '../observation/observation.ts';
 import {
@@ -87,7 +82,7 @@ export class Bookkeeping {
   }
 
   /**
-   * Learns which writes a request treats as *optional*: it goes on without them, but not without some other write. A
+   * Learns which writes a request treats as optional: it goes on without them, but not without some other write. A
    * request that ignores the errors of all its writes has nothing optional, because its own work is among those writes.
    *
    * @param brokenRuns the runs of one request with a broken connection, one for each write
@@ -114,7 +109,6 @@ export class Bookkeeping {
     return isExpiringCounter(mismatch.row) || listColumns(mismatch).every(isKnown);
   }
 
-  /** Returns the state without the bookkeeping of these requests. */
   strip(state: State, requests: readonly string[]): State {
     return state.filter((row) => !this.covers(toMismatch(row), requests));
   }

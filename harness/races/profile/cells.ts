@@ -1,7 +1,6 @@
 /**
- * Arranges the changes of a run by *cell*: one column of one row. noise.ts compares the cells of equal runs to learn
- * which values differ by chance. A row is identified by its label (`labelRow`), which is the same in all runs. All new
- * rows of a table share one label, so a cell may have several values.
+ * Arranges the changes of a run by cell, so that noise.ts can compare equal runs. A row is identified by `labelRow`,
+ * which is the same in all runs. All new rows of a table share one label, so a cell may have several values.
  */
 import { addTo } from '../../base/collections.ts';
 import type { Json } from '../../base/json.ts';

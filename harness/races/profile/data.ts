@@ -1,11 +1,6 @@
 /**
- * Everything that a search for races has learned about an application, as one value. The classes of this folder fill
- * and query it (see profile.ts). It stays valid when the application is restarted. It contains no functions, so
- * a search can be stored and judged again (test/tools/races/capture.ts).
- *
- * A *trial* runs one or two requests, and then restores the data. *Noise* is data that differs between equal runs,
- * such as generated ids. A *job* is work that a worker or a timer does for a request. A *poll* is a statement with
- * which a worker looks for a job.
+ * Everything that a search has learned about an application. It stays valid when the application is restarted, and
+ * contains no functions, so that a search can be stored and judged again. The classes of this folder fill and query it.
  */
 import type { TableRef } from '../observation/state.ts';
 import type { ObservedStatement, Poll } from '../observation/statement.ts';

@@ -1,9 +1,6 @@
 /**
- * Looks for a *deadline* in the data that a run has left: a time at which a queue may deliver an unfinished job again,
- * such as the end of a lease or of a backoff. execution/redelivery.ts asks this when an interrupted job has not come
- * back in time. With a deadline, the redelivery counts as untested. Without one, the job may be reported as stuck.
- *
- * Each kind of queue keeps its deadlines elsewhere. A *poll* is a statement with which a worker looks for a job.
+ * Looks in a run's data for a time at which a queue may deliver an unfinished job again, such as the end of a lease.
+ * With such a deadline, a job that has not come back counts as untested. Without one, it may be reported as stuck.
  */
 import type { Json } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';

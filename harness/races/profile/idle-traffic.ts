@@ -1,15 +1,8 @@
 /**
- * Tells an application's *idle traffic* from its real work. Idle traffic is the statements that the application sends
- * while no request runs: heartbeats, cleanups, and above all the *polls* with which workers look for jobs.
- * execution/idle-watch.ts collects that traffic for `learn`, and execution/classifier.ts asks about later statements.
- *
- * No queue library is known here. A poll that gets another kind of reply than in the idle application has found a job,
- * and is then called a *claim*. For example, `SELECT … FOR UPDATE SKIP LOCKED` is idle traffic when it returns no row,
- * and a claim when it returns a row. A *blocking* poll, such as `BRPOP`, waits at the server until there is a job.
- * In some queues, such as BullMQ, the blocking command is only a *signal*: it wakes the worker, and a script then takes
- * the job.
+ * Tells an application's idle traffic from its real work, without knowing any queue library. A poll that gets another
+ * kind of reply than in the idle application has found a job. For example, `SELECT … FOR UPDATE SKIP LOCKED` is idle
+ * traffic when it returns no row, and a claim when it returns one.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { withoutIds } from '../../databases/framing.ts';
 import {
   type ClassifiedStatement,
@@ -43,11 +36,13 @@ export class IdleTraffic {
    */
   learn(statements: readonly SentStatement[], watchedMs: number): void {
     for (const statement of statements)
-      getOrInsert(this.#idleReplies, toPollKey(statement), () => new Set()).add(toReplyKind(statement));
+      this.#idleReplies
+        .getOrInsertComputed(toPollKey(statement), () => new Set())
+        .add(toReplyKind(statement));
     for (const [queueKey, repetitions] of Map.groupBy(statements.filter(touchesData), toQueueKey)) {
       const repetitionsBySender = Map.groupBy(repetitions, ({ from }) => from);
       const gapsMs = [...repetitionsBySender.values()].flatMap(listGapsMs);
-      const poll = getOrInsert(this.#pollsByQueue, queueKey, () => createPoll(repetitions[0]));
+      const poll = this.#pollsByQueue.getOrInsertComputed(queueKey, () => createPoll(repetitions[0]));
       poll.intervalMs = gapsMs.length === 0 ? watchedMs : gapsMs.reduce((a, b) => Math.max(a, b));
       poll.isEmpty = repetitions.every(foundNothing);
       poll.repeats = repetitions.length > 1;
@@ -65,7 +60,7 @@ export class IdleTraffic {
     if (!this.#mayBePoll(statement)) return undefined;
     const queueKey = toQueueKey(statement);
     const poll = isBlocking(statement)
-      ? getOrInsert(this.#pollsByQueue, queueKey, () => createPoll(statement))
+      ? this.#pollsByQueue.getOrInsertComputed(queueKey, () => createPoll(statement))
       : (this.#pollsByQueue.get(queueKey) ?? this.#findSimilarPoll(statement));
     poll?.senders.add(statement.from);
     return poll;
@@ -124,7 +119,6 @@ function createPoll(statement: SentStatement): Poll {
   return { service, footprint, traits, pollName, isBlocking: isBlocking(statement), ...defaults };
 }
 
-/** Returns the times between consecutive statements. */
 function listGapsMs(statements: readonly SentStatement[]): number[] {
   return statements.slice(1).map(({ atMs }, previousIndex) => atMs - statements[previousIndex].atMs);
 }

@@ -1,12 +1,8 @@
 /**
- * Removes two kinds of changes from the data of a run, before the judge of races compares that data:
- *
- * - Changes that the target's `ignore` names. An entry is a table (`page_view`), a column (`users.last_seen`) or a
- *   Redis key, and `*` matches any text (`rate:*`).
- * - Changes of *timers*: whatever the application was seen to write while no request ran, such as a worker's heartbeat.
- *   Such writes fall into some runs and not into others.
+ * Removes two kinds of changes from a run's data before it is compared: those that the target's `ignore` names (a
+ * table, a column or a Redis key, with `*` for any text), and those that timers make while no request runs, such as a
+ * heartbeat.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import { type TableRef, isInserted, isUpdated, labelRow, toTableKey } from '../observation/state.ts';
@@ -15,20 +11,19 @@ import type { ProfileData, TimerWrites } from './data.ts';
 
 export class Ignored {
   readonly #data: ProfileData;
-  /** The regular expression for each entry of `ignore`. */
-  readonly #patterns: ReadonlyMap<string, RegExp>;
+  readonly #patternsByEntry: ReadonlyMap<string, RegExp>;
   /** For each name that has been looked up: the matching entries of `ignore`. A cache, and the record of their use. */
   readonly #matchingEntries = new Map<string, string[]>();
 
   constructor(data: ProfileData) {
     this.#data = data;
-    this.#patterns = new Map(data.ignore.map((entry) => [entry, compileWildcards(entry)]));
+    this.#patternsByEntry = new Map(data.ignore.map((entry) => [entry, compileWildcards(entry)]));
   }
 
   /** The entries of `ignore` that have matched nothing so far. The report has a note about them. */
   get unusedEntries(): string[] {
     const usedEntries = [...this.#matchingEntries.values()].flat();
-    return [...this.#patterns.keys()].filter((entry) => !usedEntries.includes(entry));
+    return [...this.#patternsByEntry.keys()].filter((entry) => !usedEntries.includes(entry));
   }
 
   /** Whether `ignore` names this whole table, or this route. A request whose route is ignored is not raced. */
@@ -36,7 +31,6 @@ export class Ignored {
     return this.#matchesEntry(name) || this.#matchesEntry(`${name}.*`);
   }
 
-  /** Whether a timer has been seen to write to the table. */
   hasTimer(table: TableRef): boolean {
     return this.#data.timers.has(toTableKey(table));
   }
@@ -47,7 +41,7 @@ export class Ignored {
    */
   learnTimer(change: Change): string[] {
     const { table, before, after } = change;
-    const timerWrites = getOrInsert(this.#data.timers, toTableKey(change), (): TimerWrites => ({
+    const timerWrites = this.#data.timers.getOrInsertComputed(toTableKey(change), (): TimerWrites => ({
       columns: new Map(),
       shapes: new Set(),
     }));
@@ -57,13 +51,13 @@ export class Ignored {
     }
     const updatedColumns = Object.keys(after).filter((column) => !equal(before[column], after[column]));
     for (const column of updatedColumns)
-      getOrInsert(timerWrites.columns, column, () => new Set()).add(labelRow(change));
+      timerWrites.columns.getOrInsertComputed(column, () => new Set()).add(labelRow(change));
     return updatedColumns.map((column) => `${table}.${column}`);
   }
 
   /** Returns the changes without the ignored rows. In the remaining rows, ignored columns appear unchanged. */
   removeIgnoredData(changes: readonly Change[]): readonly Change[] {
-    if (this.#patterns.size === 0 && this.#data.timers.size === 0) return changes;
+    if (this.#patternsByEntry.size === 0 && this.#data.timers.size === 0) return changes;
     return changes.flatMap((change) => {
       const timerWrites = this.#data.timers.get(toTableKey(change));
       if (this.isIgnored(change.table) || this.#isIgnoredKey(change)) return [];
@@ -90,8 +84,8 @@ export class Ignored {
 
   #matchesEntry(name: string): boolean {
     const listMatches = (): string[] =>
-      [...this.#patterns].flatMap(([entry, pattern]) => (pattern.test(name) ? entry : []));
-    return getOrInsert(this.#matchingEntries, name, listMatches).length > 0;
+      [...this.#patternsByEntry].flatMap(([entry, pattern]) => (pattern.test(name) ? entry : []));
+    return this.#matchingEntries.getOrInsertComputed(name, listMatches).length > 0;
   }
 }
 

@@ -1,12 +1,7 @@
 /**
- * Learns the *job* of each request: the work that a worker or a timer does for the request, such as sending an order's
- * email. execution/ uses this to know when a run is over, and planning/ to disturb only statements that recur.
- *
- * The job is learned from runs of the request by itself. Statements of unrelated timers fall into such runs by chance,
- * so only the *typical* statements count: those that come in most of the recent runs. A *poll* is a statement with
- * which a worker looks for a job, and a *claim* is a poll that has found one.
+ * Learns the job of each request, from runs of the request by itself. Statements of unrelated timers fall into such
+ * runs by chance, so only the typical statements count: those that come in most of the recent runs.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { Observation } from '../observation/observation.ts';
 import { listTables, toTableKey } from '../observation/state.ts';
 import {
@@ -41,7 +36,6 @@ export class Jobs {
     return [...new Set([...this.#data.jobs.values()].flatMap(({ polls }) => polls))];
   }
 
-  /** Returns undefined if the request is not known to have a job. */
   find(request: string): Job | undefined {
     return this.#data.jobs.get(request);
   }
@@ -97,7 +91,7 @@ export class Jobs {
 
   /** Adds the run to the request's recent runs. Stores and returns what most of those runs have in common. */
   #learnTypicalRun({ requests: [request], sent, changes }: Observation): TypicalRun {
-    const recentRuns = getOrInsert(this.#data.recentRuns, request, () => []);
+    const recentRuns = this.#data.recentRuns.getOrInsertComputed(request, () => []);
     recentRuns.push({ sent, changed: listTables(changes) });
     if (recentRuns.length > RECENT_RUNS_MAX) recentRuns.shift();
     const statementsByRun = recentRuns.map((run) => run.sent);
@@ -139,7 +133,6 @@ function listBackgroundWork(sent: Statements): Statements {
   return background.some(isWrite) ? background : [];
 }
 
-/** Returns the longest time that has passed between a job's statement and the statement before it. */
 function findLongestJobSilenceMs(sent: Statements): number {
   let longestMs = 0;
   for (let index = 1; index < sent.length; index++)

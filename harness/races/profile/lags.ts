@@ -1,9 +1,6 @@
 /**
- * Learns the *lag* of each request: how long the application must be silent after the response before the request's
- * background work counts as finished. For example, if a timer writes 100 ms after the response, the lag is 225 ms. A
- * request without background work has no lag, so its runs do not wait at all. profile.ts passes each serial run here.
- *
- * A *poll* is a statement with which a worker looks for a job, and a *claim* is a poll that has found one.
+ * Learns the lag of each request. For example, if a timer writes 100 ms after the response, the lag is 225 ms. A
+ * request without background work has no lag, so its runs do not wait at all.
  */
 import type { Observation } from '../observation/observation.ts';
 import { type ObservedStatement, type Poll, isClaim } from '../observation/statement.ts';
@@ -36,7 +33,7 @@ export function learnLags(
   const pollWaitMs = work.some(isClaim) ? 0 : findShortestIntervalMs(idle.polls);
   const observedLagMs = computeLagMs(Math.max(findLongestPauseMs(work), pollWaitMs));
 
-  // In a pair, the work is put down to the request that is known to have a lag, or else to both requests.
+  // In a pair, the work is attributed to the request that is known to have a lag, or else to both requests.
   const knownToLag = requests.filter((request) => data.lagsMs.has(request));
   for (const request of knownToLag.length > 0 ? knownToLag : requests) {
     const job = data.jobs.get(request);
@@ -45,7 +42,7 @@ export function learnLags(
       // Only silence shows the end of a timer's work, so its lag never gets shorter.
       data.lagsMs.set(request, Math.max(observedLagMs, findLagMs([request], data)));
     } else if (requests.length === 1) {
-      // The known statements of a worker's job include no chance traffic, so they may also shorten the lag.
+      // A job's typical statements include no unrelated traffic, so they may also shorten the lag.
       data.lagsMs.set(request, computeLagMs(findLongestPauseMs(job.statements)));
     }
   }

@@ -1,15 +1,10 @@
 /**
- * Masks the noise in a changed row, so that the rows of different runs can be compared. noise.ts calls this with the
- * noise that it has learned for the row.
+ * Masks the noise in a changed row: `Invoice 8f3a2c for Ann` becomes `Invoice <fresh> for Ann`. A mask can hide a bug,
+ * so a word that all equal runs agreed on stays visible, and a time keeps its offset from the present.
  *
- * *Noise* is data that differs even between equal runs, and to *mask* it is to replace it with a placeholder. For
- * example, `Invoice 8f3a2c for Ann` becomes `Invoice <fresh> for Ann`. A mask can hide a bug, so as much as possible
- * stays visible: a word that all equal runs agreed on is not masked, and a time keeps its offset from the present.
- *
- * An update that only moves times along with the clock counts as no change at all. That covers a time of last use, and
- * a *sliding expiry*, which each request sets to "now + 1 hour" again.
+ * An update that only moves times along with the clock counts as no change. That covers a time of last use, and a
+ * sliding expiry, which each request sets to "now + 1 hour" again.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -41,7 +36,6 @@ type TextMask = (text: string) => string;
 
 /** What is needed to tell whether a time in one column has only moved along with the clock. */
 interface ClockContext {
-  /** When the run began and ended. */
   readonly span: Span;
   readonly searchStartedMs: number;
   readonly mayBeSlidingExpiry: boolean;
@@ -92,7 +86,7 @@ export function createCellMask(
   const masksByPath = new Map<string, TextMask>();
   const listVariations = (path: string): Variation[] => cellNoises.flatMap((noise) => noise.get(path) ?? []);
   const maskText = (text: string, path: string): string =>
-    getOrInsert(masksByPath, path, () => createTextMask(listVariations(path), span))(text);
+    masksByPath.getOrInsertComputed(path, () => createTextMask(listVariations(path), span))(text);
 
   // Only a noisy column may hold a sliding expiry. But a recording of the user's tests, whose runs have no `requests`,
   // is read before any noise is known, so there every column may.

@@ -1,16 +1,8 @@
 /**
- * Learns an application's noise, and gives the judge of races the data of a run without that noise.
- *
- * *Noise* is data that differs between *equal runs*: runs of the same requests, one after the other, from the same
- * data. Generated ids and timestamps are typical. Noise is *masked*, which means replaced with a placeholder, before
- * runs are compared. A mask can hide a bug, so noise is learned for each *cell* (one column of one row), and noise that
- * comes from the request `pay` is masked only in runs that include `pay`.
- *
- * This file keeps the knowledge by request and cell. variation.ts decides which differences within a cell are noise,
- * and masking.ts applies the result. A balance or a status that differs between equal runs is not noise. It usually
- * shows a cache that still has data from an earlier run, so the search reports it.
+ * Learns an application's noise, and returns the data of a run with that noise masked. A mask can hide a bug, so noise
+ * is learned for each cell, and the noise of the request `pay` is masked only in runs that include `pay`. variation.ts
+ * decides which differences within a cell are noise.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { type Json, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -22,7 +14,6 @@ import { type CellMask, createCellMask, maskChange } from './masking.ts';
 import type { Queues } from './queues.ts';
 import { type Circumstances, type Variation, type WordNoise, learnVariation } from './variation.ts';
 
-/** What equal runs have written to one cell. */
 interface CellSamples {
   readonly valuesByRun: readonly (readonly Json[])[];
   readonly circumstances: Circumstances;
@@ -59,8 +50,7 @@ export class Noise {
     const { requests } = runs[0];
     const spans = runs.map(({ span }) => span);
     const hasOtherIds = this.#canRevealSequenceIds(runs);
-    const noiseOfRequests = getOrInsert(
-      this.#data.noise,
+    const noiseOfRequests = this.#data.noise.getOrInsertComputed(
       toRequestsKey(requests),
       (): NoiseByCell => new Map(),
     );
@@ -110,9 +100,12 @@ export class Noise {
 
   /** Returns the rows that the run has changed, with the noise of `requests` masked. */
   findState(run: Observation, requests = run.requests): State {
-    const statesByRun = getOrInsert(this.#stateCache, this.#data.queues, (): StatesByRun => new WeakMap());
-    const states = getOrInsert(statesByRun, run, () => new Map<string, State>());
-    return getOrInsert(states, toRequestsKey(requests), () => this.#maskRun(run, requests));
+    const statesByRun = this.#stateCache.getOrInsertComputed(
+      this.#data.queues,
+      (): StatesByRun => new WeakMap(),
+    );
+    const states = statesByRun.getOrInsertComputed(run, () => new Map<string, State>());
+    return states.getOrInsertComputed(toRequestsKey(requests), () => this.#maskRun(run, requests));
   }
 
   /** Returns the state of each run. To make the states comparable, all get the masks of the first run's requests. */
@@ -154,7 +147,7 @@ export class Noise {
     const rows = [...changesByRow].flatMap(([rowKey, changes]) => {
       const masksByColumn = new Map<string, CellMask>();
       const findMask = (column: string): CellMask =>
-        getOrInsert(masksByColumn, column, () => {
+        masksByColumn.getOrInsertComputed(column, () => {
           const cellNoises = applicableNoise.flatMap((noise) => noise.get(toCellKey(rowKey, column)) ?? []);
           return createCellMask(cellNoises, run, this.#data.startedMs);
         });

@@ -1,7 +1,6 @@
 /**
- * Tells which queue a poll belongs to. A *poll* is a statement with which a worker looks for a job, and a *blocking*
- * poll, such as `BRPOP`, waits at the server until there is one. No queue library is known here, so the answers come
- * from the tables that the poll names. For Redis, a table is a pattern of keys. `ANY` stands for every table.
+ * Tells which queue a poll belongs to. No queue library is known here, so the answers come from the tables that the
+ * poll names.
  */
 import { ANY } from '../../databases/footprint.ts';
 import type { TableRef } from '../observation/state.ts';
@@ -19,7 +18,6 @@ export function listPolledTableNames({ footprint: { reads, writes } }: TableUser
   return tables.filter((table) => table !== ANY);
 }
 
-/** Like `listPolledTableNames`, but with the service of each table. */
 export function listPolledTables(poll: TableUser): TableRef[] {
   return listPolledTableNames(poll).map((table) => ({ service: poll.service, table }));
 }

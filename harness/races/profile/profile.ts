@@ -1,12 +1,8 @@
 /**
- * What a search for races knows about the application under test. The search feeds the profile with *serial runs*, in
- * which one or two requests run without overlap or faults. execution/ then asks the profile how long to wait for
- * background work, and judge/ asks which differences in the data matter.
- *
- * Each field of `AppProfile` covers one topic, and all of them store their knowledge in `ProfileData`. The class itself
- * learns two small things: which words of a response differ by chance, and which tables are ever read.
+ * What a search knows about the application, learned from serial runs. Each field covers one topic, and stores its
+ * knowledge in `ProfileData`. The class itself learns which words of a response differ by chance, and which tables are
+ * read.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
 import type { Reading } from '../../history/external/statement.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -52,14 +48,7 @@ export class AppProfile {
     learnLags(run, this);
   }
 
-  /**
-   * Learns the *noise*: what differs between runs of the same requests, in the same order and from the same data.
-   * Learns nothing if a request has not had the same outcome in all runs.
-   *
-   * @param runs two or three runs. The sequences gave the second run other ids than the first, and a third run the same
-   * ids as the first. So a value that differs only in the second run comes from a sequence.
-   * @param isCacheRuledOut whether the instances were restarted before each run
-   */
+  /** Learns the noise from equal runs (see `Noise.learn`), unless a request has had different outcomes in them. */
   learnEqualRuns(runs: readonly Observation[], isCacheRuledOut = false): void {
     const [first, ...repetitions] = runs;
     const joinOutcomes = ({ outcomes }: Observation): string => outcomes.map(({ type }) => type).join();
@@ -96,13 +85,12 @@ export class AppProfile {
     return this.data.queriedTables.has(nameWithoutSchema) || this.isRead({ service, table: ANY });
   }
 
-  /** Returns how long a silence must last before the background work of these requests counts as over (lags.ts). */
   findLagMs(requests: readonly string[]): number {
     return findLagMs(requests, this.data);
   }
 
   #learnResponseNoise(first: Observation, repetitions: readonly Observation[]): void {
-    const noisyWords = getOrInsert(this.data.responseNoise, first.requests[0], () => new Set());
+    const noisyWords = this.data.responseNoise.getOrInsertComputed(first.requests[0], () => new Set());
     for (const index of repetitions.flatMap((run) => listDifferingWords(first, run))) noisyWords.add(index);
   }
 

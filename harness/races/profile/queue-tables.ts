@@ -1,13 +1,9 @@
 /**
- * Works out which tables and Redis keys belong to job queues. queues.ts stores the result, and answers questions on it.
+ * Works out which tables and Redis keys belong to job queues: each table from which a poll has taken a job, and the
+ * rest of that table's schema (`pgboss.*`) or key prefix (`bull:mail:*`).
  *
- * No queue library is known here, so a queue is recognised by behaviour. A *poll* is a statement with which a worker
- * looks for a job, and a *claim* is a poll that has found one. A queue has each table from which a poll has taken a
- * job, and the rest of that table's schema (`pgboss.*`) or key prefix (`bull:mail:*`).
- *
- * Data that the application uses itself must not be taken for a queue's internal data. For example, workers may poll
- * `orders` for rows whose `state` is "new". The evidence for that comes from the *typical runs*, which show what each
- * request and its jobs usually do (jobs.ts).
+ * The application's own data must not be taken for a queue's, as when workers poll `orders` for rows whose `state` is
+ * "new". The typical runs of the requests show which data the application uses itself.
  */
 import type { Change } from '../../databases/change.ts';
 import { type TableRef, filterByTable, hasTable, isInserted, listTables } from '../observation/state.ts';
@@ -15,10 +11,7 @@ import { type Poll, type TableUser, isClaim, reads, writes } from '../observatio
 import type { QueueTables, TypicalRun } from './data.ts';
 import { findQueuePrefix, listPolledTables, sharesQueue } from './polls.ts';
 
-/**
- * @param polls all known polls
- * @param claimingPolls the polls that have taken a job
- */
+/** `claimingPolls` are those of `polls` that have taken a job. */
 export function findQueueTables(
   polls: readonly Poll[],
   claimingPolls: readonly Poll[],

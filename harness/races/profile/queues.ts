@@ -1,14 +1,10 @@
 /**
  * Tells the data of job queues from the data of the application. A queue records which worker took a job, and at which
- * attempt. That differs from run to run, so the judge of races does not compare it. queue-tables.ts finds the tables,
- * and "table" also stands for a pattern of Redis keys here. There are three overlapping kinds:
+ * attempt. That differs from run to run, so it is not compared. There are three overlapping kinds of tables:
  *
- * - A *polled table* is a table from which workers take jobs, such as `pgboss.job`.
- * - A *queue table* is a polled table, or any table with a queue's schema or key prefix, such as `pgboss.archive`.
- * - *Internal data* is each queue table that the application does not use itself. If workers poll `orders` for rows
- *   whose `state` is "new", that is a polled table, but not internal data.
- *
- * A *typical run* is what one request and its jobs usually do (jobs.ts).
+ * - A polled table is one from which workers take jobs, such as `pgboss.job`.
+ * - A queue table is a polled table, or any table with a queue's schema or key prefix, such as `pgboss.archive`.
+ * - Internal data is each queue table that the application does not use itself, as it would use a polled `orders`.
  */
 import type { Change } from '../../databases/change.ts';
 import { type TableRef, hasTable, isInserted } from '../observation/state.ts';

@@ -1,14 +1,11 @@
 /**
- * Decides which words of a stored text are noise. noise.ts passes in the texts that *equal runs* (the same requests,
- * from the same data) have written to one column. The result, a `Variation`, tells masking.ts which words to replace
- * with a placeholder, or *mask*, before runs are compared.
+ * Decides which words of a stored text are noise. If equal runs write `Invoice 8f3a2c for Ann` and `Invoice 91bd07 for
+ * Ann`, word 1 gets the mask `FRESH`.
  *
- * For example, if two runs write `Invoice 8f3a2c for Ann` and `Invoice 91bd07 for Ann`, word 1 gets the mask `FRESH`.
- * A mask can hide a bug, so a difference gets a mask only if it has an explanation: a time, a sequence, a random token
- * or a generated name. If the runs write the balances 110 and 120, nothing is masked. An instance may have cached the
- * balance of the earlier run, and the search must notice that.
+ * A mask can hide a bug, so a difference needs an explanation: a time, a sequence, a random token or a generated name.
+ * The balances 110 and 120 are not masked, because a cache may have kept the earlier one, and the search must notice
+ * that.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { ColumnRoles } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
 import {
@@ -37,13 +34,11 @@ type Samples = readonly (readonly string[])[];
 
 /** The facts about the runs and the column that may explain a difference. */
 export interface Circumstances {
-  /** When each run began and ended. */
   readonly spans: readonly Observation['span'][];
   /** Whether the instances were restarted before each run, so that no cache can explain a difference. */
   readonly isCacheRuledOut: boolean;
   /** Whether there are three runs, of which only the second has got other ids from the databases' sequences. */
   readonly hasOtherIds: boolean;
-  /** Whether the runs have inserted the row. */
   readonly isNewRow: boolean;
   /** What the database's schema says about the column. */
   readonly role: ColumnRoles[string];
@@ -105,7 +100,7 @@ function setTimeNoise(noise: WordNoise, times: TimeNoise): void {
 }
 
 function getOrCreateNoise(variation: Variation, wordIndex: number): WordNoise {
-  return getOrInsert(variation, wordIndex, (): WordNoise => ({ agreed: new Map() }));
+  return variation.getOrInsertComputed(wordIndex, (): WordNoise => ({ agreed: new Map() }));
 }
 
 function setMask(noise: WordNoise, mask: Mask, agreement: ReadonlyMap<string, boolean>): void {
@@ -178,7 +173,7 @@ function groupByWordIndex(textsByRun: Samples): Samples[] {
 function findAgreement(samples: Samples): Map<string, boolean> {
   const countsByWord = new Map<string, number[]>();
   for (const [runIndex, words] of samples.entries())
-    for (const word of words) getOrInsert(countsByWord, word, () => samples.map(() => 0))[runIndex]++;
+    for (const word of words) countsByWord.getOrInsertComputed(word, () => samples.map(() => 0))[runIndex]++;
   const areEqual = (counts: readonly number[]): boolean => counts.every((count) => count === counts[0]);
   return new Map(countsByWord.entries().map(([word, counts]) => [word, areEqual(counts)]));
 }

@@ -1,19 +1,13 @@
 /**
- * Decides whether a request can be tested, from several runs of that request alone on the same data. survey.ts makes
- * those runs. An *obstacle* is a reason why the request cannot be tested, as a sentence for the user.
- *
- * Above all, the request must be *repeatable*: its runs may differ only in *noise*, such as ids and timestamps. The
- * undo after each run restores only the databases. A cache that outlives the undo could turn every later run into a
- * refusal, and the races would pass without testing anything. If restarts make a request repeatable, the application's
- * profile records that each run of the request needs freshly started instances.
+ * Decides whether a request can be tested, from several runs of it alone. Above all, they may differ only in noise. An
+ * undo restores only the databases, so a cache could turn every later run into a refusal, and the races would pass
+ * without testing anything. If restarts make the request repeatable, each of its runs gets freshly started instances.
  */
 import type { AppSession, Trial } from '../execution/app-session.ts';
+import { NO_REDIRECT } from '../execution/response.ts';
 import { ALONE, hasSucceeded } from '../observation/observation.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { compareEqualRuns, repeatSerialRun } from './repeat.ts';
-
-/** Stands in the profile's `redirects` for a request that does not redirect. */
-const NO_REDIRECT = '';
 
 export interface RunsOfRequest {
   readonly runs: readonly Trial[];
@@ -62,7 +56,7 @@ async function findRepeatableRun(runs: readonly Trial[], session: AppSession): P
   const { profile } = session;
   const [name] = runs[0].requests;
   if (compareEqualRuns(runs, profile) === undefined) return { run: runs[0] };
-  const precautions = { restarts: true, isPatient: profile.data.hasBackground };
+  const precautions = { restarts: true, awaitsUnknownJobs: profile.data.hasBackground };
   const freshRun = await session.run([name], ALONE, precautions);
   const { difference } = await repeatSerialRun(session, freshRun, ALONE, precautions, {
     isCacheRuledOut: true,

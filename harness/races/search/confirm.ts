@@ -1,11 +1,6 @@
 /**
- * Runs an experiment again after a fresh start of the application, so that findings.ts can confirm what the experiment
- * has shown. An *experiment* is a *trial*, in which requests overlap or meet a fault, together with the *serial runs*
- * that the trial is compared with: each request alone, and the requests one after the other. A run *leaks* if a request
- * leaves a database transaction open. `AppSession.run` then throws LeakedTransaction, which carries the run.
- *
- * The rerun also collects what only the reader of a finding needs: the line of code that has sent each statement, and
- * the exception of each failed request.
+ * Runs an experiment again after a fresh start of the application, to confirm what it has shown. The rerun also
+ * collects the line of code that has sent each statement, and the exception of each failed request.
  */
 import { withOrigins } from '../../external/origins/tracer.ts';
 import type { CodePlace } from '../../history/code-place.ts';
@@ -31,7 +26,6 @@ export interface Confirmation extends LiveExperiment {
   readonly exceptions: ReadonlyMap<string, string>;
 }
 
-/** How some work has ended that runs requests. */
 type Ending<Result, Leak> =
   | { readonly type: 'finished'; readonly result: Result }
   | { readonly type: 'leaked'; readonly leak: Leak };
@@ -72,7 +66,7 @@ async function runTrialAndSerialRuns(
 ): Promise<Confirmation | undefined> {
   const { schedule } = experiment;
   const { requests } = experiment.trial;
-  const precautions = { ...experiment.precautions, isCareful: true };
+  const precautions = { ...experiment.precautions, awaitsSlowJobs: true };
   const { trial, locateStatements, exceptions } = await traceTrial(session, requests, schedule, precautions);
   // A leak is judged without serial runs.
   if (trial.leaks?.length)

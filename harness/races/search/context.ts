@@ -1,10 +1,4 @@
-/**
- * The state that all parts of one search for races share, wherever its requests come from (sources/): its time budget,
- * what it has learned about the application, what it has tried, and what it has found. search.ts creates it.
- *
- * The search first sees an *anomaly*, such as a lost update. *Confirming* an anomaly means to reproduce it after a
- * fresh start of the application, which turns the anomaly into a *finding*.
- */
+/** The state that all parts of one search share: its time budget, and what it has learned, tried and found. */
 import { join } from 'node:path';
 import { tryReadFile } from '../../base/attempt.ts';
 import { timerMs } from '../../base/time.ts';
@@ -62,16 +56,13 @@ interface TestRunProgress {
   outputAtEnd?: string;
 }
 
-/** The budget of the search has ended. */
 export class OutOfTime extends Error {}
 
 export class SearchContext {
   readonly options: RaceSearchOptions;
-  /** What the search has learned about the application. */
   readonly profile: AppProfile;
   /** Names recorded requests after their routes, such as `POST /orders/:id`. */
   readonly routes: RouteNames;
-  /** What the search has planned and finished. */
   readonly tally = new Tally();
   readonly findings: Findings;
   /** Which files the copies of recorded requests may change. */
@@ -91,7 +82,7 @@ export class SearchContext {
     this.profile = new AppProfile(new ProfileData(options.ignore));
     this.routes = new RouteNames(this.profile.ignored, options.settings.only);
     this.findings = new Findings(this.profile, options.onFinding);
-    // An address such as `localhost:1025` becomes the path of a file that does not exist.
+    // `allow` may also have addresses such as `localhost:1025`. As paths, they match no file, and so do no harm.
     const rules = createFileRules(options.projectFolders, options.settings.allow);
     this.fileRules = { ...rules, store: resolvePath(join(options.directory, '../..')) };
     this.deadlineMs = options.begunMs + options.settings.budgetMs;

@@ -1,11 +1,9 @@
 /**
- * Plans the races between the second request of a pair and the background *job* of the first request, for pair.ts. For
- * example, `buy` creates an order and a job that ships it. `cancel` reads that the order is not shipped, and is then
- * *held* (paused) while the job ships the order.
+ * Plans the races between the second request of a pair and the job of the first. For example, `buy` creates an order
+ * and a job that ships it. `cancel` reads that the order is not shipped, and is held while the job ships it.
  *
- * A plain *serial order* cannot show where to hold `cancel`, because there `buy` and its job finish before `cancel`
- * begins. So the pair runs once more with *deferred* jobs, which begin only after both requests have responded.
- * `first` and `second` are indexes into the pair.
+ * A plain serial order cannot show where to hold `cancel`, because there the job finishes before `cancel` begins. So
+ * the pair runs once more with deferred jobs, which begin only after both requests have responded.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';

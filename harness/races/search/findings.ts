@@ -1,11 +1,7 @@
 /**
- * Confirms what a search for races suspects. The search collects each *anomaly*, such as a lost update, as a
- * *suspicion* (suspicions.ts), together with the *experiments*, the runs of requests, that have shown it.
- *
- * Thousands of runs share one start of the application, and may leave something behind that the undo after each run
- * does not reach, such as a cache. So a suspicion is *pending* until one of its experiments is run again after a fresh
- * start. If the anomaly occurs again there, it becomes a *finding*, which the user sees. Otherwise a suspected failure
- * makes the verdict unknown. A *leak* is the anomaly that a request leaves a database transaction open.
+ * Confirms suspicions. Thousands of trials share one start of the application, and may leave something that an undo
+ * does not reach, such as a cache. So an anomaly becomes a finding only if it occurs again after a fresh start. A
+ * suspected failure that does not occur again makes the verdict unknown.
  */
 import type { Anomaly, UnknownReason, RaceFinding } from '../../history/external/races.ts';
 import { type AppSession, UNREPEATABLE_RUN_CAUSES } from '../execution/app-session.ts';
@@ -40,7 +36,6 @@ function ignoreStoppedCopy(error: unknown): undefined {
 }
 
 export class Findings {
-  /** The search adds its experiments here. */
   readonly suspicions: Suspicions;
   /** The routes that have left a transaction open. leaks.ts adds them, and keeps them out of further runs. */
   readonly leakingRoutes = new Set<string>();
@@ -57,7 +52,8 @@ export class Findings {
       .flatMap((suspicion) =>
         suspicion.finding ? this.#addPairsAndCause(suspicion.finding, suspicion) : [],
       );
-    // A request may stop harmlessly at one statement, and lose money at the next. A name has only one finding.
+    // A request may stop harmlessly at one statement, and lose money at the next. The failure then replaces the
+    // warning.
     const failures = findings.filter(({ severity }) => severity === 'failure');
     const isOutranked = ({ severity, kind, origin }: RaceFinding): boolean =>
       severity === 'warning' &&

@@ -1,7 +1,6 @@
 /**
- * Decides which findings come from one bug, so that reports can show them together. For example, a voucher that is
- * redeemed twice gives one finding for `voucher` and another finding for `audit_log`. findings.ts asks for the cause of
- * each finding. The grouping only affects the presentation: each finding still counts for the verdict.
+ * Decides which findings come from one bug, so that reports can show them together, as when a voucher that is redeemed
+ * twice gives findings for `voucher` and for `audit_log`. Each finding still counts for the verdict.
  */
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import { LEAKED_TRANSACTION } from '../judge/leak.ts';
@@ -76,8 +75,8 @@ function mayShareCause(a: Sighting, b: Sighting): boolean {
 function showsInSamePairs(cause: Sighting, effect: Sighting): boolean {
   // A request that mishandles a fault and also races with its own job has two bugs.
   if (cause.isFromFault !== effect.isFromFault) return false;
-  // A race in `watcher`, which many requests write, also shows in the pairs of an unrelated race in `edge`. So having
-  // more pairs does not make it the cause of a failure that has ranked first in some run. The pairs must be equal.
+  // A race in a table that many requests write also shows in the pairs of unrelated races. So if the effect is a
+  // failure that has ranked first in some run, a superset of its pairs is not enough, and the pairs must be equal.
   const needsEqualPairs = effect.outrankedBy === undefined && isFailure(effect);
   if (needsEqualPairs && cause.pairs.size !== effect.pairs.size) return false;
   return [...effect.pairs.keys()].every((pair) => cause.pairs.has(pair));

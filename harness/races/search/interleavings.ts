@@ -1,10 +1,6 @@
 /**
- * Plans and runs the *interleavings* of a pair of requests, for pair.ts. In an interleaving, one request is *held*
- * (paused) before a database statement, its *breakpoint*, while the other request runs. The breakpoints follow from the
- * *serial orders*, in which the requests have run one after the other. `orders[i]` begins with request `i` of the pair.
- *
- * A *quick* search runs only a few interleavings of each pair, so that a slow application does not use up the budget on
- * its first pairs. The tally records which pairs were shortened, so that the caller can come back to them.
+ * Plans and runs the interleavings of a pair. A quick search runs only a few of them, so that a slow application does
+ * not use up the budget on its first pairs. The tally records which pairs were shortened, for a later run.
  */
 import assert from 'node:assert/strict';
 import type { Precautions, Trial } from '../execution/app-session.ts';
@@ -28,13 +24,11 @@ export interface InterleavingContext extends StateContext {
   readonly isQuick: boolean;
 }
 
-/** One interleaving: how it was planned, and what happened. */
 export interface Interleaving {
   readonly schedule: TrialPlan;
   readonly trial: Trial;
 }
 
-/** Returns one plan for each breakpoint at which either request is worth holding. */
 export function planHolds(orders: readonly Trial[], planner: HoldPlanner): TrialPlan[] {
   return orders.flatMap((_, held) => {
     // The planner expects the run that begins with the held request first.

@@ -1,14 +1,12 @@
 /**
- * Runs the additional serial orders of requests that have background *jobs*, which workers take from a queue. In a
- * *plain* serial order, one request and all its jobs finish before the other request begins. But a correct application
- * may also do the same steps in these orders, so their data must count as correct too:
+ * Runs the additional serial orders of requests that have jobs. In a plain serial order, one request and its jobs
+ * finish before the other request begins. But the data of these orders must count as correct too:
  *
  * - The jobs of one request run in another order.
  * - A request runs between another request and its job, as when an order is cancelled before it is shipped.
  *
- * The search forces such an order by *holding* (pausing) a job before its first statement, or by *deferring* all jobs
- * until both requests have responded. Each run has to wait for the workers to poll, so submit.ts asks for these runs
- * only after a trial has looked wrong. `first` is the index, in the pair, of the request that begins.
+ * Such an order is forced by holding a job before its first statement, or by deferring all jobs until both requests
+ * have responded. `first` is the position of the request that begins.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';

@@ -1,14 +1,7 @@
 /**
- * Keeps a search going after a *leak*: a request has responded, but has left a database transaction open. Any run of a
- * request can leak, and `AppSession.run` then throws LeakedTransaction. So callers ask `mayTry` before they run
- * requests, and run them inside `catchLeak`.
- *
- * A leak is reported like any other anomaly. The search does not send requests of that route again, because each
- * further leak would take another connection from the application's pool. The report of a leak has a *replay*: a
- * command that searches only the requests that lead to the leak.
- *
- * The same functions keep the search going without a route that changes files (execution/file-writers.ts). The search
- * names those routes at its end.
+ * Keeps a search going after a leak, or after a copy was kept from changing a file. Callers ask `mayTry` before they
+ * run requests, and run them inside `catchLeak`. A route that has leaked is not sent again, because each further leak
+ * would take another connection from the application's pool.
  */
 import type { UnknownReason } from '../../history/external/races.ts';
 import { LeakedTransaction } from '../execution/app-session.ts';
@@ -18,7 +11,6 @@ import type { Selection } from '../planning/selection.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { StateContext } from './submit.ts';
 
-/** The pairs to race, and the requests to test alone under faults. */
 type SelectedRequests = Pick<Selection, 'pairs' | 'singles'>;
 
 export interface SelectionContext extends StateContext {

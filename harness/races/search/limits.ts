@@ -1,8 +1,6 @@
 /**
- * Tells the user what a search for races has not tested. Each source of requests (sources/) calls this at its end.
- * A gap that makes a pass meaningless, such as that no request has written anything, makes the verdict unknown. A
- * smaller gap becomes a note in the report. The search's tally collects both. *Bookkeeping* is data that a request
- * writes whatever its outcome is, such as an access log. An *instance* is one process that serves requests.
+ * Tells the user what a search has not tested. A gap that makes a pass meaningless, such as that no request has written
+ * anything, makes the verdict unknown. A smaller gap becomes a note in the report.
  */
 import { formatList } from '../../base/words.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
@@ -63,7 +61,6 @@ function reportUncomparedData(
     );
 }
 
-/** Reports on the workers, which take background jobs from a queue by polling it. */
 async function reportUntestedJobs(
   tally: Tally,
   { application, background, profile }: AppSession,

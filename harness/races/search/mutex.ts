@@ -35,7 +35,8 @@ function inspectWait({ schedule, trial }: Interleaving, orders: readonly Observa
   const serial = listStatements(orders.at(held) ?? orders[0], held).filter(isAtService);
   const heldStatement = serial.filter(({ name }) => name === breakpoint.name).at(breakpoint.occurrence - 1);
   if (heldStatement === undefined) return undefined;
-  // On one connection, nothing tells whose statement is whose. So only the order of their names is compared.
+  // Statements on a shared connection cannot be attributed to a request. So their names from the hold on are compared
+  // with those that the held request sends serially. Any difference is a statement of the second request.
   const fromHold = trial.sent
     .slice(trial.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint))
     .filter((statement) => isAtService(statement) && (statement.isAtBreakpoint || statement.turn !== second));

@@ -1,10 +1,8 @@
 /**
- * Keeps one bug from being reported again for every pair of requests. Suppose that `buy` stores its job before its
- * order, so the job can overtake it and leave `shipment` wrong. The search sees that when it *holds* (pauses) `buy`
- * alone. It would see the same wrong table whenever it holds `buy` in a race with another request, although that
- * request plays no part. So suspicions.ts records the first kind of race here, and leaves out the second kind.
+ * Keeps one bug from being reported again for every pair. If `buy` stores its job before its order, the job can
+ * overtake it whenever `buy` is held, also in a race with an unrelated request. So what a request gets wrong by itself
+ * is recorded here, and is left out of its races with other requests.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { isHold } from '../observation/observation.ts';
 import type { LiveExperiment } from './experiment.ts';
@@ -17,7 +15,10 @@ export class OwnJobRaces {
   learn(experiment: LiveExperiment, anomaly: Anomaly): void {
     const racesOwnJobs = experiment.trial.requests.length === 1 && isHold(experiment.schedule);
     if (!racesOwnJobs || anomaly.severity !== 'failure') return;
-    const wrongData = getOrInsert(this.#wrongDataByHeldWork, nameHeldWork(experiment), () => new Set());
+    const wrongData = this.#wrongDataByHeldWork.getOrInsertComputed(
+      nameHeldWork(experiment),
+      () => new Set(),
+    );
     wrongData.add(nameWrongData(anomaly));
   }
 

@@ -1,7 +1,6 @@
 /**
- * Gives each pair of requests its state in the report of a search for races, from what tally.ts has counted. A pair
- * passes only if all its planned races have finished. It is `independent` if the two requests had nothing to race for,
- * so that no *schedule*, a way to overlap them, had to be run.
+ * Gives each pair its state in the report. A pair passes only if all its planned races have finished. It is
+ * `independent` if its requests had nothing to race for.
  */
 import type { PairResult, UnknownReason, RaceFinding } from '../../history/external/races.ts';
 import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
@@ -10,7 +9,6 @@ export interface PairCounts {
   readonly requests: Pair;
   /** How often the pair is to be raced. A recording may race one pair from several starting states. */
   planned: number;
-  /** How many of the planned races of the pair have finished. */
   finished: number;
   /** The number of schedules that were run as planned. */
   schedules: number;

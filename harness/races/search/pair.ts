@@ -1,14 +1,10 @@
 /**
- * Races one pair of requests, for state-search.ts. An *attempt* at a pair has three steps:
+ * Races one pair of requests. An attempt has three steps:
  *
- * 1. The pair runs in its *serial orders*: one request after the other, both ways round. These runs are the baseline.
- * 2. The pair runs in its *interleavings*: one request is *held* (paused) before a database statement while the other
- *    request runs (interleavings.ts).
- * 3. The serial orders run again. If they give other results than at first, the baseline is worthless, and a new
- *    attempt follows with more precautions, such as restarts.
- *
- * Only the runs of an attempt with a sound baseline are judged and counted. A *position* is the index of a request in
- * the pair.
+ * 1. The pair runs in both serial orders, which are the baseline.
+ * 2. The pair runs in its interleavings.
+ * 3. The serial orders run again. If they give other results than at first, the attempt is discarded, and a new one
+ *    follows with more precautions, such as restarts.
  */
 import type { Precautions, Trial } from '../execution/app-session.ts';
 import { findMaskedConflict } from '../judge/repetition.ts';
@@ -31,9 +27,9 @@ import { submitExperiment } from './submit.ts';
  */
 const PRECAUTIONS_BY_ATTEMPT: readonly Precautions[] = [
   {},
-  { isCareful: true },
+  { awaitsSlowJobs: true },
   { restarts: true },
-  { restarts: true, isPatient: true },
+  { restarts: true, awaitsUnknownJobs: true },
 ];
 
 interface PairContext extends InterleavingContext {
@@ -137,8 +133,8 @@ async function repeatOrder(
   { session, pair, alone }: PairContext,
 ): Promise<Repetition> {
   const schedule = listSerialSchedules(pair)[first];
-  // Only the last attempt is patient. It also restarts the instances, so no cache can explain a difference there.
-  const options = { isCacheRuledOut: precautions.isPatient === true };
+  // Only the last attempt awaits unknown jobs. It also restarts the instances, so no cache can explain a difference.
+  const options = { isCacheRuledOut: precautions.awaitsUnknownJobs === true };
   const repetition = await repeatSerialRun(session, orders[first], schedule, precautions, options);
   if (repetition.difference === undefined) session.profile.bookkeeping.learnRefusal(orders[first], alone);
   return repetition;

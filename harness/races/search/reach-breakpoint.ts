@@ -1,7 +1,4 @@
-/**
- * Runs requests that are to be disturbed at a *breakpoint*: the database statement at which a request is held (paused)
- * or meets a fault. A run that has missed its breakpoint has tested nothing, so it is tried up to two more times.
- */
+/** A trial that has missed its breakpoint has tested nothing, so it is tried up to two more times. */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';
 
@@ -17,9 +14,9 @@ export async function runToBreakpoint(
   if (firstTry.breakpointResult !== 'missed' || plan.breakpoint?.isRead === true) return firstTry;
 
   // The first try may have met a pooled connection that an earlier fault has broken.
-  const secondTry = await session.run(requests, plan, { ...precautions, isCareful: true });
+  const secondTry = await session.run(requests, plan, { ...precautions, awaitsSlowJobs: true });
   // If the request still fails before its fault, an earlier fault has probably damaged the instance.
   const hasFailedEarly = secondTry.breakpointResult === 'missed' && secondTry.outcomes[0].type === 'failed';
   const needsRestart = hasFailedEarly && plan.fault !== undefined;
-  return needsRestart ? session.run(requests, plan, { isCareful: true, restarts: true }) : secondTry;
+  return needsRestart ? session.run(requests, plan, { awaitsSlowJobs: true, restarts: true }) : secondTry;
 }

@@ -1,7 +1,4 @@
-/**
- * Remembers how one request reacts when its database connection breaks before a statement, the *breakpoint*. single.ts
- * uses that to skip the faults that would only show the same again. A *trial* is one run of the request with a fault.
- */
+/** Remembers how one request reacts to a broken connection, so that single.ts can skip faults that show nothing new. */
 import type { Trial } from '../execution/app-session.ts';
 import type { Breakpoint } from '../observation/observation.ts';
 import { type ObservedStatement, hasStatementNamed, isClaim, isWrite } from '../observation/statement.ts';
@@ -41,7 +38,6 @@ export class Reactions {
   }
 }
 
-/** Returns a key that is equal for breakpoints at the same statement. */
 function identifyBreakpoint({ name, occurrence }: Breakpoint): string {
   return `${name} ${occurrence}`;
 }
@@ -58,7 +54,6 @@ function splitAtFault({ sent }: Trial): Record<'untilFault' | 'afterFault', Obse
  */
 function summarizeReaction(trial: Trial): string {
   const { afterFault } = splitAtFault(trial);
-  // A job begins with its claim: the statement with which a worker takes the job from its queue.
   const claimIndex = afterFault.findIndex(isClaim);
   const beforeJob = claimIndex < 0 ? afterFault : afterFault.slice(0, claimIndex);
   return [trial.outcomes[0].type, ...beforeJob.filter(isWrite).map(({ name }) => name)].join('\n');

@@ -1,7 +1,6 @@
 /**
- * Checks that a *serial run*, in which no requests overlap, is repeatable. Two runs of the same requests from the same
- * data may differ in their *noise*: values such as ids and timestamps, which the application's profile learns here. Any
- * other difference means that the run cannot serve as a baseline for judging races.
+ * Checks that a serial run is repeatable. If two equal runs differ in more than noise, which the profile learns here,
+ * the run cannot serve as a baseline for judging races.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';
@@ -21,11 +20,7 @@ interface NoiseOptions {
   readonly isCacheRuledOut?: boolean;
 }
 
-/**
- * Teaches the profile the noise of equal runs. Returns how the runs differ beyond that, or undefined if they do not.
- *
- * @param isCacheRuledOut see `NoiseOptions`
- */
+/** Teaches the profile the noise of equal runs. Returns how they differ beyond that, or undefined if they do not. */
 export function compareEqualRuns(
   runs: readonly Observation[],
   profile: AppProfile,

@@ -1,11 +1,6 @@
 /**
- * Tests one request by itself, for state-search.ts: in races with its own background jobs, and under three faults. The
- * connection breaks before a statement arrives, the reply to a statement is lost, or the process is killed.
- *
- * Each test is one *trial*: a run of the request that is held (paused) or meets a fault at one statement, the
- * *breakpoint*. With the undisturbed run, a trial forms an *experiment*, which is submitted to the judge. Most
- * breakpoints are *effects*: the statements that make a change permanent, such as a COMMIT or a write outside a
- * transaction. A *claim* is the statement with which a worker takes a job from its queue.
+ * Tests one request by itself: in races with its own jobs, and under faults. Most breakpoints are effects: the
+ * statements that make a change permanent, such as a COMMIT or a write outside a transaction.
  */
 import type { Trial } from '../execution/app-session.ts';
 import {
@@ -30,7 +25,6 @@ const hasReachedBreakpoint = ({ breakpointResult }: Trial): boolean => breakpoin
 
 /** Call `breakConnections` before `loseReplies` and `listKills`, which use the reactions that it has seen. */
 export class SingleSearch {
-  /** The name of the request. */
   readonly name: string;
   readonly #alone: Trial;
   readonly #context: StateContext;
@@ -126,9 +120,8 @@ export class SingleSearch {
   }
 
   /**
-   * A new anomaly may only concern *bookkeeping*: data such as an access log, which a request writes even when it
-   * fails. A *probe* finds that out. It makes the request fail early on a broken connection, so that the profile sees
-   * what the request still writes. Returns the breakpoints of the probes that could explain this experiment.
+   * A new anomaly may only concern bookkeeping. A probe finds that out: it makes the request fail early on a broken
+   * connection, so that the profile sees what the request still writes. Returns the breakpoints of the useful probes.
    */
   #planBookkeepingProbes(experiment: LiveExperiment): Breakpoint[] {
     const { session, findings } = this.#context;
@@ -172,7 +165,7 @@ export class SingleSearch {
   async #checkMiss(breakpoint: Breakpoint, fault: Fault | undefined): Promise<void> {
     const { session, tally } = this.#context;
     if (breakpoint.isRead || !this.#effects.some((effect) => effect.name === breakpoint.name)) return;
-    const { sent } = await session.run([this.name], ALONE, { isCareful: true });
+    const { sent } = await session.run([this.name], ALONE, { awaitsSlowJobs: true });
     if (countCompleted(sent, breakpoint.name) < breakpoint.occurrence) return;
     tally.markUnknown(
       [this.name],

@@ -1,15 +1,11 @@
 /**
- * Runs everything that belongs to one *starting state*: the data from which each run of requests begins, and to which
- * it is reset afterwards. A target's `requests` give one such state, and a recording gives many (sources/).
+ * Runs everything that belongs to one starting state. After a leak, the search goes on without that request.
  *
- * 1. The *survey* runs each request alone, and sorts out the requests that cannot be tested (survey.ts).
- * 2. Each request races with its own background jobs (single.ts).
- * 3. Each pair of requests races (pair.ts).
+ * 1. The survey runs each request alone, and leaves out those that cannot be tested (survey.ts).
+ * 2. Each request races with its own jobs (single.ts).
+ * 3. Each pair races (pair.ts).
  * 4. Each request must have succeeded by now, or the verdict is unknown (success-check.ts).
- * 5. Each request that is selected as a *single* meets faults (single.ts).
- *
- * Any run may *leak*: a request leaves a database transaction open. The search goes on without that request
- * (leaks.ts).
+ * 5. Each single meets faults (single.ts).
  */
 import type { AppSession, Trial } from '../execution/app-session.ts';
 import { ALONE, hasSucceeded } from '../observation/observation.ts';
@@ -183,8 +179,8 @@ class StateSearch {
     const { session, findings } = this.#context;
     const isFaultWarning = ({ isFromFault, anomaly }: Suspicion): boolean =>
       isFromFault === true && anomaly.severity === 'warning';
-    if (this.#state.recorded !== undefined || !findings.suspicions.refreshPending().some(isFaultWarning))
-      return;
+    const isRecording = this.#state.recorded !== undefined;
+    if (isRecording || !findings.suspicions.refreshPending().some(isFaultWarning)) return;
     for (const name of Object.keys(this.#state.requests))
       if (!session.profile.data.watchedRequests.has(name))
         await this.#guardAgainstLeaks([name], () => session.run([name], ALONE));

@@ -1,7 +1,5 @@
 /**
- * Converts a confirmed anomaly into the `RaceFinding` that reports store, for findings.ts. A *confirmation* is the run
- * that has shown the anomaly again after a fresh start (confirm.ts). The finding lists the statements of that run, with
- * their lines of code, and marks the statements at which something happened, such as a pause or a fault.
+ * Converts a confirmed anomaly into the `RaceFinding` that reports store, with the statements of the confirming run.
  */
 import type { RaceFinding, RaceStatement } from '../../history/external/races.ts';
 import type { Trial } from '../execution/app-session.ts';
@@ -10,7 +8,6 @@ import type { Schedule } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';
 import type { Confirmation } from './confirm.ts';
 
-/** How a report marks the statement at which each type of fault was injected. */
 const FAULT_EVENTS = { break: 'broken', lose: 'reply lost', kill: 'killed' } as const;
 
 /** @param judged an anomaly that the judge has found in the confirmation's trial */

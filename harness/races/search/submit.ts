@@ -1,13 +1,8 @@
 /**
- * Passes the result of a race or a fault to the judge, after ruling out harmless explanations. pair.ts and single.ts
- * submit each *experiment*: a *trial*, in which a request was held (paused) or has met a fault, together with the
- * undisturbed runs that the trial is compared with.
- *
- * If the judge finds an *anomaly*, such as a lost update, the trial may still be right for three reasons: background
- * jobs have run in another order, the clock has moved on, or work has come late. Each reason costs further runs, so it
- * is examined only if the trial looks wrong.
+ * Passes an experiment to the judge, after ruling out three harmless explanations of an anomaly: jobs have run in
+ * another order, the clock has moved on, or work has come late. Each costs further runs, so it is examined only if the
+ * trial looks wrong.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { AppSession, Trial } from '../execution/app-session.ts';
 import { ALONE, isHold } from '../observation/observation.ts';
 import type { LiveExperiment } from './experiment.ts';
@@ -16,7 +11,7 @@ import { runJobOrders } from './job-orders.ts';
 import { compareEqualRuns } from './repeat.ts';
 import type { Tally } from './tally.ts';
 
-/** What all trials from one starting state, the data on which they begin, have in common. */
+/** What all trials from one starting state have in common. */
 export interface StateContext {
   /** The running application. The session has entered the starting state. */
   readonly session: AppSession;
@@ -55,7 +50,7 @@ async function addJobOrders(
   const { precautions, trial, orders, alone } = experiment;
   const hasJobs = session.profile.jobs.list(trial.requests).length > 0;
   if (!hasJobs || !findings.suspicions.showsAnomaly(experiment)) return experiment;
-  const jobOrders = getOrInsert(jobOrdersByRun, orders.at(0) ?? alone[0], () =>
+  const jobOrders = jobOrdersByRun.getOrInsertComputed(orders.at(0) ?? alone[0], () =>
     runJobOrders(session, experiment, precautions),
   );
   return { ...experiment, jobOrders: await jobOrders };
@@ -63,11 +58,11 @@ async function addJobOrders(
 
 /**
  * A new minute or day may have begun since the requests ran alone, which changes the dates that they write. Running
- * them alone again teaches the profile that such values are *noise*, which the judge does not compare.
+ * them alone again teaches the profile that such values are noise.
  */
 async function relearnNoise(experiment: LiveExperiment, { session, findings }: StateContext): Promise<void> {
   if (!findings.suspicions.showsNewAnomaly(experiment)) return;
-  const precautions = { ...experiment.precautions, isCareful: true };
+  const precautions = { ...experiment.precautions, awaitsSlowJobs: true };
   for (const earlierRun of new Set(experiment.alone)) {
     const laterRun = await session.run(earlierRun.requests, ALONE, precautions);
     compareEqualRuns([earlierRun, laterRun], session.profile);
@@ -84,7 +79,7 @@ async function awaitLateWork(
 ): Promise<LiveExperiment> {
   const hasLateWork = session.profile.data.lagsMs.size > 0;
   if (!hasLateWork || !findings.suspicions.showsNewAnomaly(experiment)) return experiment;
-  const precautions = { ...experiment.precautions, isCareful: true };
-  const carefulTrial = await session.run(experiment.trial.requests, experiment.schedule, precautions);
-  return carefulTrial.breakpointResult === 'reached' ? { ...experiment, trial: carefulTrial } : experiment;
+  const precautions = { ...experiment.precautions, awaitsSlowJobs: true };
+  const slowTrial = await session.run(experiment.trial.requests, experiment.schedule, precautions);
+  return slowTrial.breakpointResult === 'reached' ? { ...experiment, trial: slowTrial } : experiment;
 }

@@ -1,12 +1,8 @@
 /**
- * Checks that the requests of one *starting state*, the data from which each run begins, really do their work. A
- * request that is always refused cannot race, and its races would pass without testing anything. So such a request
- * makes the verdict unknown. state-search.ts passes in each *serial run*, in which no requests overlap, and asks for
- * each request at the end.
+ * Checks that the requests of one starting state really do their work. The races of a request that is always refused
+ * would pass without testing anything, so such a request makes the verdict unknown.
  *
- * A response can look like a success without being one: a cache may have answered, or a form may have redirected to a
- * login page. The check therefore also looks at the data. *Bookkeeping*, such as an access log, does not count as work,
- * because a request writes it whatever its outcome is.
+ * A cache or a redirect to a login page can look like a success, so the request must also change more than bookkeeping.
  */
 import type { Trial } from '../execution/app-session.ts';
 import { otherPosition } from '../judge/evidence.ts';

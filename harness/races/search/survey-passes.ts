@@ -1,10 +1,9 @@
 /**
- * Makes the runs of a survey, which tries each request alone before any race (survey.ts). A *pass* runs every request
- * once. The passes differ on purpose in ids, time and instance, so that values which depend on those show as *noise*.
+ * Makes the runs of a survey. A pass runs every request once. The passes differ on purpose in ids, time and instance,
+ * so that values which depend on those show as noise.
  *
- * The passes also look for *late work*: statements that a request causes after its response, through a timer or through
- * a worker that *polls* a queue for jobs. A *patient* run waits a long time for such work. After any other run, the
- * late work falls into the run of the next request, or into a pause.
+ * A slow pass waits for late work after each request. Otherwise, late work falls into the next request's run, or a
+ * pause.
  */
 import type { AppSession, Trial } from '../execution/app-session.ts';
 import { TIMESTAMP_GAP_MS } from '../execution/background.ts';
@@ -29,17 +28,17 @@ export interface Passes {
  * Makes three passes. The second pass gets other ids, goes to another instance, and runs backwards, so that late work
  * falls into the runs of other requests than in the first pass.
  *
- * @param patientNames the requests after which the first pass waits for late work
+ * @param slowNames the requests after which the first pass waits for late work
  * @param pauses whether to pause and watch for late work before the third pass
  */
 export async function runPasses(
   names: readonly string[],
   session: AppSession,
-  { patientNames, pauses }: { patientNames: readonly string[]; pauses: boolean },
+  { slowNames, pauses }: { slowNames: readonly string[]; pauses: boolean },
 ): Promise<Passes> {
   const runsByRequest: Trial[][] = [];
   for (const name of names)
-    runsByRequest.push([await session.run([name], ALONE, { isPatient: patientNames.includes(name) })]);
+    runsByRequest.push([await session.run([name], ALONE, { awaitsUnknownJobs: slowNames.includes(name) })]);
   const firstPassEndedMs = performance.now();
 
   for (const runs of runsByRequest.toReversed()) {

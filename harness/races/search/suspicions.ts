@@ -1,14 +1,9 @@
 /**
- * Judges the experiments of a search for races, and collects what is wrong with them. An *experiment* is a *trial* of
- * one or two requests, with the undisturbed runs that the trial is compared with. The judge turns an experiment into
- * *anomalies*, such as `lost update [item.stock]`. All anomalies with one name form a *suspicion*.
- *
- * A suspicion is *pending* until findings.ts has confirmed it or has given up. The search goes on learning about the
- * application meanwhile, for example that some table is only a log. That can explain an anomaly or change its name, so
- * pending suspicions are judged again before anyone acts on them.
+ * Judges experiments, and collects their anomalies as suspicions. The search goes on learning while a suspicion is
+ * pending, for example that some table is only a log. That can explain an anomaly or change its name, so pending
+ * suspicions are judged again before anyone acts on them.
  */
 import { channel } from 'node:diagnostics_channel';
-import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly, RaceExcuse, RaceFinding } from '../../history/external/races.ts';
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import { type Judgement, judge } from '../judge/judge.ts';
@@ -34,7 +29,6 @@ export interface Suspicion extends Sighting {
 }
 
 export class Suspicions {
-  /** The key is `nameAnomaly`. */
   readonly #byName = new Map<string, Suspicion>();
   /** One entry for each table and rule. */
   readonly #excuses = new Map<string, RaceExcuse>();
@@ -100,7 +94,7 @@ export class Suspicions {
 
   /** @param likeliestCause the anomaly that the judge has ranked first in this experiment */
   #addAnomaly(anomaly: JudgedAnomaly, likeliestCause: JudgedAnomaly, experiment: LiveExperiment): void {
-    const suspicion = getOrInsert(this.#byName, nameAnomaly(anomaly), (): Suspicion => ({
+    const suspicion = this.#byName.getOrInsertComputed(nameAnomaly(anomaly), (): Suspicion => ({
       anomaly,
       pairs: new Map(),
       experiments: [],

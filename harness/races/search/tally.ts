@@ -1,12 +1,8 @@
 /**
- * Keeps count of what a search for races plans and finishes, and builds the report from that. A pair that is planned
- * but never finished is reported as unknown, so a search that ends early cannot pass.
- *
- * A *pair* is two requests that are raced, and each of its *schedules* is one way to overlap them. A *single* is a
- * request that is tested alone under faults. An *unknown reason* keeps the search from passing, and a *note* only tells
- * the user about a limit. Recordings use a temporary tally for each starting state, and merge it into the main tally.
+ * Counts what a search plans and finishes, and builds the report from that. A pair that is planned but never finished
+ * is unknown, so a search that ends early cannot pass. Recordings use a temporary tally for each starting state.
  */
-import { getOrInsert, sum } from '../../base/collections.ts';
+import { sum } from '../../base/collections.ts';
 import { formatList, plural } from '../../base/words.ts';
 import type { UnknownReason, RaceFinding, RaceReport } from '../../history/external/races.ts';
 import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
@@ -54,7 +50,6 @@ export class Tally {
     return this.#unknownReasons.size > 0;
   }
 
-  /** Whether no request was ever planned. */
   get isEmpty(): boolean {
     return this.#requests.size === 0;
   }
@@ -80,7 +75,7 @@ export class Tally {
     this.#unfinishedSingleCount += singles.length;
     for (const requests of pairs) {
       const create = (): PairCounts => ({ requests, planned: 0, finished: 0, schedules: 0 });
-      getOrInsert(this.#pairs, toRequestsKey(requests), create).planned++;
+      this.#pairs.getOrInsertComputed(toRequestsKey(requests), create).planned++;
     }
   }
 
@@ -151,7 +146,7 @@ export class Tally {
 
   /** Records that a queue has not delivered the request's job again in time. All such cases share one note. */
   noteLateRedelivery(request: string, faultDescription: string): void {
-    getOrInsert(this.#lateRedeliveries, faultDescription, () => new Set()).add(request);
+    this.#lateRedeliveries.getOrInsertComputed(faultDescription, () => new Set()).add(request);
   }
 
   /** Gives a reason for each request whose job was due again after a fault, and has never been seen to come. */

@@ -1,10 +1,6 @@
 /**
- * The search over the requests that the user has written into the target's `requests`. That function creates some data,
- * such as users and orders, and returns named requests. The data is the *starting state*, from which each request is
- * raced with itself and with every other request (search/state-search.ts).
- *
- * What looks like a bug must be *confirmed*: it must occur again after a fresh start. For that, this file starts a
- * second cluster, a copy of the application with its own databases, and calls `requests` there too.
+ * The search over the target's `requests`. That function creates the starting state and returns named requests, each of
+ * which is raced with itself and with every other. Anomalies are confirmed on a second cluster with its own databases.
  */
 import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../base/errors.ts';

@@ -1,13 +1,7 @@
 /**
- * The option `--allow` of `splitbrain races -- <tests>`. A race sends *copies* of the tests' requests, and
- * preload/guard.ts keeps those copies from reaching other programs. `--allow localhost:1025` makes an exception for a
- * test service on loopback, such as a mail sink. A path names a socket, or a file or folder that copies may change.
- *
- * A database must not be allowed, because copies would change its data for good. Connections to PostgreSQL, MySQL and
- * Redis are safe in any case, since they are redirected before they reach the guard. Other databases can be recognised
- * only by their addresses, so this file refuses those addresses.
- *
- * A `Destination` is a host with a port as its `endpoint`, or an empty host with the path of a Unix socket.
+ * The option `--allow`, which lets copies of the tests' requests reach a test service on loopback, such as a mail sink,
+ * or change a file or folder. Copies would change a database for good, so the usual addresses of databases are refused.
+ * PostgreSQL, MySQL and Redis need no exception: their connections are redirected before they reach the guard.
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';

@@ -13,12 +13,10 @@ export class CallQueue {
   #waitingCallCount = 0;
   #error: Error | undefined;
 
-  /** Aborts when the queue stops. */
   get stopSignal(): AbortSignal {
     return this.#stop.signal;
   }
 
-  /** Whether a call has been added whose work has not begun yet. */
   get hasWaitingCalls(): boolean {
     return this.#waitingCallCount > 0;
   }

@@ -1,9 +1,7 @@
 /**
- * A *channel* lets two processes call each other's functions over a socket. The harness has one to each process of the
- * user's tests that runs tests or serves requests, and protocol.ts lists their functions. Both ends use this file.
- *
- * Each message is one line of JSON, so arguments and results must survive `JSON.stringify`. The socket keeps a process
- * alive only while a call of that process awaits its reply, so the tests can exit as usual.
+ * A channel over which the harness and a process of the user's tests call each other's functions (protocol.ts). Each
+ * message is one line of JSON. The socket keeps a process alive only while it awaits a reply, so the tests exit as
+ * usual.
  */
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -30,11 +28,7 @@ interface Reply {
   readonly error?: string;
 }
 
-/**
- * Opens this process's end of a channel.
- *
- * @param localCalls the functions that the other end may call. They are looked up at each call.
- */
+/** @param localCalls the functions that the other end may call. They are looked up at each call. */
 export function openChannel<RemoteCalls extends Functions<RemoteCalls>>(
   socket: Socket,
   localCalls: object,

@@ -1,11 +1,7 @@
 /**
- * Starts the user's test command for run.ts, with the preload script (preload/) in each of its Node processes. Those
- * processes then connect to the harness, and the two sides call each other (process-channels.ts).
- *
- * The tests must not reach the user's own databases, because a race sends their requests again (as *copies*). The
- * script redirects connections to splitbrain's servers. On Linux, the command also runs behind the *barrier*, which
- * does the same for programs in any language. If a connection cannot be redirected, the command is stopped
- * (foreign-watch.ts).
+ * Starts the user's test command, with the preload script in each of its Node processes. Copies must not reach the
+ * user's own databases, so the script redirects connections, and on Linux the barrier does so for programs in any
+ * language. If a connection cannot be redirected, the command is stopped (foreign-watch.ts).
  */
 import { randomUUID } from 'node:crypto';
 import { realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -60,7 +56,6 @@ export class TestCommand {
     listServingPids: () => this.#channels.listServingPids(),
   };
 
-  /** Whether any process has loaded the preload script. */
   get wasLoaded(): boolean {
     return listEvents(this.#directory, 'loaded').length > 0;
   }

@@ -1,17 +1,11 @@
 /**
  * Detects tests that call a route's handler as a function, as in `POST(new Request(…))` with Next, Remix or SvelteKit.
- * splitbrain cannot see which function gets the `Request`, so it cannot send that request again for a race. The search
- * must then report the route as not raced, instead of passing without it.
- *
- * A direct call is inferred from three facts, which run.ts supplies: a test builds a `Request` with a method that
- * writes (preload/built-requests.ts), that request is never sent, and a database write outside any recorded request
- * follows.
+ * Such a request cannot be sent again, so its route must be reported as not raced. The signs are that a test builds a
+ * `Request` and never sends it, and that a database write outside any recorded request follows.
  */
+import { READING_METHODS } from '../record/exchange.ts';
 import { toRoute } from '../../../databases/route.ts';
 import type { RequestLine } from './protocol.ts';
-
-/** A write after a request with such a method proves nothing, because the test may be inserting its own rows. */
-const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 
 export const DIRECT_CALL_REMEDY =
   'send the request to a server, as in docs/reference/races-in-tests.md#handlers-that-tests-call-directly';
@@ -26,6 +20,7 @@ export class DirectCalls {
   readonly #builtAtMsByRoute = new Map<string, number>();
 
   noteBuilt(request: RequestLine, atMs: number): void {
+    // A write after a reading request proves nothing, because the test may be inserting its own rows.
     if (READING_METHODS.includes(request.method)) return;
     const route = formatRoute(request);
     if (!this.#builtAtMsByRoute.has(route)) this.#builtAtMsByRoute.set(route, atMs);

@@ -1,21 +1,16 @@
 /**
- * Removes the steps that manage containers from a test command, so that `docker compose up -d && vitest` becomes
- * `vitest`. splitbrain starts the databases itself, so server-failures.ts suggests the shorter command if Docker is
- * missing. A call of a package.json script, such as `npm test`, is replaced by the script's text if that has such
- * steps.
- *
- * A *step* is a part of a command line between `&&`, `||`, `;` and newlines. Regular expressions approximate the
- * shell's grammar. That is enough, because the result is only shown to the user, and never run.
+ * Removes the steps that manage containers from a test command, so that an error message can suggest `vitest` in place
+ * of `docker compose up -d && vitest`. A call such as `npm test` is replaced by its script if that has such steps. The
+ * result is only shown and never run, so regular expressions that approximate the shell's grammar are enough.
  */
 import { quoted } from '../../../base/shell.ts';
 
-/** The `scripts` of a package.json. */
 type Scripts = Readonly<Partial<Record<string, string>>>;
 
 const QUOTED_TEXT = String.raw`'[^']*'|"(?:[^"\\]|\\.)*"`;
 /** A subshell, a loop or an `if`, which stays in one piece although it contains operators. */
 const BLOCK = String.raw`\([^()]*\)|\b(?:until|while|for)\s.*?;\s*done\b|\bif\s.*?;\s*fi\b`;
-/** Captures the operator before a step (empty for the first step), and the step. */
+/** A step lies between `&&`, `||`, `;` and newlines. Captures the operator before it, if any, and the step. */
 const STEP = new RegExp(String.raw`(^|&&|\|\||[;\n])((?:${QUOTED_TEXT}|${BLOCK}|(?!&&|\|\|)[^;\n])*)`, 'g');
 /** Such as `docker compose up`, `docker-compose down` or `podman run`, but not `docker build`. */
 const CONTAINER_COMMAND =
@@ -49,7 +44,6 @@ export function removeDockerSteps(command: string, scripts: Scripts): CommandWit
  * that are being expanded, because a script may call itself.
  */
 class CommandRewriter {
-  /** Collects the removed steps that call Docker or Podman. */
   readonly dockerSteps: string[] = [];
   readonly #scripts: Scripts;
 

@@ -1,11 +1,7 @@
 /**
- * Checks that a test's requests still work when they are sent again (as *copies*), before recorded-pairs.ts races them.
- * The databases can be reset, but the application's memory and the test's mocks stay as the test has left them. So a
- * copy may hit a cache or a rate limit, and take another path than the original request. Its races would then pass
- * without testing anything.
- *
- * The races begin at a *starting state*: the data just before one request of the test, which is called the *writer*.
- * The writer is paired with itself, and with *neighbours*, which are related requests of the same test.
+ * Checks that a test's requests still work as copies, before they are raced. The databases can be reset, but the
+ * application's memory and the test's mocks cannot. So a copy may hit a cache or a rate limit and take another path
+ * than the original, and its races would then pass without testing anything.
  */
 import { ALONE } from '../../observation/observation.ts';
 import { type TableRef, hasTable } from '../../observation/state.ts';
@@ -26,9 +22,8 @@ type NeighbourCheck =
   | { readonly kind: 'never-writes' };
 
 /**
- * Sends one copy of each selected request alone, and returns the selection with only the pairs that can be raced. The
- * tally, which collects the results, is told why each other pair is left out. The session must be in the starting
- * state.
+ * Sends one copy of each selected request alone, from the session's starting state. Returns the selection with only the
+ * pairs that can be raced, and tells the tally why the others are left out.
  */
 export async function sendFirstCopies(
   selection: RecordedSelection,
@@ -37,12 +32,11 @@ export async function sendFirstCopies(
 ): Promise<StateTask> {
   const { writer } = selection.state;
   const { pairs, neighbourTrials } = await tryNeighbours(selection, session, tally);
-  // A *single* is a request that is tested alone, and so needs no pair.
   const isNothingLeft = pairs.length === 0 && selection.singles.length === 0;
   if (isNothingLeft) return { ...selection, pairs, firstRuns: neighbourTrials };
 
-  // A careful run waits longer for the request's jobs, so that a late write does not look like a missing write.
-  const writerTrial = await session.run([writer.name], ALONE, { isCareful: true });
+  // Without the longer wait for the request's jobs, a late write would look like a missing write.
+  const writerTrial = await session.run([writer.name], ALONE, { awaitsSlowJobs: true });
   const firstRuns = [writerTrial, ...neighbourTrials];
   const difference = describeDifference(writerTrial, writer.tables, session);
   if (difference === undefined) return { ...selection, pairs, firstRuns };
@@ -92,9 +86,7 @@ function checkNeighbour(copy: Trial, original: RecordedRequest, { profile }: App
   return { kind: 'never-writes' };
 }
 
-/**
- * Says how the writer's copy differs from the original, which succeeded and wrote to these tables. Undefined if not.
- */
+/** Returns undefined if the writer's copy, like the original, has succeeded and written to these tables. */
 function describeDifference(
   { outcomes, changes }: Trial,
   originalTables: readonly TableRef[],

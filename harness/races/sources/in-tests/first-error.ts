@@ -1,13 +1,11 @@
 /**
- * Picks the first error from the output of the user's tests, so that messages.ts can quote it in one line. Applications
- * also log errors in tests that pass. So a failure that the test runner itself reports is preferred to any line that
- * only looks like an error.
+ * Picks the first error from the output of the user's tests. Applications also log errors in tests that pass, so a
+ * failure that the test runner reports is preferred to any line that only looks like an error.
  */
 import { stripVTControlCharacters } from 'node:util';
 
 /** The limits of a quote. It should hold a test's title and a short assertion, and still fit into a summary. */
 const QUOTE_MAX = { lines: 7, characters: 350 };
-/** How many lines are quoted from the end of an output that shows no error. */
 const LAST_LINES = 2;
 
 /** What Turborepo puts before each line of a task, such as `api:test: `. */
@@ -54,7 +52,6 @@ export function takeLastLines(output: string): string {
   return joinIntoQuote(lines.slice(-LAST_LINES));
 }
 
-/** Returns the non-empty lines, without colours, prefixes and indentation. */
 function splitIntoPlainLines(output: string): string[] {
   const lines = stripVTControlCharacters(output).split('\n');
   return lines.map((line) => line.replace(TASK_PREFIX, '').trim()).filter(Boolean);

@@ -1,11 +1,8 @@
 /**
- * Watches the user's tests for *foreign* connections, for command.ts. A connection is foreign if it may lead to a
- * database that splitbrain has not started, and cannot be redirected. A request that is sent again for a race could
- * then change the user's real data, so the tests must be stopped.
+ * Watches the user's tests for foreign connections, which may lead to the user's real data and cannot be redirected.
  *
- * Two other parts report such connections in files: the preload script, and the *barrier*, which intercepts `connect`
- * on Linux. This file adds a third source. A *native* driver, such as pg-native, connects without passing the preload
- * script. So the operating system is asked for the processes' sockets, and any that nobody accounts for is foreign.
+ * The preload script and the barrier report those that they see. A native driver, such as pg-native, bypasses the
+ * script. So this file also lists the processes' sockets, and takes any that nobody has reported for foreign.
  */
 import { sleep } from '../../../base/time.ts';
 import { socketsOf } from '../../../platform/process/socket-table.ts';
@@ -32,7 +29,6 @@ export class ForeignWatch {
   #harnessPorts: readonly number[] = [];
   #firstNativeConnection: Foreign | undefined;
 
-  /** @param directory the directory that the harness shares with the tests' processes */
   constructor(directory: string, channels: ProcessChannels) {
     this.#directory = directory;
     this.#channels = channels;

@@ -1,8 +1,4 @@
-/**
- * Turns the result of one run of the user's tests (run.ts) into sentences for the report of `splitbrain races`. An
- * *unknown reason* says why the run has tested too little, and what to do about it; it makes the verdict UNKNOWN. A
- * *note* only informs the user, and does not change the verdict.
- */
+/** Turns the result of one run of the user's tests into sentences for the report. */
 import { tryReadFile } from '../../../base/attempt.ts';
 import { plural } from '../../../base/words.ts';
 import { describeForeign, suggestRemedy } from '../../../project/foreign.ts';

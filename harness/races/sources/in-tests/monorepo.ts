@@ -1,10 +1,7 @@
 /**
- * Makes sure that tests under Turborepo or Nx really run, and load the script with which splitbrain sees their requests
- * (preload/). Both tools replay the cached output of a package that has not changed, and Turborepo hides most
- * environment variables from its tasks. A search would then pass without having seen those tests.
- *
- * command.ts sets the variables below, and preload/runners/monorepo.ts overrides flags that contradict them.
- * Afterwards, `explainSkippedTasks` checks in the command's output whether that has worked.
+ * Makes sure that tests under Turborepo or Nx really run, and load the preload script. Both tools replay cached output,
+ * and Turborepo hides most environment variables from its tasks. `MONOREPO_VARIABLES` switches that off, and
+ * `explainSkippedTasks` checks in the command's output whether that has worked.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { formatList } from '../../../base/words.ts';

@@ -1,10 +1,6 @@
 /**
- * The harness's end of the *channels* to the processes of the user's tests, for command.ts. A channel is a connection
- * over which both sides call each other's functions (protocol.ts). A process opens one only if it runs tests or serves
- * requests, so npm, for example, never appears here.
- *
- * Any program on this machine can connect to the port. So a process must first call `greet` with a secret, which it
- * gets from the preload script.
+ * The harness's end of the channels to the tests' processes. A process opens one only if it runs tests or serves
+ * requests. Any program on this machine can connect to the port, so a process must first call `greet` with a secret.
  */
 import { randomUUID } from 'node:crypto';
 import { type Socket, createServer } from 'node:net';

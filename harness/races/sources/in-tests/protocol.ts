@@ -1,10 +1,5 @@
 /**
- * The protocol between the harness and the *preload script* (preload/), which every Node process of the user's tests
- * loads. The script reports the tests' requests, and sends them again when the harness races them. A request that is
- * sent again is called a *copy*.
- *
- * A process that runs tests or serves requests opens a TCP connection to the harness. Over that *channel* (channel.ts),
- * each side calls the other side's functions, `HarnessCalls` and `ProcessCalls`. For a test with one request:
+ * The functions that the harness and the preload script offer each other over a channel. For a test with one request:
  *
  *     process: greet, enterFile, announceRequest
  *     harness: serve

@@ -1,11 +1,6 @@
 /**
- * Races the pairs of requests that a test has sent itself, as opposed to the pairs that derived/ makes up. search.ts
- * calls this class after each test. A race begins at a *starting state*, which is the data just before one of the
- * test's requests, and a *round* visits several such states (run-plan.ts).
- *
- * ../record/coverage.ts picks the pairs and races them. This file adds what a search with its own instances would learn
- * beforehand by watching the application: whether requests go on working after their response, and whether a *worker*,
- * such as a job queue's, sends statements in the background.
+ * Races the pairs of requests that a test has sent itself. ../record/coverage.ts picks and races them. This file adds
+ * what a search with its own instances learns beforehand: the lags of requests, and whether there are workers.
  */
 import type { AppSession } from '../../execution/app-session.ts';
 import { isShortBlockingCommand } from '../../execution/idle-watch.ts';
@@ -34,7 +29,7 @@ export class RecordedPairSearch {
     this.#coverage = coverage;
   }
 
-  /** A request's *lag* is how long it works after its response. Its timers tell that, so no race has to find it out. */
+  /** The request's timers tell its lag, so no race has to find it out. */
   learnLag({ name, lateMs = 0 }: RecordedRequest): void {
     if (lateMs <= 0) return;
     const { lagsMs } = this.#search.profile.data;
@@ -86,7 +81,6 @@ export class RecordedPairSearch {
     if (remaining.pairs.length > 0) await this.#race(remaining, session);
   }
 
-  /** Races the selected pairs of one starting state. */
   async #race(selection: RecordedSelection, session: AppSession): Promise<void> {
     const search = this.#search;
     const { lagsMs } = search.profile.data;

@@ -1,10 +1,7 @@
 /**
- * Records the requests of one run of the user's tests (run.ts), and groups them into *segments*. A segment is a
- * sequence of requests that are raced in one go, usually all requests of one test.
- *
- * ../record/recorder.ts does the recording itself: it notes each request's position in the *change log*, which can undo
- * writes to the databases. This file adds what is special about tests. They come in files, have titles, and may keep a
- * transaction open around their requests, whose writes then never reach the change log.
+ * Records the requests of one run of the user's tests. ../record/recorder.ts does the recording itself. This file adds
+ * what is special about tests: they come in files, and may keep a transaction open around their requests, whose writes
+ * then never reach the change log.
  */
 import type { AppSession } from '../../execution/app-session.ts';
 import type { SearchContext } from '../../search/context.ts';
@@ -33,7 +30,7 @@ export interface RecordingOptions {
 
 export interface FinishedSegment {
   readonly segment: Segment;
-  /** The segment's requests. Empty if the segment is *lost*, which means that its writes cannot be undone. */
+  /** The segment's requests. Empty if the segment is lost. */
   readonly samples: readonly Sample[];
 }
 
@@ -43,7 +40,6 @@ export class TestRecording {
   readonly #session: AppSession;
   readonly #statements: TestStatements;
   readonly #options: RecordingOptions;
-  /** The requests of the current segment. */
   readonly #samples: Sample[] = [];
   /** The `Segment.end` of each segment, finished or lost, that `takeSegmentEnds` has not returned yet. */
   readonly #segmentEnds: string[] = [];
@@ -101,7 +97,6 @@ export class TestRecording {
     return request;
   }
 
-  /** Ends the current segment, and returns it for racing. */
   async finishSegment(): Promise<FinishedSegment> {
     const { recorder } = this;
     this.#finishedRequestCount = recorder.requestCount;

@@ -1,11 +1,7 @@
-/**
- * Adds notes to the report of a search inside the user's tests (search.ts), about routes for which a pass means less
- * than the user may think. A note does not change the verdict. The *tally* collects the search's results and notes.
- */
+/** Notes the routes that look as if they write, but had nothing to race, as when the tests only get them refused. */
 import type { Tally } from '../../search/tally.ts';
 import type { RecordedRequest } from '../record/requests.ts';
 
-/** Finds the routes that look as if they write, but that had nothing to race, as when tests only get them refused. */
 export class RoutesWithoutWrites {
   /** For each route that may write: whether any of its requests has succeeded and changed data. */
   readonly #hasWrittenByRoute = new Map<string, boolean>();

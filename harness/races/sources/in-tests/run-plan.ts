@@ -1,11 +1,7 @@
 /**
- * The contract between a run of the user's tests (run.ts), which records their requests, and the searches that decide
- * which of those requests are raced (recorded-pairs.ts, derived/search.ts and unended-transactions.ts).
- *
- * A *segment* is a sequence of recorded requests that are raced in one go, usually all requests of one test. A race
- * begins at a *starting state*: the data as it was just before one of those requests. The harness gets there by undoing
- * the writes in its log of database changes. That log leads only backwards, so races come in *rounds*: a round visits
- * its starting states from the latest to the earliest, and then restores the data as the test has left it.
+ * The contract between a run of the user's tests, which records their requests, and the searches that decide which of
+ * them are raced. The change log leads only backwards, so races come in rounds: a round visits its starting states from
+ * the latest to the earliest, and then restores the data as the test has left it.
  */
 import type { TestName } from '../../../history/external/races.ts';
 import type { AppSession } from '../../execution/app-session.ts';
@@ -30,7 +26,6 @@ export interface EndedTest {
   readonly pace: Pace;
 }
 
-/** What one run of the tests should do. */
 export interface RunPlan {
   /** The absolute paths of the test files to run. Undefined means every file. */
   readonly files?: readonly string[] | undefined;

@@ -1,14 +1,9 @@
 /**
- * One run of the user's test command (command.ts). The application runs inside the tests' own processes, where a
- * preloaded script reports each HTTP request and the end of each test (protocol.ts). This class reacts to those calls,
- * one at a time (call-queue.ts):
+ * One run of the user's test command. It handles the calls of the preload script one at a time: it records each
+ * request, and at the end of a test, it races the test's segment as the plan says and restores the data.
  *
- * - At a request, it lets the application serve the request (serving.ts), and records the changes (recording.ts).
- * - At the end of a test, the test's requests form a *segment*. The run races them as its plan says (run-plan.ts), by
- *   undoing their writes and sending *copies* of them. It then restores the data, and lets the next test begin.
- *
- * The end of a test is too late for races if the test closes its application or drops a table. So a later run can
- * *pause* that test: it races the segment right after its last request, while the test still waits for the response.
+ * The end of a test is too late if the test closes its application or drops a table. So a later run can pause that
+ * test: it races the segment right after its last request, while the test still waits for the response.
  */
 import assert from 'node:assert/strict';
 import { relative } from 'node:path';
@@ -56,12 +51,10 @@ export interface RunOptions extends RunPlan, RecordingOptions {
 
 /** What a run notes while the tests go on. */
 interface Progress {
-  /** Whether a test runner has reported the end of any test. */
   hasEndedTest: boolean;
   hasRaced: boolean;
   /** Whether a test has called a handler as a function (direct-calls.ts). */
   hasDirectCalls: boolean;
-  /** The titles of the tests that have failed. */
   readonly failedTests: string[];
 }
 
@@ -230,7 +223,8 @@ export class TestRun {
   /** Ends the current segment, and runs the races that the plan has for it. */
   async #raceSegment(title: string): Promise<void> {
     const { segment, samples } = await this.#recording.finishSegment();
-    const test: TestName = { file: segment.file && relative('', segment.file), title };
+    const isFileKnown = segment.file !== '';
+    const test: TestName = { file: isFileKnown ? relative('', segment.file) : '', title };
     const ended = { test, segment: addSources(segment, test), samples, pace: this.#pace };
     // Over a connection that was not redirected, a copy could reach the user's own database.
     const maySendCopies = (await this.#command.findForeignConnection()) === undefined;

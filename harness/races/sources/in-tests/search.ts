@@ -1,17 +1,11 @@
 /**
- * The search of `splitbrain races -- npm test`, for tests that run the application inside their own process. After each
- * test, the search races *pairs* of requests, by sending *copies* of them in several interleavings. Three classes plan
- * those races: recorded-pairs.ts, derived/search.ts and unended-transactions.ts. docs/reference/races-in-tests.md has
- * the rules for users.
+ * The search of `splitbrain races -- npm test`, for tests that run the application inside their own process. The
+ * memory of that process cannot be restored, so whatever one run of the tests leaves undone needs another run:
  *
- * This file decides how often the tests run. splitbrain can undo writes to the databases, but it can neither restore
- * the memory of the tests' process nor restart that process. So whatever one run leaves undone needs another run:
- *
- * 1. The tests run once. A copy may use up a rate limit, or add a call to a spy, and so fail a later test. The tests
- *    then run again. No pair is raced twice, so that run gets further.
- * 2. A pair stays *open* if it was postponed to save time, or if its test closed the application or dropped a table
- *    before it ended. One more run *pauses* those tests at their last request, and races the open pairs there.
- * 3. A wrong result is *pending* at first. It becomes a finding only if it occurs again in a new run of its test.
+ * 1. A copy may use up a rate limit, or add a call to a spy, and so fail a later test. The tests then run again. No
+ *    pair is raced twice, so that run gets further.
+ * 2. One more run pauses the tests that have open pairs at their last request, and races those pairs there.
+ * 3. An anomaly becomes a finding only if it occurs again in a new run of its test.
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';

@@ -1,13 +1,7 @@
 /**
- * Explains a failed test command to the user, for search.ts, if the cause lies in the servers that the tests got.
- * splitbrain redirects the tests' connections to database servers that it has started itself. That can fail tests in
- * these ways, which this file recognises in the command's output:
- *
- * - The barrier, which intercepts the tests' connections on Linux, has kept one of their programs from working.
- * - The tests try to start their own containers, but Docker or an image is missing.
- * - splitbrain's server lacks a feature of the declared server, as when MariaDB stands in for MySQL 8.
- *
- * If the output shows none of these causes, the user gets hints about what else was different.
+ * Explains a failed test command if the cause lies in the servers that the tests got: the barrier has blocked a
+ * program, the tests cannot start their own containers, or splitbrain's server lacks a feature of the declared one. If
+ * the output shows none of these causes, the user gets hints about what else was different.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { tryReadFile } from '../../../base/attempt.ts';

@@ -1,9 +1,6 @@
 /**
- * Has the application serve a test's request, for run.ts. The application runs inside a process of the user's tests,
- * where the preload script holds each request back until this file asks for it (protocol.ts).
- *
- * The result is an `Exchange`: the request, its response, and a function that has the same process send the request
- * again. A race sends its *copies* of the request with that function.
+ * Has the application serve a test's request, which the preload script is holding back. The result is an `Exchange`:
+ * the request, its response, and a function that has the same process send a copy.
  */
 import { sleep } from '../../../base/time.ts';
 import type { FileWriters } from '../../execution/file-writers.ts';
@@ -31,7 +28,6 @@ export class RequestServing {
   readonly #queue: CallQueue;
   readonly #statements: TestStatements;
   readonly #fileWriters: FileWriters;
-  /** The process whose application is serving a request at this moment. */
   #servingProcess: TestProcess | undefined;
 
   constructor(queue: CallQueue, statements: TestStatements, fileWriters: FileWriters) {
@@ -74,9 +70,8 @@ export class RequestServing {
   }
 
   /**
-   * An *obstacle* is something that a copy has tried and may not do, such as calling a real mail server. `resend` then
-   * throws, so that the copy counts as failed. The search keeps only a failure's message, so first-copies.ts asks
-   * `findObstacle` whether splitbrain has caused the failure, and not the application.
+   * `resend` throws if the copy meets an obstacle, so that it counts as failed. The search keeps only a failure's
+   * message, so `findObstacle` tells whether splitbrain has caused the failure, and not the application.
    */
   #createResender({ testProcess, id }: AnnouncedRequest): Pick<Exchange, 'resend' | 'findObstacle'> {
     let lastObstacle: string | undefined;
@@ -84,7 +79,12 @@ export class RequestServing {
       findObstacle: () => lastObstacle,
       resend: async (replacement) => {
         const encoded = replacement && { ...replacement, body: replacement.body.toString('base64') };
-        const { response, obstacle } = await testProcess('sendCopy', id, this.#fileWriters.suspects, encoded);
+        const { response, obstacle } = await testProcess(
+          'sendCopy',
+          id,
+          this.#fileWriters.latestRoutes,
+          encoded,
+        );
         lastObstacle = obstacle;
         if (obstacle !== undefined) throw new Error(obstacle);
         return response;

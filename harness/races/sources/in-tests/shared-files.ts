@@ -1,9 +1,7 @@
 /**
- * The files through which the harness and the Node processes of the user's tests share facts. A process must be able to
- * read these facts synchronously, even while it starts or opens a socket, so a call to the harness would not do.
- *
- * The files lie in one directory for each run (`PreloadSettings.directory`). It has an append-only file of JSON lines
- * for each kind of event, and a flag file that exists during races.
+ * The files through which the harness and the tests' processes share facts that must be read synchronously, as while a
+ * socket opens. Each run's directory has an append-only file of JSON lines for each kind of event, and a flag for
+ * races.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -12,10 +10,10 @@ import type { Foreign } from '../../../project/foreign.ts';
 // Saved at load time, because the tests may mock `fs` later.
 const { appendFileSync, existsSync, readFileSync } = fs;
 
-/** This file exists while the harness sends the tests' requests again to race them. */
+/** This file exists during races. */
 export const RACING_FILE = 'racing';
 
-/** The kinds of event, with the value that each event stores. An *endpoint* is a port, or the path of a socket. */
+/** The kinds of event, with the value that each event stores. An endpoint is a port, or the path of a socket. */
 interface Events {
   /** A process has loaded the preload script. */
   readonly loaded: true;

@@ -1,8 +1,6 @@
 /**
- * Follows the database statements while the user's tests run and no race takes place. The statements come from the
- * session's `traffic`, which collects them from the proxies in front of the databases. run.ts lets the application
- * serve one request at a time, so a statement belongs either to the request that is being recorded, or to the tests
- * themselves, as when they insert fixtures.
+ * Follows the database statements while the user's tests run and no race takes place. The application serves one
+ * request at a time, so a statement belongs either to that request or to the tests themselves, as for fixtures.
  */
 import { sleep } from '../../../base/time.ts';
 import { toRoute } from '../../../databases/route.ts';

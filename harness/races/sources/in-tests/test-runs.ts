@@ -1,10 +1,7 @@
 /**
- * Starts the runs of the user's tests for search.ts, and keeps what those runs share. Each run (run.ts) gets its own
- * log file, and each run but the first gets fresh databases.
- *
- * A run ends early at a *leak*: a request that was sent again for a race has left a transaction open, and so has taken
- * a connection from the application's pool for good. This class then repeats the run. The search leaves out a route
- * that has leaked, so the new run gets further.
+ * Starts the runs of the user's tests. Each gets its own log file, and each but the first gets fresh databases. A run
+ * ends early if a copy leaks a transaction, which takes a connection from the application's pool for good. It is then
+ * repeated without the route that has leaked.
  */
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';
@@ -34,7 +31,6 @@ export class TestRuns {
     this.#options = options;
   }
 
-  /** How many runs have begun. */
   get count(): number {
     return this.#count;
   }
@@ -52,8 +48,8 @@ export class TestRuns {
    */
   async run(announcement: string, plan: RunPlan, firstSession?: AppSession): Promise<RunResult> {
     const { findings, fileWriters } = this.#search;
-    // A new leak adds a leaking route, or a finding if this run confirms it, or a route that changes files if the stop
-    // of its copy has caused the leak. Requiring that keeps the reruns finite.
+    // The reruns are finite, because each requires a discovery: a leaking route, a confirmed finding, or a route that
+    // changes files (stopping its copy may have caused the leak).
     const countDiscoveries = (): number =>
       findings.leakingRoutes.size + findings.confirmed.length + fileWriters.reasons.size;
     const discoveriesBefore = countDiscoveries();

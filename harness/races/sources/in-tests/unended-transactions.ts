@@ -1,10 +1,7 @@
 /**
- * Looks for leaked transactions among the requests of the user's tests. A typical case is a handler that sends BEGIN,
- * finds no row, and responds with 404 without a ROLLBACK. Such a request writes nothing, so no race would include it.
- *
- * The recording alone cannot prove a leak, because the COMMIT may only have come late. So a request that was recorded
- * with an unended BEGIN is sent once more, alone, from the data as it was before that request (its *starting state*).
- * execution/leak-watch.ts then decides. search.ts calls this class after each test; run-plan.ts explains the rounds.
+ * Looks for leaked transactions in requests that write nothing, and so are in no race. A typical case is a handler that
+ * sends BEGIN, finds no row, and responds with 404 without a ROLLBACK. In the recording, the COMMIT may only have come
+ * late, so such a request is sent once more by itself, and execution/leak-watch.ts decides.
  */
 import type { AppSession } from '../../execution/app-session.ts';
 import { ALONE } from '../../observation/observation.ts';
@@ -71,7 +68,6 @@ export class UnendedTransactionSearch {
     }
   }
 
-  /** Returns what `mayTry` and `catchLeak` need in order to report a leak. */
   #createLeakContext(state: StartingState, session: AppSession): SelectionContext {
     return {
       session,

@@ -1,7 +1,6 @@
 /**
- * Runs the user's command for `--record`, such as `npm test`. record.ts calls this file once its proxy listens. The
- * command gets the addresses of the proxy and of the target's databases in environment variables. It runs behind the
- * *barrier* (project/barrier), which keeps it from connecting to the user's own databases.
+ * Runs the user's command for `--record`, behind the barrier. The command gets the addresses of the recording proxy and
+ * of the target's databases in environment variables.
  */
 import { randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
@@ -20,7 +19,6 @@ interface CommandOptions {
   readonly command: string;
   /** The path of the file that gets the command's output. */
   readonly file: string;
-  /** The running application. */
   readonly system: SystemAccess;
   readonly proxyUrl: string;
   readonly signal: AbortSignal;
@@ -63,11 +61,8 @@ function describeCommandEnvironment(
 }
 
 /**
- * The command gets the real addresses of the target's databases, so the barrier only has to allow them, and redirects
- * nothing.
- *
- * @param allowedPorts the ports that the command may use besides those of the databases
- * @param run starts the command. It must pass the start of its process through `enclose`.
+ * The command gets the real addresses of the target's databases, so the barrier only allows them, and redirects
+ * nothing. `run` must pass the start of its process through `enclose`.
  */
 async function runBehindBarrier(
   system: SystemAccess,
@@ -82,7 +77,7 @@ async function runBehindBarrier(
     kinds: {},
     ownPorts: [...allowedPorts, ...databases.map(({ port }) => port)],
   };
-  // The cluster has not asked for this if the application runs in containers.
+  // A cluster checks this only if its application runs as local processes, so it is checked here too.
   const exposure = await findExposure(process.cwd());
   if (exposure !== undefined) throw exposure;
   const enclose = await prepareBarrier();

@@ -1,7 +1,6 @@
 /**
- * Parses recorded HTTP requests and responses: their named values, and the details of GraphQL. requests.ts finds ids
- * and secrets in these values, to name the requests and to tell which requests are related. The parsing is best effort.
- * A value that it misses cannot corrupt a race, because a recorded request is always sent again byte for byte.
+ * Parses the fields of recorded requests and responses, and the details of GraphQL. This is best effort: a missed value
+ * cannot corrupt a race, because a recorded request is always sent again byte for byte.
  */
 import { unzipSync } from 'node:zlib';
 import { attempt, tryParseJson } from '../../../base/attempt.ts';

@@ -1,7 +1,4 @@
-/**
- * Sends *copies* of a recorded request. The search races functions such as those in a target's `requests`, so this file
- * turns a recorded request into such a function, which sends the same bytes again.
- */
+/** Turns a recorded request into a function like those in a target's `requests`, which sends the same bytes again. */
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { RaceRequest } from '../../../external/app/requests.ts';
 import { Refusal } from '../../../node/program.ts';

@@ -1,13 +1,10 @@
 /**
- * Tracks which pairs of recorded requests have been raced, and races the pairs that are left. Both `--record` and races
- * inside the user's tests use it. A recording comes in *segments* (recorder.ts). Each segment has *starting states*:
- * the data just before a request that has written, with the pairs to race from that data (states.ts).
+ * Tracks which pairs of recorded requests have been raced, and races the pairs that are left.
  *
  * Tests send the same requests again and again, so a pair is raced once for each kind of change that it makes. A pair
- * that could not be raced stays *open*, and gets another chance in a later test or in a rerun (pair-progress.ts). Only
- * the pairs that are open at the end make the verdict unknown. The *tally* holds the results that the report shows.
+ * that could not be raced stays open for a later test or a rerun. Only those still open at the end make the verdict
+ * unknown.
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import { formatCount } from '../../../base/words.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { toRouteName } from '../../observation/observation.ts';
@@ -22,7 +19,7 @@ import { PairProgress } from './pair-progress.ts';
 import type { Segment, SegmentId } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence, toVariantsKey } from './states.ts';
 
-/** The pairs, and the *singles* (requests to test under faults), that are to be tried from one starting state. */
+/** The pairs and singles to try from one starting state. */
 export interface RecordedSelection extends Selection {
   readonly state: RecordedState;
   readonly segment: SegmentId;
@@ -42,8 +39,7 @@ export class PairCoverage {
   readonly #racedWriters = new Set<string>();
   /** The pairs, by `toRequestsKey`, that have been raced from any state, if only with their likeliest interleavings. */
   readonly #racedPairs = new Set<string>();
-  /** Maps the name of a request that has yielded no starting state to the reason for that. */
-  readonly #unracedReasons = new Map<string, string>();
+  readonly #unracedReasonsByName = new Map<string, string>();
   /** Maps the name of a single that is still untested to the lost segment that has it. */
   readonly #lostSingles = new Map<string, SegmentId>();
 
@@ -100,7 +96,7 @@ export class PairCoverage {
     const stateTally = new Tally();
     stateTally.plan(selection.pairs, selection.singles);
     const context = { session, findings, tally: stateTally, selection };
-    // A request that leaves a transaction open (a *leak*) blocks later requests, so it is not sent again.
+    // A request that has leaked a transaction would block later requests, so it is not sent again.
     const remaining = dropLeaking(selection, context);
     const task =
       precheck === undefined ? remaining : await catchLeak(precheck(stateTally, remaining), context);
@@ -128,9 +124,7 @@ export class PairCoverage {
     return [...segments, ...this.#lostSingles.values()];
   }
 
-  /**
-   * Records a *lost* segment, whose data cannot be restored, as after a change of the schema. Its pairs become open.
-   */
+  /** Records a segment whose data cannot be restored, as after a change of the schema. Its pairs become open. */
   readonly addLostSegment = (lostSegment: Segment, reason: string): void => {
     for (const { state, pairs, singles, segment } of this.#select(lostSegment)) {
       const { name } = state.writer;
@@ -148,7 +142,7 @@ export class PairCoverage {
   /** Records a request that cannot be raced. The verdict is unknown, unless another request of that name is raced. */
   readonly addUnraced = (name: string, reason: string): void => {
     this.#knownNames.add(name);
-    this.#unracedReasons.set(name, reason);
+    this.#unracedReasonsByName.set(name, reason);
   };
 
   /** Marks everything that is still open as unknown in the search's tally. Call this once, at the end. */
@@ -160,7 +154,7 @@ export class PairCoverage {
       for (const { requests, sentence } of open.unknownReasons) tally.markUnknown(requests, sentence);
     }
     const { only } = options.settings;
-    for (const [name, reason] of this.#unracedReasons) {
+    for (const [name, reason] of this.#unracedReasonsByName) {
       const isSelected = only === undefined || only.flat().includes(name);
       if (!isSelected || profile.ignored.isIgnored(name)) continue;
       if (!this.#racedWriters.has(name)) tally.markUnknown([name], describeUnraced(name, reason));
@@ -181,7 +175,6 @@ export class PairCoverage {
     );
   }
 
-  /** Returns the pairs and singles of each starting state that are still worth trying. */
   #select({ states, isFull, file, end }: Segment): RecordedSelection[] {
     const { tally, options, fileWriters } = this.#search;
     if (isFull)
@@ -251,9 +244,7 @@ export class PairCoverage {
     return options.settings.tests !== undefined && profile.ignored.isIgnored(name);
   }
 
-  /**
-   * Occurrences of a pair share their progress if the same request begins them, and has made the same kind of change.
-   */
+  /** Occurrences of a pair share their progress if the same request begins them, with the same kind of change. */
   #findProgress(state: RecordedState, pair: Pair, segment: SegmentId): PairProgress {
     const occurrence = findOccurrence(state, pair);
     const { writer } = occurrence;
@@ -261,13 +252,11 @@ export class PairCoverage {
     // with a refused request is raced in every segment.
     const refusalSegment = occurrence.partner.outcome === 'refused' ? segment.end : null;
     const key = JSON.stringify([pair, toVariantsKey(occurrence), writer.name, writer.effect, refusalSegment]);
-    return getOrInsert(this.#progressByKey, key, () => new PairProgress(pair));
+    return this.#progressByKey.getOrInsertComputed(key, () => new PairProgress(pair));
   }
 }
 
-/**
- * Requests with the same name may be different routes after all, so each variant of a name (namer.ts) has its own key.
- */
+/** Requests with the same name may be different routes after all, so each variant has its own key. */
 function identifySingle(name: string, { writer }: RecordedState): string {
   return `${name}\n${writer.variant}`;
 }

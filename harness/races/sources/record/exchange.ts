@@ -1,12 +1,9 @@
-/**
- * An *exchange* is one HTTP request to the application, with its response. Two places capture exchanges and pass them
- * to recorder.ts: the proxy of `--record` (proxy.ts), and the hooks that splitbrain loads into the user's tests
- * (in-tests/preload). The search later sends *copies* of the request to race it.
- */
+/** One HTTP request to the application with its response, as the recording proxy or the preload script captures it. */
 import type { HttpResponse } from '../../../cluster/access.ts';
 import { LIMITS } from '../../../base/limits.ts';
 
 export const BODY_BYTES_MAX = LIMITS.recordedBody.most;
+export const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 
 export interface SentRequest {
   readonly method: string;

@@ -1,10 +1,7 @@
 /**
- * Learns which values of a recording are *ids* and which are *secrets*, such as tokens and passwords, from what passes
- * by: requests, responses, changed rows and statements. requests.ts replaces these values by `:id` in the names of
- * requests, and reports hide the secrets.
- *
- * An id's *creator* is the request for which the application has generated the id. A request that sends the id cannot
- * be raced from data that is older than its creator. Requests are given by their index in the recording.
+ * Learns which values of a recording are ids and which are secrets, from its requests, responses, rows and statements.
+ * An id's creator is the index of the request for which the application has generated it. A request that sends the id
+ * cannot be raced from data that is older than its creator.
  */
 import { listScalars } from '../../../base/json.ts';
 import { isSecret, listCredentials } from '../../../base/passwords.ts';
@@ -34,7 +31,7 @@ export class KnownValues {
   /** Maps each known id to its creator, or to undefined if no recorded request is known to have created it. */
   readonly #creatorsById = new Map<string, number | undefined>();
 
-  /** @param secrets gets each secret that is learned */
+  /** Each secret that is learned is added to `secrets`. */
   constructor(secrets: Set<string>) {
     this.#secrets = secrets;
   }

@@ -1,13 +1,10 @@
 /**
- * Gives the recorded requests of one test file their names, such as `POST /rooms/:id/bookings`. Findings and replays
- * refer to requests by name, so a name must not contain test data.
+ * Names the recorded requests of one test file, such as `POST /rooms/:id/bookings`. A name must not contain test data.
  *
- * requests.ts has already replaced the obvious ids by `:id`. What is left are *row names*, such as `oak` in
- * `/rooms/oak/bookings`, which look like fixed words of a route. A word is a row name if the request looks up a row by
- * that word, and that row's table is the *subject* of the request. The second condition is needed because a permission
- * or a rate limit may be looked up by the name of the route.
+ * requests.ts has replaced the obvious ids. What is left are row names, such as `oak` in `/rooms/oak/bookings`. A word
+ * is a row name if the request looks up a row by it, and that row's table is the subject of the request. The second
+ * condition is needed because a permission or a rate limit may be looked up by the name of the route.
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { RouteNames } from '../../planning/route-names.ts';
@@ -50,7 +47,7 @@ export interface RequestName {
   readonly name: string;
   /**
    * Empty unless a word of the path was taken for a row name. That guess may be wrong, so the requests with each such
-   * word form a *variant* that is raced separately. Variants are numbered, because the next run may have other words.
+   * word form a variant that is raced separately. Variants are numbered, because the next run may have other words.
    */
   readonly variant: string;
 }
@@ -98,7 +95,7 @@ export class RequestNamer {
   }
 
   #numberVariant(name: string, literalName: string): number {
-    const variants = getOrInsert(this.#variantsByName, name, () => []);
+    const variants = this.#variantsByName.getOrInsertComputed(name, () => []);
     if (!variants.includes(literalName) && variants.length < VARIANTS_MAX) variants.push(literalName);
     return variants.includes(literalName) ? variants.indexOf(literalName) : SHARED_VARIANT;
   }

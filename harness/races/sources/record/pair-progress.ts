@@ -1,8 +1,6 @@
 /**
- * The progress of a search with one pair of recorded requests, for coverage.ts. Tests may send a pair in many places,
- * each with a *score* that estimates the chance of a race there. The pair is raced again only where its score is higher
- * than before. A pair that could not be raced is *open*: a later test, or a rerun of the *segment* of the recording
- * that has the pair, may still race it.
+ * The progress of a search with one pair of recorded requests. Tests may send a pair in many places, and it is raced
+ * again only where its score (scores.ts) is higher than before.
  */
 import type { UnknownReason } from '../../../history/external/races.ts';
 import type { Pair } from '../../planning/starting-state.ts';
@@ -35,7 +33,6 @@ export class PairProgress {
     this.pair = pair;
   }
 
-  /** Undefined unless the pair is open. */
   get open(): OpenState | undefined {
     return this.#open;
   }

@@ -1,13 +1,9 @@
 /**
- * The HTTP proxy of `--record`. The user's tests or browser send their requests to its address, SPLITBRAIN_URL, and the
- * proxy forwards them to one instance of the application.
+ * The HTTP proxy of `--record`, which forwards the requests of the user's tests or browser to one instance.
  *
- * The recorder can attribute changes in the databases to a request only if nothing else runs. So requests take *turns*:
- * one request is forwarded and recorded while the other requests wait. The client gets its response only after the turn
- * has ended, because a test may write to the database as soon as it has the response.
- *
- * A request that is too slow (turns.ts), too large, or a stream of events *loses* its turn: it goes on beside the other
- * requests, and is recorded without a response.
+ * Changes can be attributed to a request only if nothing else runs, so requests take turns. The client gets its
+ * response only after the turn, because a test may write to the database at once. A request that is too slow, too
+ * large, or a stream of events loses its turn: it goes on beside the others, and is recorded without a response.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { type Socket, connect } from 'node:net';
@@ -62,7 +58,6 @@ export class RecordingProxy {
       .on('upgrade', (incoming, socket, head) => this.#tunnel(incoming, socket as Socket, head));
   }
 
-  /** Returns the proxy's URL. */
   async listen(): Promise<string> {
     return `http://${LOOPBACK}:${await listenOnLoopback(this.#server)}`;
   }

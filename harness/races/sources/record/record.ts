@@ -1,7 +1,6 @@
 /**
- * Makes one recording for `--record`. It puts a proxy (proxy.ts) in front of the application, and then runs the user's
- * command (command.ts), or waits while a person uses the application. Each request that passes the proxy goes to the
- * recorder (recorder.ts). search.ts races the recorded requests.
+ * Makes one recording for `--record`. It puts a proxy in front of the application, and then runs the user's command, or
+ * waits while a person uses the application.
  */
 import { UsageError } from '../../../base/errors.ts';
 import { plural } from '../../../base/words.ts';
@@ -25,7 +24,6 @@ interface RecordOptions {
   readonly command: string | true;
   /** The path of the file that gets the command's output. */
   readonly file: string;
-  /** The running application. */
   readonly system: SystemAccess;
   readonly recorder: Recorder;
   readonly fileWriters: FileWriters;

@@ -1,11 +1,7 @@
 /**
- * Records requests so that they can be raced later, both for `--record` and inside the user's tests. For each request,
- * it notes the position in the *change log*, which can undo all later writes to the databases. After such an undo, the
- * request's ids and tokens are valid again, so its bytes can be sent unchanged. Those bytes hold credentials, so they
- * are kept only in memory.
- *
- * The log cannot undo a change of the schema. So a recording consists of *segments*: runs of requests between which the
- * log can move. A segment that is not raced before the next change of the schema is *lost*.
+ * Records requests together with their positions in the change log. After an undo to such a position, the request's ids
+ * and tokens are valid again, so its bytes can be sent unchanged. Those bytes hold credentials, so they are kept only
+ * in memory. The log cannot undo a change of the schema, which therefore loses the current segment.
  */
 import { formatCount, plural } from '../../../base/words.ts';
 import { LIMITS } from '../../../base/limits.ts';
@@ -70,12 +66,10 @@ export class Recorder {
   /** How many requests of each name the segments of the current test file have. */
   readonly #countsByName = new Map<string, number>();
   readonly #reader: RequestReader;
-  /** Picks the pairs of the current segment. */
   #picker: StatePicker;
   /** The position of the log before the current segment. Undefined while that segment has no request. */
   #segmentStart: Position | undefined;
-  /** The number of requests that were refused or have failed. */
-  #unsuccessfulCount = 0;
+  #refusedOrFailedCount = 0;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
@@ -110,7 +104,7 @@ export class Recorder {
     const changes = logResult?.kind === 'read' ? logResult.changes : [];
     const request = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requestCount++;
-    if (request.outcome === 'refused' || request.outcome === 'failed') this.#unsuccessfulCount++;
+    if (request.outcome === 'refused' || request.outcome === 'failed') this.#refusedOrFailedCount++;
     if (request.outcome === 'unfinished' && request.mayWrite) onUnraced(request.name, UNFINISHED_REASON);
     if (logResult?.kind === 'irreversible')
       onUnraced(request.name, `it ${logResult.action}, which cannot be undone`);
@@ -124,7 +118,7 @@ export class Recorder {
     if (this.writeCount > 0) return [];
     return [
       `No recorded request succeeded and changed data (${plural(this.requestCount, 'request')}, ` +
-        `${formatCount(this.#unsuccessfulCount)} refused or failed), so there is nothing to race. ` +
+        `${formatCount(this.#refusedOrFailedCount)} refused or failed), so there is nothing to race. ` +
         'Record requests that write.',
     ];
   }

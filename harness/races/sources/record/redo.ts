@@ -1,15 +1,8 @@
-/**
- * Lets races run in the middle of the user's tests. A race begins with an *undo*, which takes the databases back to the
- * data before some recorded request. The *redo* afterwards restores the present data, so that the tests can go on.
- */
+/** Lets races run in the middle of the user's tests, by restoring the present data after them. */
 import type { AppSession } from '../../execution/app-session.ts';
 import type { StartingState } from '../../planning/starting-state.ts';
 
-/**
- * Does work that takes the data back to earlier starting states, and then restores the present data.
- *
- * @param latestFirst the items in the order of their states, from the latest to the earliest, as undos reach them
- */
+/** @param latestFirst the items from the latest state to the earliest, because an undo only leads backwards */
 export async function withRedo<Item extends { readonly state: Pick<StartingState, 'start'> }>(
   { log }: AppSession,
   latestFirst: readonly Item[],

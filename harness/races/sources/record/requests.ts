@@ -1,11 +1,7 @@
 /**
- * Analyses each request that recorder.ts records. It gives the request a name, such as `POST /orders/:id/pay`, and
- * extracts what relates the request to other requests: its ids, its user and its tables. states.ts picks the pairs to
- * race from these facts.
- *
- * A replay records again and selects its pairs by name, so a name must contain nothing that differs between recordings.
- * The reader therefore remembers the ids and secrets that it sees (known-values.ts), and replaces them by `:id` in
- * paths.
+ * Gives each recorded request a name, such as `POST /orders/:id/pay`, and extracts what relates it to other requests:
+ * its ids, its user and its tables. A replay records again and selects its pairs by name, so ids and secrets, which
+ * differ between recordings, are replaced by `:id`.
  */
 import { attempt } from '../../../base/attempt.ts';
 import { listCredentials } from '../../../base/passwords.ts';
@@ -16,12 +12,10 @@ import type { Reading, TableUse } from '../../../history/external/statement.ts';
 import { type TableRef, listTables } from '../../observation/state.ts';
 import type { Noise } from '../../profile/noise.ts';
 import { type Field, findGraphqlError, findGraphqlOperation, listRequestFields } from './contents.ts';
-import type { Exchange, SentRequest } from './exchange.ts';
+import { type Exchange, READING_METHODS, type SentRequest } from './exchange.ts';
 import { KnownValues } from './known-values.ts';
 import { type NamerOptions, RequestNamer } from './namer.ts';
 import { looksHandwritten } from './route-words.ts';
-
-const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 
 export interface RecordedRequest extends Omit<Exchange, 'response'> {
   /** The number of requests that were recorded before this request. */

@@ -1,7 +1,7 @@
 /**
  * Tells the words that people write into a path, such as `sendOTP`, from generated ids and tokens, by their looks
- * alone. requests.ts needs this for the ids that appear in no row and no response: a token of which the database has
- * only the hash, or the id of a row that does not exist. Such an id must not become a part of a request's name.
+ * alone. That is needed for ids that appear in no row and no response, such as a token of which only the hash is
+ * stored.
  */
 import { toRoute } from '../../../databases/route.ts';
 

@@ -1,12 +1,9 @@
 /**
- * Estimates how likely it is that two recorded requests race, so that states.ts can pick the best pairs. The *writer*
- * is a request that has succeeded and changed data, and the race begins from the data just before it. A *neighbour* is
- * a request that was sent shortly before or after the writer. Scores only rank the candidates, so only their relative
- * sizes matter.
+ * Estimates how likely it is that a writer races with a neighbour. Only the relative sizes of the scores matter.
  *
- * A later neighbour that was refused is the best sign of a race. For example, Ann books a seat, and Bob's booking is
- * then refused. So the application checks something that Ann has changed, and in the state before her booking, that
- * check lets both requests pass.
+ * A later neighbour that was refused is the best sign. If Ann books a seat and Bob's booking is then refused, the
+ * application checks something that Ann has changed, and in the state before her booking, both requests pass that
+ * check.
  */
 import { findIdempotencyKey } from '../../../external/mocks/log.ts';
 import { type TableRef, hasTable } from '../../observation/state.ts';

@@ -1,11 +1,10 @@
 /**
- * The search of `splitbrain races --record`. It records the requests that the user's tests, or a person, send to the
- * application. Afterwards, it undoes the data step by step, and races each request from the data on which it was sent.
+ * The search of `splitbrain races --record`. It records the requests of the user's tests or of a person, then undoes
+ * the data step by step, and races each request from the data on which it was sent.
  *
- * An undo cannot go back beyond a change of the schema. So if the tests make such changes, the earlier *segments* of
- * the recording are *lost*. The tests then run again on fresh databases, and are paused at the end of each lost segment
- * while that segment is raced. A paused test may time out, which does no harm, because it has sent its requests.
- * A segment is recognised in the second run by its *end*, which is a key for its last request (`SegmentId.end`).
+ * If a change of the schema loses some segments, the tests run again on fresh databases, and are paused at the end of
+ * each such segment while it is raced. A paused test may time out, which does no harm, because it has sent its
+ * requests.
  */
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';

@@ -1,8 +1,4 @@
-/**
- * Runs the *sender* of a recording, which sends the requests that splitbrain records and later races. The sender is
- * either a shell command of the user, such as `npm test`, or a person who uses the application and then presses Enter.
- * `--record` uses both kinds, and in-tests/command.ts runs the user's tests in the same way.
- */
+/** Runs the sender of the requests to record: a shell command of the user, or a person who then presses Enter. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync } from 'node:fs';

@@ -1,12 +1,7 @@
 /**
- * Picks which requests of a recording are raced with each other, for recorder.ts. A *writer* is a request that has
- * succeeded and changed data. The data just before a writer is a *starting state*. From that state, the writer is raced
- * with itself, and with the most related of its *neighbours*: the requests that were sent shortly before or after it.
- *
- * Each place at which a pair could be raced is an *occurrence*, and has a *score* that estimates how likely a race is
- * there (scores.ts).
- *
- * Only the recent requests and the best occurrences of each pair are kept, so a long recording needs little memory.
+ * Picks which requests of a recording are raced: each writer with itself, and with the neighbours that have the best
+ * scores. Only the recent requests and the best occurrences of each pair are kept, so a long recording needs little
+ * memory.
  */
 import type { RaceRequest } from '../../../external/app/requests.ts';
 import { type Pair, type StartingState, toRequestsKey } from '../../planning/starting-state.ts';
@@ -20,8 +15,8 @@ const NEIGHBOUR_DISTANCE_MAX = 12;
 /** The window holds one request with its neighbours on both sides. */
 const WINDOW_LENGTH = 2 * NEIGHBOUR_DISTANCE_MAX + 1;
 
-// Higher limits would find more races, and would make each search slower.
-/** With how many neighbours a writer is raced whose score is above `WEAK_SCORE_MAX`, and with how many others. */
+// Higher limits would find more races, and would make each search slower. A neighbour is strong if its score is above
+// `WEAK_SCORE_MAX`.
 const STRONG_NEIGHBOURS_MAX = 3;
 const WEAK_NEIGHBOURS_MAX = 1;
 const OCCURRENCES_PER_PAIR_MAX = 2;
@@ -65,7 +60,6 @@ export class StatePicker {
   readonly #occurrencesByPair = new Map<string, Occurrence[]>();
   readonly #scorer: NeighbourScorer;
 
-  /** `isSingleTest` says whether all requests come from one test. */
   constructor({ isSingleTest = false } = {}) {
     this.#scorer = new NeighbourScorer({ isSingleTest });
   }

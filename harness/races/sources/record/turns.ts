@@ -1,7 +1,6 @@
 /**
- * Lets the requests at the recording proxy (proxy.ts) take *turns*: one request is forwarded and recorded while the
- * other requests wait. A request that does not end, or that waits for another request, would block all turns. So the
- * current turn gets a timeout as soon as another request waits.
+ * Lets the requests at the recording proxy run one at a time. A request that never ends, or that waits for another one,
+ * would block all others, so the current turn gets a timeout as soon as another request waits.
  */
 import { oneAtATime } from '../../../base/settle.ts';
 import { startTimer } from '../../../base/time.ts';

@@ -1,11 +1,7 @@
 /**
- * Prepares the race of one *derived pair*: a recorded request (the *writer*), and a second request that no test has
- * sent with it (pairs.ts). search.ts creates one `PairAttempt` for each try, and runs the race if the attempt succeeds.
- *
- * An attempt brings the data into the race's *starting state*, and then tries the candidates for the second request.
- * It does so in *trials*, each of which sends requests from that state and undoes their writes (pair-session.ts). A
- * candidate is accepted only if it succeeds alone, changes data, and interacts with the writer. So a wrong guess costs
- * a few requests, but never causes a finding.
+ * Prepares the race of one derived pair: it brings the data into the starting state, and tries the candidates for the
+ * second request. A candidate is accepted only if it succeeds alone, changes data, and interacts with the writer. So a
+ * wrong guess costs a few requests, but never causes a finding.
  */
 import type { AppSession, Trial } from '../../../execution/app-session.ts';
 import { listStatements } from '../../../observation/observation.ts';
@@ -75,7 +71,7 @@ export class PairAttempt {
     return { state, pairs: state.pairs, singles: [], firstRuns: [prepared.writerTrial, second.trial] };
   }
 
-  /** The candidates come first, because without any candidate, the writer's trial can be saved. */
+  /** Lists the candidates first, because the writer's trial is not needed if there are none. */
   async #prepareOnTestData(): Promise<PreparedState | undefined> {
     const candidates = await this.#listCandidates();
     if (candidates.length === 0) return undefined;
@@ -105,7 +101,7 @@ export class PairAttempt {
       const trial = await this.#pairSession.trySecond(request);
       if (trial === undefined) continue;
       const isNew = !this.#actsLikeCopy(writerTrial, trial);
-      if (isNew && (await this.#doInteract(writerTrial, trial))) return { request, trial };
+      if (isNew && (await this.#checkInteraction(writerTrial, trial))) return { request, trial };
       if (acceptsIndependent) lastResort ??= { request, trial };
     }
     return lastResort;
@@ -122,16 +118,14 @@ export class PairAttempt {
     return isSameState(writerState, candidateState);
   }
 
-  /** Whether either request affects the other request. If not, they concern different rows, and cannot race. */
-  async #doInteract(writerTrial: Trial, candidateTrial: Trial): Promise<boolean> {
-    if (await this.#doesAffect(writerTrial, candidateTrial)) return true;
-    return this.#doesAffect(candidateTrial, writerTrial);
+  /** Two requests that do not affect each other concern different rows, and cannot race. */
+  async #checkInteraction(writerTrial: Trial, candidateTrial: Trial): Promise<boolean> {
+    if (await this.#checkInfluence(writerTrial, candidateTrial)) return true;
+    return this.#checkInfluence(candidateTrial, writerTrial);
   }
 
-  /**
-   * Sends the requests of two trials in turn, and checks whether the later one gets other replies than it got alone.
-   */
-  async #doesAffect(earlierAlone: Trial, laterAlone: Trial): Promise<boolean> {
+  /** Sends the requests of two trials in turn, and checks whether the later one gets other replies than alone. */
+  async #checkInfluence(earlierAlone: Trial, laterAlone: Trial): Promise<boolean> {
     const names = [earlierAlone.requests[0], laterAlone.requests[0]];
     const serialTrial = await this.#session.run(names, { order: [0, 1] });
     const laterIndex = 1;

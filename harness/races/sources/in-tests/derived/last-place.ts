@@ -1,7 +1,6 @@
 /**
- * Brings a test's data into a state in which a limit has exactly one place left, such as a room with one free seat.
- * Two requests that race for that place can exceed the limit. The limit is unknown, so it is found by trying the
- * *writer*, which is the first request of a derived pair (pairs.ts). attempt.ts calls this file.
+ * Brings a test's data into a state in which a limit has exactly one place left, such as a room with one free seat. Two
+ * requests that race for that place can exceed the limit. The limit is unknown, so it is found by sending the writer.
  */
 import type { Trial } from '../../../execution/app-session.ts';
 import type { PairSession } from './pair-session.ts';

@@ -1,7 +1,6 @@
 /**
- * Remembers a few requests and credentials from the tests that have run so far. pairs.ts and variants.ts use them as
- * raw material for requests that no test has sent, such as an earlier test's request with the current test's user.
- * The requests are kept as samples (sample.ts). They contain credentials, so they are never written to disk.
+ * Remembers a few requests and credentials from earlier tests, as material for derived pairs. They contain credentials,
+ * so they are never written to disk.
  */
 import { namesSecretHeader } from '../../../../base/passwords.ts';
 import { findIdempotencyKey } from '../../../../external/mocks/log.ts';
@@ -36,7 +35,7 @@ export function toRequestKey(request: SentRequest): string {
   return JSON.stringify([path, findUser(request), findIdempotencyKey(headers), ids, body.toString('base64')]);
 }
 
-/** A *writer* is a request that has succeeded and changed data. Every list has its latest item first. */
+/** Every list has its latest item first. */
 export class RequestMemory {
   /** Writers from any test file, by the name of their route, such as `POST /orders`. No list is empty. */
   readonly writersByRoute = new Map<string, Sample[]>();

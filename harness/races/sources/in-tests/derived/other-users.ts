@@ -1,15 +1,15 @@
 /**
- * Finds the credentials of users other than the sender of a recorded request, so that variants.ts can let one of them
- * send that request too. Some users are known from other requests of the tests. Further users are *guessed*: if the
- * sender's token is in the column `session.token`, then the other values there are probably other users' tokens.
+ * Finds the credentials of users other than the sender of a recorded request. Some are known from other requests, and
+ * others are guessed: if the sender's token is in `session.token`, the other values there are probably tokens too.
  */
+import { interleave } from '../../../../base/collections.ts';
 import { listCredentials } from '../../../../base/passwords.ts';
 import { toTableKey } from '../../../observation/state.ts';
 import { type RequestMemory, type UserHeaders, findUser, takeDistinct } from './memory.ts';
 import type { Sample } from './sample.ts';
 import type { StoredRows } from './stored-rows.ts';
 
-/** Only the first few requests that are made from these users get tried anyway. */
+/** Only the first few candidates get tried anyway. */
 const OTHER_USERS_MAX = 3;
 
 export async function listOtherUsers(
@@ -20,7 +20,7 @@ export async function listOtherUsers(
   const sender = findUser(sample.recorded.request);
   const guessedUsers = guessUsers(sender, await listTokenGroups(sample, memory, rows));
   // The two sources alternate, because a guess may be wrong, and a known user may belong to an earlier test's data.
-  const users = interleave(memory.users, guessedUsers);
+  const users = interleave([memory.users, guessedUsers]);
   const toKey = (user: UserHeaders): string => JSON.stringify(user);
   const otherUsers = users.filter((user) => toKey(user) !== toKey(sender));
   return takeDistinct(otherUsers, OTHER_USERS_MAX, toKey);
@@ -47,10 +47,4 @@ function guessUsers(user: UserHeaders, tokenGroups: readonly string[][]): UserHe
       Object.fromEntries(headers.map(([name, value]) => [name, value.replaceAll(userToken, () => token)])),
     );
   });
-}
-
-/** Takes items from the two lists in turn, and then the remaining items of the longer list. */
-function interleave<Item>(first: readonly Item[], second: readonly Item[]): Item[] {
-  const entries = [...first.entries(), ...second.entries()];
-  return entries.sort(([indexA], [indexB]) => indexA - indexB).map(([, item]) => item);
 }

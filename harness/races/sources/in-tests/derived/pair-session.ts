@@ -1,8 +1,6 @@
 /**
- * Sends the requests of one *derived pair* (pairs.ts) while attempt.ts prepares the pair's race. The pair's first
- * request is the *writer*. This class keeps the *starting state*: the data from which the race will begin. At first,
- * that is the data just before the writer, and last-place.ts may move it. A *trial* sends requests from that state,
- * and its writes are undone before the next trial.
+ * Sends the requests of one derived pair while attempt.ts prepares its race, and keeps the race's starting state. That
+ * is the data just before the writer, unless last-place.ts moves it.
  */
 import assert from 'node:assert/strict';
 import type { RaceRequest } from '../../../../external/app/requests.ts';
@@ -26,7 +24,6 @@ export class PairSession {
   readonly pair: DerivedPair;
   readonly session: AppSession;
   #source: StateSource;
-  /** The starting state, as a position in the log of database changes. */
   #start: Position;
   #hasAppResponded = false;
 

@@ -1,14 +1,8 @@
 /**
- * Lists the *derived pairs* of a test: two requests that are worth racing, although no test has sent them together.
- * search.ts races them as time allows. "Derived pairs" in docs/reference/races-in-tests.md has an example of each kind.
- *
- * The first request of a pair, the *writer*, is a recorded request, and the race begins with the data as it was just
- * before that request. The second request is made up later, when the data is in that state (variants.ts). Requests
- * are given as *samples*, which tell the tables and ids that their statements have used (sample.ts).
+ * Lists the derived pairs of a test. "Derived pairs" in docs/reference/races-in-tests.md has an example of each kind.
  *
  * A race needs a request that bases a decision on data which the other request changes. The more of that the recorded
- * statements show, the higher is the pair's priority. A request's *siblings* are the other remembered requests to its
- * route, and a *variant* is a request with one thing changed, such as an id or the user.
+ * statements show, the higher is the pair's priority.
  */
 import type { ChangeLog } from '../../../../external/change-log.ts';
 import { toTableKey } from '../../../observation/state.ts';
@@ -87,7 +81,6 @@ export interface DerivedPair {
   readonly listCandidates: (variants: Variants) => Promise<SentRequest[]>;
 }
 
-/** Returns the names of the two requests, in alphabetical order. */
 export const toRequestNames = ({ writer, secondName }: DerivedPair): Pair =>
   [writer.recorded.name, secondName].sort() as [string, string];
 
@@ -176,7 +169,6 @@ function pairWithVariants(writer: Sample, memory: RequestMemory): DerivedPair[] 
   }));
 }
 
-/** One way to vary a writer, which gives one pair. */
 type VariantKind = Pick<DerivedPair, 'secondName' | 'priority' | 'variation' | 'listCandidates'>;
 
 function listVariantKinds(writer: Sample, memory: RequestMemory): VariantKind[] {
@@ -260,8 +252,8 @@ function rateSharedRow(later: Sample, earlier: Sample): number {
 }
 
 /**
- * Siblings that write different columns come first, because such a request can overwrite the writer's columns with old
- * values.
+ * Lists the other remembered requests to the same route. Those that write different columns come first, because they
+ * can overwrite the writer's columns with old values.
  */
 function listSiblings(sample: Sample, { writersByRoute }: RequestMemory): Sample[] {
   const siblings = writersByRoute.get(sample.recorded.name)?.filter((writer) => writer !== sample) ?? [];

@@ -1,9 +1,7 @@
 /**
- * Makes a recorded request count as a new one, by changing the values that must be unique. Sending "create the user
- * ann@example.org" twice only hits a unique index, but "create bnn@example.org" can race with the original.
- *
- * A value is *respelled*: its letters and digits are shifted, while its length and the kind of each character stay the
- * same. So an email address or a UUID remains valid. Different shifts give different values, unless the value is short.
+ * Makes a recorded request count as a new one, by changing the values that must be unique: creating ann@example.org
+ * twice only hits a unique index, but creating bnn@example.org can race with the original. Letters and digits are
+ * shifted within their alphabets ("respelled"), so an email address or a UUID remains valid.
  */
 import { findIdempotencyKey } from '../../../../external/mocks/log.ts';
 import type { SentRequest } from '../../record/exchange.ts';

@@ -1,12 +1,7 @@
 /**
- * A *sample* is a request that a test has sent, together with what its database statements reveal about it: which
- * column each of its ids refers to, which tables it bases its decisions on, and which rows it counts. ../recording.ts
- * takes a sample of every request. From those facts, pairs.ts and variants.ts make up races that no test has sent.
- *
- * For example, `DELETE /teams/2/members/22` runs `DELETE FROM member WHERE team_id = 2 AND user_id = 22`. That shows
- * that the `22` in the path is a value of `member.user_id`, so another value of that column can take its place.
- *
- * The functions at the end compare samples, for those two files.
+ * Finds out what a request's statements reveal about it: which column each of its ids refers to, which tables its
+ * decisions depend on, and which rows it counts. For example, if `DELETE /teams/2/members/22` runs `DELETE FROM member
+ * WHERE team_id = 2 AND user_id = 22`, another value of `member.user_id` can replace the `22`.
  */
 import type { ChangeLog } from '../../../../external/change-log.ts';
 import type { Columns } from '../../../../history/external/statement.ts';
@@ -42,24 +37,18 @@ export interface Lookup extends TableAccess {
 /** In each set of tables, a table is given by its `toTableKey`. */
 export interface Sample {
   readonly recorded: RecordedRequest;
-  /** The test file that has sent the request. */
   readonly file: string;
   readonly statementCount: number;
   /** The time from the request's first statement to its last statement. */
   readonly durationMs: number;
-  /** Whether the request has begun a transaction, and has not ended it. */
   readonly hasUnendedBegin: boolean;
   /** For each SQL service: the database to which the request's connection belongs. */
   readonly databasesByService: ReadonlyMap<string, string | undefined>;
-  /**
-   * The lookups of statements with fewer tables come first, because a join's columns may belong to any of its tables.
-   */
+  /** Statements with fewer tables come first, because a join's columns may belong to any of its tables. */
   readonly lookups: readonly Lookup[];
   /** The values in the request that a statement has looked up. They are taken for ids. */
   readonly idSlots: readonly Slot[];
-  /**
-   * The accesses that have counted or listed rows before the last write, as a limit check does. The latest is first.
-   */
+  /** The accesses that have counted or listed rows before the last write, as a limit check does. Latest first. */
   readonly countingAccesses: readonly TableAccess[];
   /** The tables that the request has used before its last write, and on which that write may therefore depend. */
   readonly inputTables: ReadonlySet<string>;
@@ -176,7 +165,6 @@ function listStatementLookups(statement: SentStatement, requestValues: ReadonlyS
   );
 }
 
-/** Returns a key that is equal for lookups in the same column of the same table. */
 export const toColumnKey = (lookup: Lookup): string => `${toTableKey(lookup)}\n${lookup.column}`;
 
 /** Returns the lookups of the slot's value, which tell the columns that the slot refers to. */
@@ -193,7 +181,6 @@ export function findPeers(sample: Sample, slot: Slot): Lookup[] {
   return sample.lookups.filter((lookup) => lookup.value !== slot.value && columns.has(toColumnKey(lookup)));
 }
 
-/** Whether the first request bases its decisions on a table that the second request changes. */
 export const dependsOn = (reader: Sample, writer: Sample): boolean =>
   !reader.inputTables.isDisjointFrom(writer.outputTables);
 

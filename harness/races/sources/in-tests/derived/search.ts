@@ -1,12 +1,8 @@
 /**
- * Races the *derived pairs* of each test: pairs of requests that no test has sent together, and that pairs.ts makes up
- * from the recorded statements. ../search.ts calls this class after it has raced the pairs that the test did send. The
- * class yields *rounds*: lists of races, after each of which the caller restores the test's data (../run-plan.ts).
+ * Races the derived pairs of each test, after the pairs that the test did send.
  *
- * Each pair first gets an *attempt*, which finds out whether it works with the test's data (attempt.ts). Time is short
- * (time-allowance.ts), so the race then tries only the likeliest interleavings. Derived pairs can add findings, but a
- * pair that was left out does not keep the search from passing. The report only mentions it. Pairs that `--only` or a
- * replay has *selected* are the exception: they are raced in full, in every test, and without a time limit.
+ * Time is short (time-allowance.ts), so a race tries only the likeliest interleavings, and a pair that was left out
+ * does not keep the search from passing. Pairs that `--only` or a replay selects are raced in full, in every test.
  */
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
@@ -36,12 +32,10 @@ export class DerivedSearch {
   readonly memory = new RequestMemory();
   readonly #search: SearchContext;
   readonly #allowance: TimeAllowance;
-  /** How many attempts each pair has used, by `toPairKey`. */
+  // These three use `toPairKey` for their keys.
   readonly #attemptCounts = new Map<string, number>();
-  /** The pairs whose race has got a verdict, by `toPairKey`. */
   readonly #racedPairs = new Set<string>();
-  /** The pairs that were skipped in some test for lack of time, by `toPairKey`. */
-  readonly #skippedPairs = new Set<string>();
+  readonly #pairsSkippedForTime = new Set<string>();
   readonly #onPairListed: (requestNames: readonly string[]) => void;
 
   /** @param onPairListed gets the names of each pair's requests, so that `--only` accepts those names */
@@ -60,7 +54,7 @@ export class DerivedSearch {
       if (this.#hasSelectedPairs) yield round;
       else if (this.#isDone(pair) || isCoveredBy(plannedPairs, pair)) continue;
       else if (this.#allowance.hasTimeFor(pair, ended.pace)) yield round;
-      else this.#skippedPairs.add(toPairKey(pair));
+      else this.#pairsSkippedForTime.add(toPairKey(pair));
     }
   }
 
@@ -86,12 +80,11 @@ export class DerivedSearch {
         yield [{ state: pair.writer.recorded, run: () => confirm(pair) }];
   }
 
-  /** Adds notes to the report about the pairs that the search has left out. */
   reportUntriedPairs(): void {
     if (this.#hasSelectedPairs) return;
     reportUnpairedRoutes(this.memory, this.#search);
     const wasTried = (key: string): boolean => this.#attemptCounts.has(key) || this.#racedPairs.has(key);
-    const untriedCount = [...this.#skippedPairs].filter((key) => !wasTried(key)).length;
+    const untriedCount = [...this.#pairsSkippedForTime].filter((key) => !wasTried(key)).length;
     if (untriedCount > 0)
       this.#search.tally.addNote(
         `To save time, ${plural(untriedCount, 'derived pair')} got no try. A larger --budget gives them more time.`,
@@ -128,7 +121,7 @@ export class DerivedSearch {
     const selection = { state: { recorded: pair.writer.recorded.name }, pairs: [names], singles: [] };
     // The tally is discarded, so a derived pair that cannot be tried does not make the verdict unknown.
     const context = { session, findings: this.#search.findings, tally: new Tally(), selection };
-    // A request that leaves a transaction open (a *leak*) blocks later requests, so it is not sent again.
+    // A request that has leaked a transaction would block later requests, so it is not sent again.
     if (!mayTry(names, context)) return;
     const result = await catchLeak(this.#attempt(pair, ended, session), context);
     // If the test has closed its application, the pair has not had a real chance.
@@ -139,7 +132,7 @@ export class DerivedSearch {
 
   async #attempt(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<AttemptResult> {
     const { profile } = this.#search;
-    // A *lag* is how long a request keeps working after its response. The second request inherits its route's lag.
+    // The second request is made from a recorded route, and inherits that route's lag.
     const { lagsMs } = profile.data;
     const lagMs = lagsMs.get(pair.secondRoute);
     if (lagMs !== undefined) lagsMs.set(pair.secondName, lagMs);

@@ -1,11 +1,6 @@
 /**
- * Finds the values in a recorded HTTP request, and builds requests in which some of those values are replaced.
- * variants.ts uses this to make up requests that no test has sent, such as the same request for another order.
- *
- * A *slot* is one value with the place where it stands. `POST /teams/7/members` with the body `{"role":"admin"}` has,
- * among others, the slots `teams/:id` = `7` and `role` = `admin`. Slots are found in the path, the query, custom `x-`
- * headers, and bodies with JSON or a form. A body is edited as text and never parsed and printed again, so all other
- * bytes stay as they are, and large ids are not rounded.
+ * Finds and replaces the slots of a recorded request: the values in its path, query, custom `x-` headers, and JSON or
+ * form body. A body is edited as text, so all other bytes stay as they are, and large ids are not rounded.
  */
 import { attempt } from '../../../../base/attempt.ts';
 import { namesSecretHeader } from '../../../../base/passwords.ts';
@@ -35,7 +30,6 @@ export interface Slot {
 /** Returns the new value for the field with this name, which may be the old value. */
 type RewriteField = (name: string, value: string) => string;
 
-/** Returns each distinct slot of the request once. */
 export function listSlots(request: SentRequest): Slot[] {
   const slotsByLabelAndValue = new Map<string, Slot>();
   rewriteSlots(request, (slot) => {
@@ -83,9 +77,7 @@ function rewritePathname(pathname: string, rewriteField: RewriteField): string {
   return newSegments.join('/');
 }
 
-/**
- * Only custom headers, such as `x-team`, have slots. Credentials are exchanged as a whole, by `sendAs` in memory.ts.
- */
+/** Only custom headers, such as `x-team`, have slots. `sendAs` exchanges credentials as a whole. */
 function rewriteHeaders(headers: SentRequest['headers'], rewriteField: RewriteField): SentRequest['headers'] {
   const entries = Object.entries(headers).map(([name, value]) => {
     const hasSlot = name.startsWith('x-') && !namesSecretHeader(name);

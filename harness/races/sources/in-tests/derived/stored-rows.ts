@@ -1,11 +1,7 @@
 /**
- * Reads the rows that a test's databases have now, as raw material for requests that no test has sent (variants.ts).
- * Only the most recently written rows of a table are read, the latest first. They are cached, so create a new instance
- * whenever the data has changed.
- *
- * A *lookup* is a statement's use of a value in a column, such as `user_id = 22` (sample.ts).
+ * Reads the most recently written rows of a test's databases, the latest first, as material for variants. The rows are
+ * cached, so create a new instance whenever the data has changed.
  */
-import { getOrInsert } from '../../../../base/collections.ts';
 import type { SqlLog, StoredRow } from '../../../../databases/change.ts';
 import { type TableRef, toTableKey } from '../../../observation/state.ts';
 import { takeDistinct } from './memory.ts';
@@ -14,13 +10,9 @@ import { type Lookup, type Sample, type TableAccess, toColumnKey } from './sampl
 export class StoredRows {
   readonly #databasesByService: Sample['databasesByService'];
   readonly #logsByService: ReadonlyMap<string, SqlLog>;
-  /** The rows of each table, by `toTableKey`. */
   readonly #rowsByTable = new Map<string, Promise<StoredRow[]>>();
 
-  /**
-   * @param sample a request whose databases are read
-   * @param logsByService gives access to the rows of each SQL service
-   */
+  /** @param sample a request whose databases are read */
   constructor(sample: Sample, logsByService: ReadonlyMap<string, SqlLog>) {
     this.#databasesByService = sample.databasesByService;
     this.#logsByService = logsByService;
@@ -59,7 +51,7 @@ export class StoredRows {
     const database = this.#databasesByService.get(service);
     const read = async (): Promise<StoredRow[]> =>
       (await this.#logsByService.get(service)?.listRows(table, database)) ?? [];
-    return getOrInsert(this.#rowsByTable, toTableKey(tableRef), read);
+    return this.#rowsByTable.getOrInsertComputed(toTableKey(tableRef), read);
   }
 }
 

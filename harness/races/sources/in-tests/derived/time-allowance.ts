@@ -1,10 +1,9 @@
 /**
- * Decides whether there is time to try a *derived pair*: two requests that no test has sent together (pairs.ts). There
- * are far more such pairs than a search has time for, so search.ts asks here before each attempt. The rules, in order:
+ * Decides whether there is time to try a derived pair, of which there are far too many. The rules, in order:
  *
  * 1. No pair is tried in the last part of the budget, or while a test is overdue.
- * 2. The first few cheap attempts of each priority are *exempt* from the third rule, so that a small test suite has the
- *    same result on every machine.
+ * 2. The first few cheap attempts of each priority are exempt from rule 3, so that a small test suite has the same
+ * result on every machine.
  * 3. All derived pairs together may take a multiple of the tests' own time. That multiple is the pair's priority.
  */
 import type { SearchContext } from '../../../search/context.ts';
@@ -28,7 +27,6 @@ export class TimeAllowance {
   readonly #memory: RequestMemory;
   /** For each priority: the statements of the first requests of its attempts so far. */
   readonly #statementsByPriority = new Map<number, number>();
-  /** The total time that derived pairs have taken. */
   #spentMs = 0;
 
   constructor(search: SearchContext, memory: RequestMemory) {

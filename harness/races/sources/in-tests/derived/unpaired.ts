@@ -1,7 +1,6 @@
 /**
- * Reports the routes that write the same table, but were never raced with each other. A search inside the user's tests
- * can pass without having tried every combination of routes, so the report must say what that pass does not cover.
- * search.ts calls this at the end, with the requests that memory.ts has kept of each route.
+ * Reports the routes that write the same table but were never raced with each other, so that the user knows what a pass
+ * does not cover.
  */
 import { plural } from '../../../../base/words.ts';
 import { type TableRef, hasTable } from '../../../observation/state.ts';
@@ -23,7 +22,6 @@ interface Route {
 }
 
 interface RoutePair {
-  /** The names of the two routes, in alphabetical order. */
   readonly requests: [string, string];
   /** A table that both routes write. */
   readonly table: string;

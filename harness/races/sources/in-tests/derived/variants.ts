@@ -1,14 +1,9 @@
 /**
- * Makes up requests that no test has sent, to race them against a request that a test did send (the *writer*). They are
- * built from recorded requests, with ids from the database's rows and with the credentials of other users. pairs.ts
- * decides which kind of variant a race needs.
+ * Makes up second requests for a writer, from recorded requests, ids in the database and other users' credentials.
+ * Every variant is only a guess, which attempt.ts tries out first, so each list has the likeliest request first.
  *
- * For example, the writer is `DELETE /teams/2/members/22`, sent by user 21. `swapActorAndObject` then gives
- * `DELETE /teams/2/members/21`, sent by user 22, so that two owners remove each other.
- *
- * A *slot* is a value in a request (slots.ts), and a *lookup* is a statement's use of a value in a column (sample.ts).
- * A slot's *peers* are the other ids that the request has looked up in the same column, such as user 21 for `22` above.
- * Every variant is only a guess, which attempt.ts tries out first. So each list has the likeliest request first.
+ * For example, user 21 has sent `DELETE /teams/2/members/22`. `swapActorAndObject` then gives `DELETE
+ * /teams/2/members/21`, sent by user 22, so that two owners remove each other.
  */
 import type { SqlLog } from '../../../../databases/change.ts';
 import type { SentRequest } from '../../record/exchange.ts';
@@ -70,11 +65,7 @@ export class Variants {
     return requests;
   }
 
-  /**
-   * Adapts requests from other tests to the writer's data, by replacing the ids and the user of their own fixtures.
-   *
-   * @param samples the requests, the most promising first
-   */
+  /** Gives requests from other tests, the most promising first, the ids and the users of the writer's data. */
   async adapt(samples: readonly Sample[]): Promise<SentRequest[]> {
     const writerUser = findUser(this.#writer.recorded.request);
     const ranked: { rank: number; request: SentRequest }[] = [];

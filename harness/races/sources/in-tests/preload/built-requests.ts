@@ -1,10 +1,6 @@
 /**
- * Tells the harness about each `Request` that a test builds, and about each request that `fetch` then sends. From the
- * difference, ../direct-calls.ts finds the tests that call a handler directly, as in `POST(new Request(…))`, which
- * splitbrain cannot race.
- *
- * The global class `Request` is replaced by a proxy for that. Only the project's own code counts, as the stack trace
- * shows it, because HTTP clients and mocks build such objects for their own use.
+ * Tells the harness about each `Request` that a test builds, and each that `fetch` sends, for ../direct-calls.ts. Only
+ * the project's own code counts, because HTTP clients and mocks build such objects for their own use.
  */
 import { channel } from 'node:diagnostics_channel';
 import { attempt } from '../../../../base/attempt.ts';

@@ -1,10 +1,6 @@
 /**
- * Lets the hooks of the preload script (preload-main.ts) find out on whose behalf the running code works. There are
- * three cases: an *original* request, which a test has sent and the harness records; a *copy* of such a request, which
- * the harness sends for a race; or neither, as in the test's own code.
- *
- * Each request is started in an AsyncLocalStorage (originals.ts, copies.ts). The context therefore follows the request
- * through its promises and timers, also after its response.
+ * Tells the hooks of the preload script whether the running code serves an original request, a copy, or neither. The
+ * context is in an AsyncLocalStorage, so it follows a request through promises and timers, also after its response.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OutgoingHttpHeaders } from 'node:http';
@@ -50,13 +46,11 @@ export type RequestContext = OriginalContext | CopyContext;
 
 export const requestContexts = new AsyncLocalStorage<RequestContext>();
 
-/** Returns undefined unless the running code serves a copy. */
 export function findCopy(): Copy | undefined {
   const context = requestContexts.getStore();
   return context?.kind === 'copy' ? context.copy : undefined;
 }
 
-/** Returns undefined unless the running code serves an original request. */
 export function findOriginal(): OriginalContext | undefined {
   const context = requestContexts.getStore();
   return context?.kind === 'original' ? context : undefined;

@@ -1,10 +1,8 @@
 /**
- * Sends *copies* inside a process of the user's tests. A copy is a request that a test has sent (the *original*), and
- * that the harness has this process send again for a race. originals.ts stores each original here.
+ * Sends copies inside a process of the user's tests.
  *
- * The application's own server may be closed by then, as supertest's is after each request, or may never have listened,
- * as with Fastify's `inject`. So each copy goes to a temporary private server, which passes it to the function that has
- * handled the original. The application thus gets a real request on a real socket.
+ * The application's own server may be closed by then, as supertest's is, or may never have listened, as with Fastify's
+ * `inject`. So each copy goes to a temporary server, which passes it to the function that has handled the original.
  */
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
@@ -99,9 +97,8 @@ export class Copies {
 
   /**
    * An error that a race causes must neither end the process nor fail a test. Test runners listen for uncaught errors
-   * too, so a further listener would not do: `process.emit` is patched to hide the event from them. The error then
-   * fails the copy that has thrown it, or all running copies if that is unknown. Returns a function that removes the
-   * patch.
+   * too, so `process.emit` is patched to hide the event from them. The error fails the copy that has thrown it, or all
+   * running copies if that is unknown. Returns a function that removes the patch.
    */
   #catchUncaughtErrors(): () => void {
     return wrapMethod(process, 'emit', (_, [event, error], emit) => {

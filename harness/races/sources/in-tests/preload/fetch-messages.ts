@@ -1,7 +1,6 @@
 /**
- * Adapts an application that takes a `Request` and returns a `Response`, as Hono's does (hono.ts), to the rest of the
- * preload script, which works with `node:http`. It reads a test's request and its response for the recording. It also
- * passes on the *copies* of that request, which the harness sends for races.
+ * Adapts an application that takes a `Request` and returns a `Response`, as Hono's does, to the rest of the preload
+ * script, which works with `node:http`.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
@@ -11,7 +10,6 @@ import { NOT_RESENDABLE, type ObservedExchange, decodeResponse } from './observe
 // Saved at load time, because the tests may fake their timers.
 const { clearTimeout, setTimeout } = globalThis;
 
-/** Passes a request to the application. */
 export type Respond = (request: Request) => Promise<Response>;
 
 /**

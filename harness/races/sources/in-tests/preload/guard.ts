@@ -1,14 +1,10 @@
 /**
- * The *guard* keeps copies from having effects in the outside world. A *copy* is a test's request that the harness
- * sends again for a race, and it must not send a real email or charge a real card. So a copy may reach only
- * splitbrain's services, the servers that the tests' Node processes have started, and the addresses of `--allow`. Any
- * other port is refused, even on loopback, where it may be a tunnel or a real mail server.
+ * Keeps copies from having effects in the outside world, such as sending a real email. A copy may reach only
+ * splitbrain's services, the servers that the tests have started, and the addresses of `--allow`. Any other port is
+ * refused, even on loopback, where it may be a tunnel.
  *
- * During a race, the guard applies to all code in all processes of the tests, because a copy may hand its work to a
- * queue or to another process. After the race, it still applies to asynchronous work that a copy has started.
- *
- * The guard patches Node's lowest layers: sockets (socket-guard.ts), HTTP/2 sessions, UDP and child processes. So it
- * covers every client library, while mocks such as nock, which respond above those layers, keep working.
+ * During a race, the guard applies to all code in all processes of the tests, because a copy may hand its work on. It
+ * patches Node's lowest layers, so it covers every client library, while mocks such as nock keep working.
  */
 import childProcess from 'node:child_process';
 import dgram from 'node:dgram';

@@ -1,10 +1,6 @@
 /**
- * Lets the preload script see the requests that tests send with hapi's `server.inject`, so that they can be recorded
- * and raced like requests to a real server (servers.ts).
- *
- * `server.inject` uses no socket. It calls `inject` of the package @hapi/shot, which makes up a request and a response
- * and passes them to a listener that hapi provides. This hook replaces that listener with one that goes through
- * `Servers` first.
+ * Lets the preload script see the requests of hapi's `server.inject`, which uses no socket. It calls `inject` of
+ * @hapi/shot with a listener, and this hook wraps that listener.
  */
 import type { RequestListener } from 'node:http';
 import { patchOnRequire } from './packages.ts';

@@ -1,11 +1,9 @@
 /**
- * Lets the preload script see the requests that tests send with Hono's `app.request` and `testClient`. Both call
- * `app.fetch`, which needs no server. This file wraps that function, so that the harness records such a request
- * like a request to a real server (originals.ts). The harness can then send *copies* of it for races.
+ * Lets the preload script see the requests of Hono's `app.request` and `testClient`, which call `app.fetch` directly.
  *
- * `fetch` is a field of each application, so there is no prototype to patch. Nor is there one module to patch, because
- * Hono may be loaded by Node, Jest, Vite or a bundle. What all those ways share is that Hono's constructor calls
- * `Object.assign(this, options)` after it has set its fields. So `Object.assign` is patched to spot new applications.
+ * `fetch` is a field of each application, so there is no prototype to patch, and no single module either, because Hono
+ * may be loaded by Node, Jest, Vite or a bundle. But its constructor always ends in `Object.assign(this, options)`, so
+ * `Object.assign` is patched to spot new applications.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';

@@ -1,11 +1,7 @@
 /**
- * Replays the responses of HTTP mocks. A mock such as nock's responds only once, and the test's own request (the
- * *original*) uses it up. When the harness sends that request again for a race (as a *copy*), the application's call
- * would fail. So this file records the responses that an original gets from `http.request` and `fetch`, and gives the
- * same responses to its copies. context.ts tells which request the running code serves.
- *
- * A response is taken to come from a mock if this process has never really connected to its address. Responses of real
- * servers are not replayed, because they may depend on the race.
+ * Records the responses that an original request gets from HTTP mocks, and replays them to its copies, because a mock
+ * such as nock's responds only once. A response counts as mocked if this process has never really connected to its
+ * address. Responses of real servers are not replayed, because they may depend on the race.
  */
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import https from 'node:https';
@@ -20,7 +16,6 @@ import { ReplayServer } from './replay-server.ts';
 /** A copy's call gets a recorded response if it has the same target as the original's call. */
 type CallTarget = Pick<MockedCall, 'address' | 'route'>;
 
-/** Tells which of the functions `http.request`, `http.get`, `https.request` and `https.get` was called. */
 interface ClientFunction {
   readonly isHttps: boolean;
   /** `get` ends its request itself. */

@@ -1,10 +1,7 @@
 /**
- * Recognises *nested* requests, for servers.ts. The application sends such a request to itself, or to a stub in the
- * same process, while it serves a test's request (the *original*). The harness lets only one request through at a time.
- * So a nested request must not be held back like a test's: it would wait for the original, which waits for it.
- *
- * A request loses its sender's asynchronous context on the way through a socket. So it is noted as it leaves, and is
- * recognised by its method and URL when it arrives.
+ * Recognises the requests that the application sends to itself, or to a stub in its process, while it serves an
+ * original. The harness lets one request through at a time, so holding such a nested request back would deadlock. A
+ * socket loses the sender's asynchronous context, so the request is recognised by its method and URL.
  */
 import { channel } from 'node:diagnostics_channel';
 import type { RequestLine } from '../protocol.ts';

@@ -1,7 +1,4 @@
-/**
- * What the preload script observes of a test's request and its response, in the form in which the harness records them.
- * tap.ts observes `node:http` servers, and hono.ts observes Hono.
- */
+/** What the preload script observes of a test's request and its response. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { attempt } from '../../../../base/attempt.ts';
@@ -13,7 +10,6 @@ export interface ObservedExchange {
   readonly response?: HttpResponse | undefined;
 }
 
-/** The result for a request that cannot be sent again, and so is not raced. */
 export const NOT_RESENDABLE: ObservedExchange = { requestBody: Buffer.alloc(0) };
 
 /** Returns the response with its body as text. A body that cannot be decompressed is taken as it is. */

@@ -1,15 +1,11 @@
 /**
- * Lets the harness record the requests that the user's tests send to an application in this process, one at a time
- * (../run.ts). Such a request is called an *original*, as opposed to the *copies* of it that the harness later sends
- * for races (copies.ts). Each original goes through these steps:
+ * Lets the harness record the original requests of this process, one at a time. Each goes through these steps:
  *
  * 1. A hook (servers.ts or hono.ts) holds it back, and calls `record`, which announces it to the harness.
  * 2. When no other request is running, the harness calls `serve`. The application gets the request unchanged.
- * 3. The harness reads what the request has changed in the databases, and then replies to the announcement. `record`
- *    resolves, and the hook lets the client have the response.
+ * 3. The harness reads the changes in the databases, and replies. `record` resolves, and the client gets its response.
  *
- * The harness may skip step 2, and the request then runs unrecorded. It may also take step 3 before the application has
- * responded, if the request is too slow.
+ * The harness may skip step 2, and the request then runs unrecorded. For a slow request, it may take step 3 early.
  */
 import type { RequestListener } from 'node:http';
 import type { PreloadSettings, RequestHead, ServedRequest } from '../protocol.ts';
@@ -24,7 +20,6 @@ import { collectTimers, findLongestDelayMs } from './timers.ts';
 // Saved at load time, because the tests may fake it.
 const { queueMicrotask } = globalThis;
 
-/** An original request that a hook is holding back. */
 interface HeldRequest {
   readonly head: RequestHead;
   /** Passes a copy of the request to the same application. */

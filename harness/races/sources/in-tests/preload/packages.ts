@@ -1,7 +1,6 @@
 /**
- * Lets the preload script patch a CommonJS module of the user's project, such as Mocha's runner, at the moment when it
- * is loaded. The script cannot import such a module itself: it does not know where, or whether, the package is
- * installed. So it wraps `Module._load`, the private function behind every `require`, and looks at the required name.
+ * Patches a CommonJS module of the user's project, such as Mocha's runner, when it is loaded. The preload script does
+ * not know where the package is installed, so it wraps `Module._load`, the private function behind every `require`.
  */
 import Module from 'node:module';
 import { addTo } from '../../../../base/collections.ts';
@@ -10,9 +9,7 @@ import { wrapMethod } from '../../../../base/wrap-method.ts';
 type Patch = (exports: object) => void;
 
 const patchesBySpecifier = new Map<string, Patch[]>();
-/**
- * The exports that have been patched. `require` returns the same object each time, and it must be patched only once.
- */
+/** `require` returns the same object each time, which must be patched only once. */
 const patchedExports = new WeakSet<object>();
 
 /**

@@ -1,16 +1,9 @@
 /**
- * The entry point of the *preload script* of `splitbrain races -- <tests>`. ../command.ts bundles it into one file, and
- * adds that file to NODE_OPTIONS. So every Node process and thread of the user's test command runs it before its own
- * code, including npm and the test runner. ../protocol.ts describes how it talks with the harness.
+ * The entry point of the preload script, which every Node process and thread of the user's test command runs before its
+ * own code. It redirects connections to databases, records requests (originals.ts), reports the end of each test
+ * (runners/), and sends copies (copies.ts) behind a guard (guard.ts).
  *
- * The script installs hooks that do four things:
- * - They redirect connections to databases to the servers that splitbrain has started.
- * - They hold back each request that a test sends to the application, so that the harness can record it (originals.ts).
- * - They report the end of each test, at which the harness races the test's requests (runners/).
- * - They send *copies* of those requests for the races (copies.ts), and keep them from the outside world (guard.ts).
- *
- * This file first creates the parts, and then installs their patches. The order of the patches matters, because a later
- * patch of a function wraps an earlier patch.
+ * The order of the patches matters, because a later patch of a function wraps an earlier patch.
  */
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';

@@ -1,10 +1,7 @@
 /**
- * The preload script's own servers and connections inside a process of the user's tests. They carry the script's calls
- * to the harness, and the requests that it sends again for races.
- *
- * Mocks such as nock, tracing libraries and this script itself all patch `node:http` and `node:net`, and none of them
- * may see this traffic. So this file saves Node's original functions when it loads, which is before any patch. Its
- * sockets and servers are unreferenced, so they never keep the tests' process alive.
+ * The preload script's own servers and connections. Mocks, tracers and this script itself all patch `node:http` and
+ * `node:net`, and none of them may see this traffic, so Node's functions are saved before any patch. The sockets and
+ * servers are unreferenced, so they never keep the tests' process alive.
  */
 import http, { type RequestListener, Server } from 'node:http';
 import { type AddressInfo, Socket, type TcpSocketConnectOpts } from 'node:net';

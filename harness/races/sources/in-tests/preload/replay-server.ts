@@ -1,7 +1,6 @@
 /**
- * Gives a recorded response to a call of `http.request`, for mocked-calls.ts. That function must return a real
- * `ClientRequest`, which is hard to imitate. So the call goes to a private server in this process, which sends the
- * recorded response. Each call gets a path of its own, such as `/7`, by which the server finds the response.
+ * Gives a recorded response to a call of `http.request`. A `ClientRequest` is hard to imitate, so the call goes to a
+ * private server in this process. Each call gets a path of its own, by which the server finds the response.
  */
 import { once } from 'node:events';
 import type { ClientRequest, Server } from 'node:http';

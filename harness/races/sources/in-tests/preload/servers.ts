@@ -1,11 +1,7 @@
 /**
- * Intercepts the requests that reach an application in this process through `node:http`, `node:https`, or the method
- * `inject` of Fastify or hapi (hapi.ts), which passes a made-up request to the application without a server.
- *
- * A request from a test is held back, so that the harness can record it (originals.ts). Other requests pass at once:
- * - *copies* of the tests' requests, which the harness sends for races (copies.ts), and anything else during a race;
- * - *nested* requests, which the application sends to itself or to a stub (nested-requests.ts);
- * - a request that has been intercepted already. A request to Fastify over a socket meets two hooks.
+ * Intercepts the requests that reach an application in this process through `node:http`, `node:https`, or the `inject`
+ * of Fastify or hapi. A request from a test is held back, so that the harness can record it. Copies, nested requests
+ * and anything else during a race pass at once, and so does a request that another hook has already seen.
  */
 import { channel } from 'node:diagnostics_channel';
 import http, { type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
@@ -21,7 +17,6 @@ import { Tap } from './tap.ts';
 /** Fastify publishes each new instance here. Node drops a diagnostics channel unless a variable refers to it. */
 const FASTIFY_CHANNEL = channel('fastify.initialization');
 
-/** The part of a Fastify instance that this file uses. */
 interface Fastify {
   addHook(
     name: 'onRequest',
@@ -36,7 +31,6 @@ export class Servers {
   readonly #originals: Originals;
   readonly #nestedRequests: NestedRequests;
 
-  /** @param directory the directory that this process shares with the harness */
   constructor(directory: string, originals: Originals, nestedRequests: NestedRequests) {
     this.#directory = directory;
     this.#originals = originals;
@@ -111,9 +105,7 @@ export class Servers {
   }
 }
 
-/**
- * Leaves out HTTP/2's pseudo-headers, such as `:path`. Each value becomes a string, because `inject` allows numbers.
- */
+/** Leaves out HTTP/2's pseudo-headers, such as `:path`. `inject` allows numbers, which become strings. */
 function readHeaders({ headers }: IncomingMessage): Record<string, string> {
   const entries = Object.entries(headers).filter(([name]) => !name.startsWith(':'));
   return Object.fromEntries(entries.map(([name, value]) => [name, String(value)]));

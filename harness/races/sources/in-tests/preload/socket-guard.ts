@@ -1,10 +1,8 @@
 /**
- * Patches Node's sockets so that guard.ts can refuse connections. That file has the rules, and passes them in as
- * `check`. New connections are checked, and so are writes, because code may reuse a connection that is open already.
+ * Patches Node's sockets so that guard.ts can refuse connections, and writes to connections that are open already.
  *
- * HTTP mocks must keep working. The mocks of nock and MSW call `connect` too, with their own DNS `lookup`, and then
- * only pretend to connect. So for a socket with a `lookup`, the check moves down to Node's internal *TCP handle*, which
- * makes the system call, and which a mock never reaches.
+ * The mocks of nock and MSW call `connect` too, with their own DNS `lookup`, and then only pretend to connect. So for a
+ * socket with a `lookup`, the check moves down to Node's internal TCP handle, which a mock never reaches.
  */
 import { Socket } from 'node:net';
 import { constants } from 'node:os';

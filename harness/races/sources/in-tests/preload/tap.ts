@@ -1,13 +1,9 @@
 /**
- * Observes one request that a test sends to the application, for servers.ts. A *tap* has two jobs:
+ * Observes one request that a test sends to the application, over a socket or through `inject`.
  *
- * - It records the bodies of the request and of the response. It patches the streams' methods for that, because a
- *   `data` listener would make the request flow before the application reads it.
- * - It keeps the end of the response from the client until `release`. The harness can thus read what the request has
- *   changed in the databases, before the test goes on and changes more.
- *
- * The request either comes over a socket, or is *injected*: the method `inject` of Fastify or hapi makes up objects
- * that imitate Node's request and response, and passes them to the application without any network.
+ * It records both bodies by patching the streams, because a `data` listener would make the request flow too early. And
+ * it withholds the end of the response until `release`, so that the harness can read what the request has changed
+ * before the test goes on.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
@@ -25,9 +21,7 @@ export class Tap {
   readonly #outgoing: ServerResponse;
   readonly #requestBody = new BodyCollector();
   readonly #responseBody = new BodyCollector();
-  /** The functions that remove the patches of `#withholdCalls`. */
   readonly #removePatches: (() => void)[] = [];
-  /** The calls that those patches have withheld, in their order. */
   readonly #withheldCalls: (() => unknown)[] = [];
   #hasRequestEnded = false;
   #hasResponseEnded = false;

@@ -1,10 +1,6 @@
 /**
- * Keeps track of the servers that the user's tests have started in any of their Node processes, such as a stub of a
- * payment provider. Requests that the harness sends again for a race may reach those servers (guard.ts), and
- * connections to them are not redirected to splitbrain's databases.
- *
- * A server is known by its *endpoint*, which is a port or the path of a socket. The processes tell each other about
- * their endpoints through ../shared-files.ts.
+ * Tracks the servers that the tests have started in any of their Node processes, such as a stub of a payment provider.
+ * Copies may reach those servers, and connections to them are not redirected. An endpoint is a port or a socket's path.
  */
 import { Server } from 'node:net';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
@@ -16,7 +12,6 @@ export class TestServers {
   /** A cache of the endpoints at which any process has ever listened. It is refreshed at each miss. */
   readonly #knownEndpoints = new Set<string>();
 
-  /** @param directory the directory that all processes of the tests share */
   constructor(directory: string) {
     this.#directory = directory;
   }

@@ -1,7 +1,6 @@
 /**
- * Finds the timers that a test's request leaves behind, for originals.ts. Such a timer may write to a database after
- * the response, as in `setTimeout(() => saveAuditEntry(), 100)`. The harness must wait for the timer, or it would not
- * count that write as part of the request.
+ * Finds the timers that a test's request leaves behind, as in `setTimeout(() => saveAuditEntry(), 100)`. The harness
+ * must wait for such a timer, or it would not count its write as part of the request.
  */
 import { createHook } from 'node:async_hooks';
 import { type OriginalContext, findOriginal } from './context.ts';

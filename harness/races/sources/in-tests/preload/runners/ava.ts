@@ -1,8 +1,6 @@
 /**
- * The hook into AVA, which tells the harness when a test file begins and when a test ends (see hook.ts).
- *
- * AVA's main process starts a worker for each test file. It has no reporter or hook that applies to all files, so each
- * worker patches AVA's internal class `Runner` (lib/runner.js), which runs the tests of one file.
+ * The hook into AVA. AVA starts a worker for each test file, and has no reporter or hook that applies to all files, so
+ * each worker patches AVA's internal class `Runner` (lib/runner.js).
  */
 import { createRequire } from 'node:module';
 import { relative } from 'node:path';

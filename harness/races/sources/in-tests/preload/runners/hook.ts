@@ -1,14 +1,9 @@
 /**
- * Installs the hooks into the test runners. preload-main.ts calls it in every Node process and thread of the user's
- * test command, so it must first find out whether this process is a runner, and which one.
+ * Finds out whether this process is a test runner, and installs that runner's hook.
  *
- * Each hook reports the end of a test between the test's function and its `afterEach`, and waits there while the
- * harness races the test's requests. The test has made its assertions by then, but its application, its mocks and its
- * data are still there. The hooks also make the files run one at a time, because after a race the harness undoes the
- * database writes of every process (see turns.ts). A runner therefore waits for its *turn* before it runs tests.
- *
- * Jest and Vitest are extended through their documented settings. The other runners have none that fit, and are
- * patched.
+ * Each hook reports the end of a test between the test's function and its `afterEach`, and waits there for the races.
+ * The test has made its assertions by then, but its application, mocks and data are still there. The hooks also make
+ * the files run one at a time (turns.ts).
  */
 import { createRequire } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
@@ -81,9 +76,7 @@ function prepareOutermostRunner(harness: Harness, turns: Turns, mainScript: stri
   if (isRunner) turns.takeTurnAsRunner();
 }
 
-/**
- * If this process is the command of AVA, Vitest or Mocha, it adds the options that the hook needs, and returns true.
- */
+/** If this process is the command of AVA, Vitest or Mocha, adds the options for the hook, and returns true. */
 function adjustCommandLine(harness: Harness, mainScript: string): boolean {
   const readVersion = (manifestPath: string): string =>
     (createRequire(mainScript)(manifestPath) as { version: string }).version;

@@ -1,12 +1,7 @@
 /**
- * The hook into Jest, which tells the harness when a test file begins and when a test ends (see hook.ts).
- *
- * Jest's setting `testRunner` names the module that runs each test file, which by default is jest-circus. The hook sets
- * it to a wrapper around jest-circus. That wrapper adds a `handleTestEvent` to whichever test environment the project
- * uses, and jest-circus awaits that function at each step of a test.
- *
- * The setting is changed in the result of `readConfigs` in the package jest-config, and not on the command line. So it
- * also applies to `runCLI`, to wrappers such as react-scripts, and in Jest's workers.
+ * The hook into Jest. It sets `testRunner` to a wrapper around jest-circus, which adds a `handleTestEvent` to the
+ * project's test environment. The setting is changed in the result of jest-config's `readConfigs`, and not on the
+ * command line, so that it also applies to `runCLI`, to wrappers such as react-scripts, and in Jest's workers.
  */
 import { renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -54,9 +49,8 @@ type JestRunner = (
 ) => Promise<unknown>;
 
 /**
- * These settings run one test at a time, and only once. With one worker, Jest usually runs the files in its own
- * process. It then has no worker to kill at the end, so without `forceExit` an open connection pool would keep it
- * alive.
+ * Runs one test at a time, and only once. Jest then has no worker to kill at the end, so without `forceExit` an open
+ * connection pool would keep it alive.
  */
 const SERIAL_CONFIG = { maxWorkers: 1, maxConcurrency: 1, forceExit: true, watch: false, watchAll: false };
 

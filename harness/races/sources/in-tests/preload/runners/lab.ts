@@ -1,9 +1,6 @@
 /**
- * The hook into lab, the test runner of hapi. It tells the harness when a test ends, so that the harness can race the
- * test's requests before the user's `afterEach` cleans up (see hook.ts).
- *
- * lab has no hook at that point. So this file patches `execute` in lab's internal module lib/runner.js, which gets the
- * loaded test files, and wraps the function of each test before any test runs.
+ * The hook into lab, the test runner of hapi. lab has no hook between a test and its `afterEach`, so this file patches
+ * `execute` in lab's internal lib/runner.js, and wraps the function of each test.
  */
 import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { patchOnRequire } from '../packages.ts';
@@ -16,7 +13,7 @@ interface LabTest {
   options: object;
 }
 
-/** lab calls a suite an *experiment*. */
+/** lab's name for a suite. */
 interface Experiment {
   readonly experiments: readonly Experiment[];
   readonly tests: readonly LabTest[];

@@ -1,9 +1,6 @@
 /**
- * The hook into Mocha, which tells the harness when a test file begins and when a test ends (see hook.ts).
- *
- * Mocha's root hook plugins would not do. They came only with version 8, a script that uses Mocha's API has no command
- * line to add them to, and a root's `afterEach` runs after the user's own cleanup. So this file patches `run` of
- * Mocha's class `Runner` (lib/runner.js), and gives each suite an `afterEach` that runs before the user's hooks.
+ * The hook into Mocha. It patches `run` of Mocha's class `Runner`, and gives each suite an `afterEach` that runs before
+ * the user's hooks. A root hook plugin would run after the user's cleanup, and needs version 8 and a command line.
  */
 import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { patchOnRequire } from '../packages.ts';

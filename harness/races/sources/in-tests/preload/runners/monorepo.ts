@@ -1,10 +1,6 @@
 /**
- * The preload script's part of the support for Turborepo and Nx. Their tasks must run one at a time, with the full
- * environment and without a cache, or else splitbrain would miss tests. The harness asks for that in environment
- * variables (../../monorepo.ts), but the project's scripts can override those with their own flags and variables.
- *
- * So inside the process of either tool, this file removes such overrides before the tool reads them. Inside a task's
- * process, it tells the harness that the task has loaded the script.
+ * Inside Turborepo or Nx, removes the flags and variables with which a project's scripts could override
+ * `MONOREPO_VARIABLES`. Inside one of their tasks, tells the harness that the task has loaded the preload script.
  */
 import { createRequire } from 'node:module';
 import { MONOREPO_VARIABLES } from '../../monorepo.ts';
@@ -33,10 +29,6 @@ const TURBO_REMOVED_VARIABLES = [
   'TURBO_REMOTE_CACHE_READ_ONLY',
 ];
 
-/**
- * @param directory the directory that this script shares with the harness
- * @param mainScript the real path of the script that this process runs
- */
 export function hookMonorepo(directory: string, mainScript: string): void {
   // A task's package manager loads this script even if the tests that it starts never do, so it proves nothing.
   if (!PACKAGE_MANAGER_SCRIPT.test(mainScript)) reportTask(directory);

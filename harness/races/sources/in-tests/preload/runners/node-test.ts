@@ -1,7 +1,5 @@
 /**
- * The hook into node:test, which tells the harness when a test file begins and when a test ends (see hook.ts).
- *
- * node:test has no hook that runs before the user's `afterEach`. So this file patches Node's internal class `Test`
+ * The hook into node:test, which has no hook before the user's `afterEach`. So this file patches Node's class `Test`
  * (lib/internal/test_runner/test.js), and relies on three of its methods:
  * - `runInAsyncScope` calls a test's function, with the test's context `t` as its second argument.
  * - `runHook` runs the hooks of one kind, such as `afterEach`, and gets the same context as `ctx`.

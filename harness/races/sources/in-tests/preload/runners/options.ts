@@ -1,7 +1,6 @@
 /**
- * Edits the command line of the current process. The preload script runs before a program such as Mocha or Turborepo
- * reads `process.argv`. So it can make that program run its tests one at a time, however deep in the project's scripts
- * the program is called.
+ * Edits the command line of the current process before a program such as Mocha or Turborepo reads it. That works
+ * however deep in the project's scripts the program is called.
  */
 
 /** In `process.argv`, the paths of Node and of the script come before the program's arguments. */

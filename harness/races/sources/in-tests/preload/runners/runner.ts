@@ -1,9 +1,6 @@
 /**
- * What the hooks into the test runners share. Each hook in this folder tells the harness when a test file begins and
- * when a test ends, because the harness races a test's requests at its end. hook.ts installs the hooks.
- *
- * Jest and Vitest load their extensions from files. The hooks for them write a tiny module (`writeModule`), which only
- * calls back into the preload script through a global symbol (`FACTORIES_EXPRESSION`).
+ * What the hooks into the test runners share. Jest and Vitest load their extensions from files, so their hooks write a
+ * tiny module, which calls back into the preload script through a global symbol.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

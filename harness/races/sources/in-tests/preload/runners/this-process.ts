@@ -1,8 +1,4 @@
-/**
- * Finds out what the current process or thread is: which script it runs, and which test file it stands for. The preload
- * script runs in every Node process of the user's test command, and gets no other word about that. hook.ts picks the
- * hook for a test runner by these answers, and turns.ts names test files by them if there is no hook.
- */
+/** Finds out which script the current process or thread runs, and which test file it stands for. */
 import fs from 'node:fs';
 import { basename } from 'node:path';
 import { isMainThread } from 'node:worker_threads';

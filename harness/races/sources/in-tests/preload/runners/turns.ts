@@ -1,9 +1,9 @@
 /**
- * Makes the processes of the user's test command take *turns*, so that only one of them uses the databases at a time.
+ * Makes the processes of the user's test command take turns, so that only one of them uses the databases at a time.
  * After a race, the harness undoes all database writes, and it would also undo those of a test in another process.
  *
  * There are two queues, each a list of events in the directory that all processes share (../../shared-files.ts):
- * - A *known runner*, for which hook.ts has a hook, takes the turn for itself and for its children until it exits.
+ * - A known runner, for which hook.ts has a hook, takes the turn for itself and for its children until it exits.
  * - Under an unknown runner, each process or thread counts as one test file. It queues when it first connects to a
  *   database or serves a request, and has the turn until it exits or has been idle for a while.
  *
@@ -49,11 +49,7 @@ export class Turns {
   /** The name under which this process counts as a test file. Undefined until it has waited for its turn as one. */
   #fileName: string | undefined;
 
-  /**
-   * Create one instance when the process starts. It adds this process to the ancestors that its children will see.
-   *
-   * @param directory the directory that all processes of the tests share
-   */
+  /** Create one instance when the process starts. It adds this process to the ancestors that its children see. */
   constructor(directory: string) {
     this.#directory = directory;
     process.env[ANCESTORS_VARIABLE] = [...this.#ancestorIds, this.#id].join(' ');

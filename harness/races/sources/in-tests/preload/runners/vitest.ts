@@ -1,9 +1,6 @@
 /**
- * The hook into Vitest, which tells the harness when a test file begins and when a test ends (see hook.ts).
- *
- * Vitest's option `runner` names a class that runs the tests in each worker, and such a class can wait after a test's
- * function. The command line cannot set that option, but it can add a reporter, and a reporter can change the
- * configuration. So the hook has three steps:
+ * The hook into Vitest. Its option `runner` names a class that can wait after a test's function. The command line
+ * cannot set that option, but it can add a reporter, which can change the configuration. So there are three steps:
  *
  * 1. `prepareVitest` adds a reporter to the command line of Vitest's main process.
  * 2. That reporter (`createVitestReporter`) sets `runner`, raises the timeouts, and filters the test files.
