@@ -2,11 +2,12 @@
  * Exact decimal numbers in JSON. A number stands for the digits that it prints: 0.1 is one tenth. A value that no
  * number prints is kept as text, in one spelling. So two decimals are equal exactly if they are `===`.
  */
+import { createRequire } from 'node:module';
+import type Big from 'big.js';
 
 /** A number, or a string of digits for a value that a JavaScript number would round. */
 export type Decimal = number | string;
 
-const PARTS = /^([+-]?)(\d+)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 /** Every decimal with this many digits is exact as a number. */
 const DIGITS_MAX = 15;
 /** No number prints more than 17 significant digits. */
@@ -27,26 +28,24 @@ export function exactNumber(text: string): Decimal {
   return Number.isFinite(number) && respell(String(number)) === spelling ? number : spelling;
 }
 
-/** The value is `sign digits` times ten to the `exponent`. The digits have no zero at either end. */
-function split(text: string): { sign: string; digits: string; exponent: number } {
-  const parts: readonly (string | undefined)[] = PARTS.exec(text) ?? [];
-  const [, sign, whole = '', fraction = '', power = '0'] = parts;
-  const all = whole + fraction;
-  let end = all.length;
-  while (all[end - 1] === '0') end--;
-  const digits = all.slice(0, end).replace(/^0+/, '');
-  if (digits === '') return { sign: '', digits: '0', exponent: 0 };
-  return { sign: sign === '-' ? sign : '', digits, exponent: Number(power) + whole.length - end };
+function respell(text: string): string {
+  const big = toBig(text.replace(/^\+/, ''));
+  const digits = big.c.join('');
+  const exponent = big.e + 1 - digits.length;
+  if (!Number.isSafeInteger(exponent)) return text;
+  const hasManyZeros = exponent > ZEROS_MAX || -exponent - digits.length > ZEROS_MAX;
+  return hasManyZeros ? `${big.s < 0 ? '-' : ''}${digits}e${exponent}` : big.toFixed();
 }
 
-function respell(text: string): string {
-  const { sign, digits, exponent } = split(text);
-  if (!Number.isSafeInteger(exponent)) return text;
-  if (exponent > ZEROS_MAX || -exponent - digits.length > ZEROS_MAX) return `${sign}${digits}e${exponent}`;
-  if (exponent >= 0) return sign + digits + '0'.repeat(exponent);
-  const padded = digits.padStart(1 - exponent, '0');
-  return `${sign}${padded.slice(0, exponent)}.${padded.slice(exponent)}`;
+let BigNumber: typeof Big | undefined;
+
+/** Most histories have only short numbers, and never load the library. */
+function toBig(value: Decimal): Big {
+  BigNumber ??= createRequire(import.meta.url)('big.js') as typeof Big;
+  return new BigNumber(value);
 }
+
+const fromBig = (big: Big): Decimal => exactNumber(big.toString());
 
 /** Whether the functions below take the value. A text such as "5" is text, because a number can hold its digits. */
 export function isDecimal(value: unknown): value is Decimal {
@@ -54,19 +53,9 @@ export function isDecimal(value: unknown): value is Decimal {
   return typeof value === 'string' && COMPUTABLE.test(value) && exactNumber(value) === value;
 }
 
-/** Applies the operation to both values as integers of a common unit. */
-function compute(a: Decimal, b: Decimal, operation: (a: bigint, b: bigint) => bigint): Decimal {
-  const both = [split(String(a)), split(String(b))];
-  const unit = Math.min(both[0].exponent, both[1].exponent);
-  const [left, right] = both.map(({ sign, digits, exponent }) =>
-    BigInt(sign + digits + '0'.repeat(exponent - unit)),
-  );
-  return exactNumber(`${operation(left, right)}e${unit}`);
-}
-
 const isSafe = (value: Decimal): value is number => Number.isSafeInteger(value);
 
-/** Amounts of money are mostly whole millionths, whose sums need no BigInt. */
+/** Amounts of money are mostly whole millionths, whose sums need no library. */
 const MILLION = 1e6;
 const isShort = (value: Decimal): value is number =>
   typeof value === 'number' && Math.abs(value) < 5e8 && Math.round(value * MILLION) / MILLION === value;
@@ -74,7 +63,7 @@ const isShort = (value: Decimal): value is number =>
 export function plus(a: Decimal, b: Decimal): Decimal {
   if (isSafe(a) && isSafe(b) && isSafe(a + b)) return a + b;
   if (isShort(a) && isShort(b)) return (Math.round(a * MILLION) + Math.round(b * MILLION)) / MILLION;
-  return compute(a, b, (left, right) => left + right);
+  return fromBig(toBig(a).plus(b));
 }
 
 export function negate(value: Decimal): Decimal {
@@ -89,7 +78,7 @@ export function minus(a: Decimal, b: Decimal): Decimal {
 /** The remainder has the sign of the divisor, as in Clojure. */
 export function modulo(value: Decimal, divisor: Decimal): Decimal {
   if (isSafe(value) && isSafe(divisor) && isSafe(2 * divisor)) return ((value % divisor) + divisor) % divisor;
-  return compute(value, divisor, (left, right) => ((left % right) + right) % right);
+  return fromBig(toBig(value).mod(divisor).plus(divisor).mod(divisor));
 }
 
 /** Negative if `a` is less than `b`, and positive if it is greater. */
@@ -97,5 +86,5 @@ export function compare(a: Decimal, b: Decimal): number {
   if (a === b) return 0;
   // Rounding keeps the order of values that it keeps apart.
   if (Number(a) !== Number(b)) return Number(a) - Number(b);
-  return String(minus(a, b)).startsWith('-') ? -1 : 1;
+  return toBig(a).cmp(b);
 }

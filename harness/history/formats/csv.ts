@@ -1,12 +1,14 @@
 /**
  * Tables with a header, and a row for each call or for each event. The header names the fields, and shows the
- * separator. Quotes follow RFC 4180.
+ * separator. Papa Parse splits the rows, because csv-parse would double the time to read a large file.
  *
  * Cells have no types, and quotes give them none, because many writers quote every cell. So a cell is a number if it is
  * spelt as programs print numbers: `1.50` is 1.5, but `007` and `7` stay different values.
  *
  * A last line without a line end may be complete or cut off. It counts as cut only if it cannot be read as it stands.
  */
+import { createRequire } from 'node:module';
+import type Papa from 'papaparse';
 import { exactNumber } from '../../base/decimal.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
@@ -24,7 +26,9 @@ const SHORT_MAX = 16;
 const HEADER_LENGTH_MAX = 4096;
 /** The fields that say what a call asked for. */
 const REQUEST = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
-const [NEWLINE, BLANK, QUOTE, ZERO, SEMICOLON] = [0x0a, 0x20, 0x22, 0x30, 0x3b];
+
+/** Undefined for an empty cell. */
+type Cell = Json | undefined;
 
 interface Header {
   readonly above: number;
@@ -52,20 +56,18 @@ function findHeader(text: string): Header | undefined {
 
 class CsvParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
-  #separator = 0;
+  readonly #papa = createRequire(import.meta.url)('papaparse') as typeof Papa;
+  #separator = '';
   #above = 0;
-  #header: readonly (Json | undefined)[] | undefined;
+  #header: readonly Cell[] | undefined;
   #names: readonly string[] = [];
   /** The entry that every row starts from, so that all entries have one shape. */
-  #blank: Readonly<Record<string, Json | undefined>> = {};
-  /** The cells of the current row are the first `#count`. */
-  readonly #cells: (Json | undefined)[] = [];
-  #count = 0;
-  /** The text so far of a quoted cell that continues in the next block. */
-  #quoted: string | undefined;
+  #blank: Readonly<Record<string, Cell>> = {};
+  /** The text of a row whose quoted cell continues in the next block. */
+  #unclosed = '';
   /** The text of the previous block. */
   #before = '';
-  #line = 1;
+  /** The first line of the current row. */
   #rowLine = 1;
 
   constructor(builder: HistoryBuilder) {
@@ -73,27 +75,43 @@ class CsvParser implements HistoryParser {
   }
 
   take(block: TextBlock): void {
-    const text = `${block.text}\n`;
-    let at = this.#separator === 0 ? this.#begin(text) : 0;
-    while (at < text.length) {
-      if (this.#quoted === undefined) while (text.charCodeAt(at) === BLANK) at++;
-      const isQuoted = this.#quoted !== undefined || text.charCodeAt(at) === QUOTE;
-      at = isQuoted ? this.#quotedCell(text, at) : this.#plainCell(text, at);
-      if (text.charCodeAt(at++) !== NEWLINE) continue;
-      if (block.torn && at === text.length && this.#header !== undefined) this.#lastRow(text);
-      else this.#row();
-      this.#count = 0;
-      this.#rowLine = ++this.#line;
+    const added = `${block.text}\n`;
+    if (this.#unclosed !== '' && !added.includes('"')) {
+      this.#unclosed += added;
+      return;
     }
-    this.#before = text;
+    const whole = this.#separator === '' ? added.slice(this.#begin(added)) : this.#unclosed + added;
+    const text = withoutPadding(whole, this.#separator);
+    const { data: rows, errors } = this.#papa.parse<string[]>(text, {
+      delimiter: this.#separator,
+      newline: '\n',
+    });
+    const error = errors.at(0);
+    const firstLine = this.#rowLine;
+    const hasQuotes = text.includes('"');
+    // The last row is what follows the last line end: nothing, or a row whose quote is still open.
+    const count = error?.row ?? rows.length - 1;
+    for (let at = 0; at < count; at++) {
+      const isLast = block.torn && error === undefined && at === count - 1 && this.#header !== undefined;
+      if (isLast) this.#lastRow(this.#toCells(rows[at]), added);
+      else this.#row(this.#toCells(rows[at]));
+      this.#rowLine += hasQuotes ? countLines(rows[at]) : 1;
+    }
+    this.#before = added;
+    this.#unclosed = '';
+    if (error === undefined) return;
+    if (error.code !== 'MissingQuotes')
+      throw this.#malformed(
+        'expected a separator after the closing quote; a quote inside a cell is written twice',
+      );
+    const lines = text.split('\n').slice(this.#rowLine - firstLine, -1);
     // A quote that is open for several lines may have swallowed rows.
-    if (!block.torn || this.#quoted === undefined || this.#line > this.#rowLine + 1) return;
-    this.#quoted = undefined;
-    this.#cutRow(this.#count);
+    if (block.torn && lines.length === 1) this.#cutRow(this.#toCells(rows[count].slice(0, -1)));
+    else this.#unclosed = `${lines.join('\n')}\n`;
   }
 
   end(): void {
-    if (this.#quoted !== undefined) throw this.#malformed('expected a closing quote: a cell is never closed');
+    if (this.#unclosed !== '') throw this.#malformed('expected a closing quote: a cell is never closed');
     if (this.#above > 0) this.#builder.note(`skipped lines above the header: ${this.#above}`);
   }
 
@@ -102,76 +120,29 @@ class CsvParser implements HistoryParser {
     const header = findHeader(text);
     if (header === undefined)
       throw this.#malformed('expected a header, such as client,op,key,value,start,end');
-    this.#separator = header.separator.charCodeAt(0);
+    this.#separator = header.separator;
     this.#above = header.above;
-    this.#rowLine = this.#line = header.above + 1;
+    this.#rowLine = header.above + 1;
     return text.split('\n', header.above).reduce((sum, line) => sum + line.length + 1, 0);
   }
 
-  /** Reads a cell, and returns the position behind it. Most cells are whole numbers, which need no string. */
-  #plainCell(text: string, start: number): number {
-    const separator = this.#separator;
-    let at = start;
-    let number = 0;
-    for (
-      let code = text.charCodeAt(at);
-      code !== separator && code !== NEWLINE;
-      code = text.charCodeAt(++at)
-    ) {
-      number = code >= ZERO && code <= ZERO + 9 ? 10 * number + (code - ZERO) : NaN;
-    }
-    const length = at - start;
-    if (length === 0) this.#cells[this.#count++] = undefined;
-    else if (Number.isNaN(number)) this.#addText(text.slice(start, at).trim());
-    else {
-      const isExact = number <= Number.MAX_SAFE_INTEGER && (length === 1 || text.charCodeAt(start) !== ZERO);
-      const column = this.#count++;
-      this.#cells[column] = isExact ? number : this.#typed(text.slice(start, at), column);
-    }
-    return at;
+  #toCells(row: readonly string[]): Cell[] {
+    return row.map((text, column) => (SHORT_INTEGER.test(text) ? Number(text) : this.#toCell(text, column)));
   }
 
-  #quotedCell(text: string, start: number): number {
-    const from = this.#quoted === undefined ? start + 1 : start;
-    let at = from;
-    for (; at < text.length; at++) {
-      const code = text.charCodeAt(at);
-      if (code === NEWLINE) this.#line++;
-      if (code !== QUOTE) continue;
-      if (text.charCodeAt(at + 1) !== QUOTE) break;
-      at++;
-    }
-    const cell = (this.#quoted ?? '') + text.slice(from, at).replaceAll('""', '"');
-    this.#quoted = at === text.length ? cell : undefined;
-    if (at === text.length) return at;
-    this.#addText(cell);
-    for (at++; text.charCodeAt(at) !== this.#separator && text.charCodeAt(at) !== NEWLINE; at++) {
-      if (text.charCodeAt(at) === BLANK) continue;
-      throw this.#malformed(
-        'expected a separator after the closing quote; a quote inside a cell is written twice',
-      );
-    }
-    return at;
-  }
-
-  #addText(cell: string): void {
-    if (!TYPED.test(cell)) {
-      this.#cells[this.#count++] = cell === '' ? undefined : cell;
-      return;
-    }
+  #toCell(cell: string, column: number): Cell {
+    if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
     if (ROUNDED.test(cell)) {
-      const column = this.#names.at(this.#count) ?? '';
       const expected = 'all digits (a spreadsheet rounds long numbers, unless their column is text)';
-      throw this.#builder.source.malformedField(this.#rowLine, column, expected, cell);
+      throw this.#builder.source.malformedField(this.#rowLine, this.#names.at(column) ?? '', expected, cell);
     }
     // Spreadsheets separate by semicolons where the comma is the decimal mark.
-    const hasComma = this.#separator === SEMICOLON && /^-?\d+,\d+$/.test(cell);
-    const column = this.#count++;
-    this.#cells[column] = this.#typed(hasComma ? cell.replace(',', '.') : cell, column);
+    const hasComma = this.#separator === ';' && /^-?\d+,\d+$/.test(cell);
+    return this.#typed(hasComma ? cell.replace(',', '.') : cell, column);
   }
 
   /** A long time stays text, which is faster, and keeps all its digits. */
-  #typed(cell: string, column: number): Json | undefined {
+  #typed(cell: string, column: number): Cell {
     if (cell.length <= SHORT_MAX) return valueOf(cell);
     const { time, start, end } = this.#builder.paths;
     const name = this.#names.at(column);
@@ -179,9 +150,8 @@ class CsvParser implements HistoryParser {
     return isTime && /^\d[^e]*$/i.test(cell) ? cell : valueOf(cell);
   }
 
-  #row(): void {
-    const cells = this.#cells;
-    let filled = this.#count;
+  #row(cells: readonly Cell[]): void {
+    let filled = cells.length;
     while (filled > 0 && cells[filled - 1] === undefined) filled--;
     if (filled === 0 || (filled === 1 && cells[0] === '```')) return;
     if (this.#header === undefined) {
@@ -189,8 +159,8 @@ class CsvParser implements HistoryParser {
       return;
     }
     const names = this.#names;
-    if (this.#count < names.length || filled > names.length) {
-      throw this.#malformed(`expected ${names.length} cells, as in the header, got ${this.#count}`);
+    if (cells.length < names.length || filled > names.length) {
+      throw this.#malformed(`expected ${names.length} cells, as in the header, got ${cells.length}`);
     }
     // Files that were joined repeat their header.
     if (cells[0] === this.#header[0] && this.#header.every((name, column) => name === cells[column])) return;
@@ -200,37 +170,36 @@ class CsvParser implements HistoryParser {
   }
 
   /** Reads a last row that has no line end. */
-  #lastRow(text: string): void {
-    const last = this.#count - 1;
-    const cell = this.#cells[last];
+  #lastRow(cells: readonly Cell[], text: string): void {
+    const last = cells.length - 1;
+    const cell = cells[last];
     if (last === 0 && (cell === undefined || cell === '```')) return;
     if (last < this.#names.length - 1 || this.#builder.options.isCut === true) {
-      this.#cutRow(last);
+      this.#cutRow(cells.slice(0, last));
       return;
     }
-    const separator = String.fromCharCode(this.#separator);
     const endings = (this.#before + text)
       .slice(0, -1)
       .split('\n')
       .slice(this.#above + 1)
-      .map((line) => line.slice(line.lastIndexOf(separator) + 1));
+      .map((line) => line.slice(line.lastIndexOf(this.#separator) + 1));
     const ending = endings.pop() ?? '';
     const longer = endings.filter((other) => other.length > ending.length);
     try {
-      this.#row();
+      this.#row(cells);
       if (longer.some((other) => other.startsWith(ending))) this.#builder.cutLine = this.#rowLine;
     } catch (error) {
       const cause = error instanceof Error ? (error.cause ?? error) : error;
       const isAboutCell = cause instanceof Malformed && cause.field === this.#names[last];
       if (!isAboutCell || longer.length === 0) throw error;
-      this.#cutRow(last);
+      this.#cutRow(cells.slice(0, last));
     }
   }
 
   /** Reads a row of which only some cells are whole. Other clients may have seen the effect of its call. */
-  #cutRow(whole: number): void {
+  #cutRow(whole: readonly Cell[]): void {
     const { paths, areCalls } = this.#builder;
-    const lost = this.#names.slice(whole);
+    const lost = this.#names.slice(whole.length);
     if (
       !areCalls ||
       paths.end?.length !== 1 ||
@@ -239,16 +208,15 @@ class CsvParser implements HistoryParser {
       this.#builder.noteTorn(this.#rowLine);
       return;
     }
-    this.#count = this.#names.length;
-    this.#cells.fill(undefined, whole)[this.#names.indexOf(paths.end[0])] = undefined;
-    this.#row();
+    const [end] = paths.end;
+    this.#row(this.#names.map((name, column) => (name === end ? undefined : whole[column])));
     this.#builder.note(
       `line ${this.#rowLine} is incomplete (the program that wrote it may have been killed): its call counts as ` +
         'never returned',
     );
   }
 
-  #takeHeader(cells: readonly (Json | undefined)[]): void {
+  #takeHeader(cells: readonly Cell[]): void {
     const names = cells.map((cell, column) => (typeof cell === 'string' ? cell : `column ${column + 1}`));
     const twice = names.find((name, column) => names.indexOf(name) < column);
     if (twice !== undefined) throw this.#malformed(`expected each column once, got "${twice}" twice`);
@@ -262,6 +230,22 @@ class CsvParser implements HistoryParser {
   }
 }
 
+/** People align their columns, also before a quote, which RFC 4180 does not allow. Blanks within quotes stay. */
+function withoutPadding(text: string, separator: string): string {
+  const blank = String.raw`[^\S\n${separator}]`;
+  if (separator !== ' ' && !new RegExp(blank).test(text)) return text;
+  const leading = separator === ' ' ? String.raw`[^\S\n]` : blank;
+  const start = String.raw`(?<![^\n${separator}])`;
+  const trailing = String.raw`(?<!${blank})${blank}+(?=[\n${separator}])`;
+  const quoted = '"[^"]*(?:""[^"]*)*"?';
+  return text.replaceAll(new RegExp(`${start}(?:${leading}*(${quoted})|${leading}+)|${trailing}`, 'g'), '$1');
+}
+
+function countLines(row: readonly string[]): number {
+  return row.reduce((lines, cell) => lines + (cell.includes('\n') ? cell.split('\n').length - 1 : 0), 1);
+}
+
+const SHORT_INTEGER = /^(?:0|[1-9]\d{0,14})$/;
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
 const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
@@ -282,8 +266,7 @@ function asInCells(token: string): string {
   return /^[+-]?\d[\d.]*(?:e\d+)?$/i.test(token) && !NUMBER.test(token) ? `"${token}"` : token;
 }
 
-/** The value of a cell. Undefined for an empty one. */
-function valueOf(cell: string): Json | undefined {
+function valueOf(cell: string): Cell {
   if (!TYPED.test(cell)) return cell === '' ? undefined : cell;
   if (/^[-\d]/.test(cell)) return numberOrText(cell);
   // The NULL of PostgreSQL's COPY and of MySQL. In lower case, it is a line end.

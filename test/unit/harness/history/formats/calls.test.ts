@@ -321,11 +321,24 @@ describe('CSV', () => {
     assert.equal(valueOf(`"${long}"`), long);
   });
 
+  it('should drop blanks around cells, and keep those within quotes', () => {
+    assert.deepEqual([' a b ', '  "a, b" ', '" a "', '" , "', '5" x'].map(valueOf), [
+      'a b',
+      'a, b',
+      ' a ',
+      ' , ',
+      '5" x',
+    ]);
+    const aligned = 'client op  value  start end\n     1 put "a  b" 1     2\n';
+    assert.deepEqual(read(aligned), ['1 put - "a  b" ok "a  b"']);
+  });
+
   it('should be refused with the line of a wrong row', () => {
     const before = `${HEADER}1,put,"a\nb",1,2\n`;
     assert.equal(refusal(`${before}1,put,a,3,4\n`), 'accepted');
     assert.match(refusal(`${before}1,put,a,b,3,4\n`), /^h:4: expected 5 cells/);
     assert.match(refusal(`${before}1,put,"a,3,4\n`), /^h:4: expected a closing quote/);
+    assert.match(refusal(`${before}1,put,"a"b,3,4\n`), /^h:4: expected a separator after the closing quote/);
     assert.match(refusal(`${before}1,put,a,1.7E+18,1.7E+18\n`), /^h:4: field "start": .*spreadsheet/);
     assert.match(refusal(`${before}1,put,a,4,3\n`), /^h:4: field "end": .*not before the start/);
   });
