@@ -1,20 +1,9 @@
 /** Finds programs on this machine. */
-import { accessSync, constants, statSync } from 'node:fs';
-import { delimiter, resolve } from 'node:path';
+import { resolve } from 'node:path';
+import which from 'which';
 
+/** Returns an absolute path. */
 export function findOnPath(name: string, path = process.env['PATH'] ?? ''): string | undefined {
-  const directories = path.split(delimiter).filter((directory) => directory !== '');
-  return directories
-    .map((directory) => resolve(directory, name))
-    .find((file) => canAccess(file, constants.X_OK));
-}
-
-/** False for anything but a file. */
-export function canAccess(file: string, mode: number): boolean {
-  try {
-    accessSync(file, mode);
-    return statSync(file).isFile();
-  } catch {
-    return false;
-  }
+  const file = which.sync(name, { path, nothrow: true });
+  return file === null ? undefined : resolve(file);
 }

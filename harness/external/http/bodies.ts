@@ -1,7 +1,8 @@
-/**
- * Turns the body that a user gives into bytes or a query. `Response` could encode forms too, but it picks a random
- * boundary, and loading it makes every command start slower.
- */
+/** Turns the body that a user gives into bytes or a query. */
+import { hash } from 'node:crypto';
+import { createRequire } from 'node:module';
+import { buffer } from 'node:stream/consumers';
+import type * as Encoder from 'form-data-encoder';
 import { describeValue } from '../../base/mistake.ts';
 
 export interface Content {
@@ -13,6 +14,8 @@ export interface Content {
 const isA = (kind: string, value: unknown): boolean =>
   Object.prototype.toString.call(value) === `[object ${kind}]`;
 
+// In the simulator, `import()` would finish at a moment that the seed does not decide.
+const require = createRequire(import.meta.url);
 const BYTES = 'application/octet-stream';
 
 /** Undefined for null too, because that is the value of an operation without an argument. */
@@ -35,20 +38,12 @@ export async function encodeBody(body: unknown): Promise<Content | undefined> {
   );
 }
 
+/** `Response` would pick a random boundary. A hash of the content repeats, and cannot occur within it. */
 async function encodeForm(form: FormData): Promise<Content> {
-  const quote = (text: string): string => `"${text.replaceAll(/["\r\n]/g, encodeURIComponent)}"`;
-  const parts: Buffer[] = [];
-  for (const [name, value] of form) {
-    const isText = typeof value === 'string';
-    const file = isText ? '' : `; filename=${quote(value.name)}\r\nContent-Type: ${value.type || BYTES}`;
-    const head = `Content-Disposition: form-data; name=${quote(name)}${file}\r\n\r\n`;
-    parts.push(Buffer.concat([Buffer.from(head), isText ? Buffer.from(value) : await value.bytes()]));
-  }
-  let boundary = 'splitbrain-boundary';
-  while (parts.some((part) => part.includes(boundary))) boundary += `-${boundary.length}`;
-  const framed = parts.flatMap((part) => [Buffer.from(`--${boundary}\r\n`), part, Buffer.from('\r\n')]);
-  const body = Buffer.concat([...framed, Buffer.from(`--${boundary}--\r\n`)]);
-  return { type: `multipart/form-data; boundary=${boundary}`, body };
+  const { FormDataEncoder } = require('form-data-encoder') as typeof Encoder;
+  const boundary = hash('sha1', await buffer(new FormDataEncoder(form, 'draft')));
+  const encoder = new FormDataEncoder(form, boundary);
+  return { type: encoder.contentType, body: await buffer(encoder) };
 }
 
 /** The query that stands for the body of a GET. A list repeats its name. */

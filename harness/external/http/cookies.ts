@@ -1,7 +1,14 @@
 /**
  * The cookies of one user, by RFC 6265. All nodes count as one site behind a load balancer that ends TLS. So `Domain`,
- * `Secure` and `SameSite` have no effect, although libraries for cookies would enforce them.
+ * `Secure` and `SameSite` have no effect, although the jar of tough-cookie would enforce them.
  */
+import { createRequire } from 'node:module';
+import type * as ToughCookie from 'tough-cookie';
+
+const require = createRequire(import.meta.url);
+let library: typeof ToughCookie | undefined;
+/** Most systems set no cookie. */
+const loadLibrary = (): typeof ToughCookie => (library ??= require('tough-cookie') as typeof ToughCookie);
 
 interface Cookie {
   readonly name: string;
@@ -23,12 +30,11 @@ export class CookieJar {
 
   /** Takes a `Set-Cookie` header of the response to a request for this path. */
   store(header: string, requestPath: string): void {
-    const [[name, value], ...rest] = header.split(';').map(splitPair);
-    if (name === '' || value === undefined) return;
-    const attributes = new Map(rest.map(([key, text = '']) => [key.toLowerCase(), text]));
-    const given = attributes.get('path');
-    const path = given?.startsWith('/') ? given : requestPath.slice(0, requestPath.lastIndexOf('/')) || '/';
-    const cookie = { name, value, path, expiresMs: findExpiry(attributes) };
+    const parsed = loadLibrary().Cookie.parse(header);
+    if (parsed === undefined) return;
+    const { key: name, value } = parsed;
+    const path = parsed.path ?? loadLibrary().defaultPath(requestPath);
+    const cookie = { name, value, path, expiresMs: parsed.expiryTime(new Date(Date.now())) ?? Infinity };
     // A server deletes a cookie by letting it expire. That must last even if the clock is set back.
     if (cookie.expiresMs <= Date.now()) this.#cookies.delete(`${name};${path}`);
     else this.#cookies.set(`${name};${path}`, cookie);
@@ -38,23 +44,7 @@ export class CookieJar {
   list(requestPath?: string): Cookie[] {
     return [...this.#cookies.values()]
       .filter(({ expiresMs }) => expiresMs > Date.now())
-      .filter(({ path }) => requestPath === undefined || isWithin(requestPath, path))
+      .filter(({ path }) => requestPath === undefined || loadLibrary().pathMatch(requestPath, path))
       .sort((a, b) => b.path.length - a.path.length);
   }
-}
-
-function splitPair(text: string): [name: string, value?: string] {
-  const at = text.indexOf('=');
-  return at < 0 ? [text.trim()] : [text.slice(0, at).trim(), text.slice(at + 1).trim()];
-}
-
-function findExpiry(attributes: ReadonlyMap<string, string>): number {
-  const maxAge = attributes.get('max-age') ?? '';
-  if (/^-?\d+$/.test(maxAge)) return Date.now() + 1000 * Number(maxAge);
-  const expiresMs = Date.parse(attributes.get('expires') ?? '');
-  return Number.isNaN(expiresMs) ? Infinity : expiresMs;
-}
-
-function isWithin(requestPath: string, path: string): boolean {
-  return requestPath === path || requestPath.startsWith(path.endsWith('/') ? path : `${path}/`);
 }

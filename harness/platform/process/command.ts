@@ -2,10 +2,10 @@
  * Finds the program that a user's command names. A wrong name is then reported before anything starts, instead of as a
  * bare ENOENT for each node.
  */
-import { constants, existsSync, readSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { canAccess, findOnPath } from '../executable.ts';
+import { findOnPath } from '../executable.ts';
 import { withFile } from './with-file.ts';
 
 /** The longest `#!` line that Linux reads. */
@@ -53,4 +53,13 @@ function readInterpreter(file: string): string | undefined {
   const head = Buffer.alloc(FIRST_LINE_BYTES);
   const length = withFile(file, 'r', (descriptor) => readSync(descriptor, head));
   return /^#![ \t]*([^ \t\n]+)/.exec(head.toString('utf8', 0, length))?.[1];
+}
+
+function canAccess(file: string, mode: number): boolean {
+  try {
+    accessSync(file, mode);
+    return statSync(file).isFile();
+  } catch {
+    return false;
+  }
 }

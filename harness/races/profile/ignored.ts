@@ -91,8 +91,7 @@ export class Ignored {
 
 /** In an entry of `ignore`, `*` matches any text, and every other character matches only itself. */
 function compileWildcards(entry: string): RegExp {
-  const escaped = entry.replaceAll(/[^\w*]/g, String.raw`\$&`);
-  return new RegExp(`^${escaped.replaceAll('*', '.*')}$`, 's');
+  return new RegExp(`^${entry.split('*').map(RegExp.escape).join('.*')}$`, 's');
 }
 
 function isUpdatedByTimer(change: Change, column: string, timerWrites: TimerWrites | undefined): boolean {

@@ -1,6 +1,7 @@
 /**
  * The data that the page's script draws. The static part of the page (verdict, problems, tables) does not need it.
  */
+/// <reference lib="esnext.typedarrays" />
 import type { OperationExchanges } from '../../../harness/history/external/exchange.ts';
 import type { Linearization } from '../../../harness/history/figure.ts';
 import type { FailedAttempt } from '../../../harness/history/service/repeats.ts';
@@ -77,18 +78,7 @@ export interface PageData {
 export const PAYLOAD_ID = 'payload';
 
 export async function readPayload(): Promise<PageData> {
-  const bytes = fromBase64(document.getElementById(PAYLOAD_ID)?.textContent ?? '');
+  const bytes = Uint8Array.fromBase64(document.getElementById(PAYLOAD_ID)?.textContent ?? '');
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'));
   return (await new Response(stream).json()) as PageData;
-}
-
-/** Recent browsers have a decoder that is much faster for the megabytes of a long run. */
-function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
-  const native = (Uint8Array as { fromBase64?: typeof fromBase64 }).fromBase64;
-  if (native !== undefined) return native(base64);
-  const text = atob(base64);
-  // A loop, because Uint8Array.from takes ten times as long.
-  const bytes = new Uint8Array(text.length);
-  for (let place = 0; place < text.length; place++) bytes[place] = text.charCodeAt(place);
-  return bytes;
 }

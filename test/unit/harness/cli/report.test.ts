@@ -74,7 +74,7 @@ describe('splitbrain report', () => {
       process.stderr.write = write;
       process.env['PATH'] = PATH;
     }
-    assert.match(said, /note: \S+ cannot open the page here; open .+report\.html yourself/);
+    assert.match(said, /note: no browser can open the page here; open .+report\.html yourself/);
   });
 
   it('should refuse an unknown report, a directory that is no run, and --open without a page', async () => {
