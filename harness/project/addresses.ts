@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../base/attempt.ts';
+import { salvageText } from '../base/files/text.ts';
 import { fromHere } from '../base/shell.ts';
 import type { Destination } from './destination.ts';
 import { listFolders } from './folders.ts';
@@ -9,7 +10,7 @@ import { type Database, REDIRECTIONS } from './kinds.ts';
 import { readDatabases } from './project.ts';
 import { parseUrl } from './routes.ts';
 import { type Setting, listSettings } from './test-variables.ts';
-import { type Variable, parseVariables, readProjectFile } from './variables.ts';
+import { type Variable, parseVariables } from './variables.ts';
 
 /** Frameworks choose among these by their mode, so `npm start` may load `.env.production`. */
 const ENV_FILE = /^\.env(?:\.(?!.*(?:example|sample|template|dist))[\w.-]+)?$/;
@@ -61,7 +62,7 @@ function readEnvFiles(root: string): Variable[] {
     (attempt(() => readdirSync(folder)) ?? [])
       .filter((name) => ENV_FILE.test(name))
       .flatMap((name) =>
-        (attempt(() => parseVariables(readProjectFile(folder, name))) ?? []).map((variable) => ({
+        parseVariables(salvageText(join(folder, name))).map((variable) => ({
           ...variable,
           file: fromHere(join(folder, name)),
         })),

@@ -56,7 +56,9 @@ export function listWorkflowVariables(servers: readonly DeclaredServer[]): Varia
   const files = servers
     .map(({ file }) => file)
     .filter((file) => /\/\.(?:github\/|gitlab-ci)/.test(resolve(file)));
-  const variables = [...new Set(files)].flatMap((file) => parseVariables(readText(file, refuseAt(file))));
+  // dotenv would take the line below `env:` for its value.
+  const read = (file: string): string => readText(file, refuseAt(file)).replaceAll(/:$/gm, '');
+  const variables = [...new Set(files)].flatMap((file) => parseVariables(read(file)));
   return variables.filter(({ name, isOptional }) => !isOptional && name === name.toUpperCase());
 }
 

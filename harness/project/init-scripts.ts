@@ -23,7 +23,7 @@ export async function runInitScripts(
     try {
       if (file.endsWith('.sh')) throw new Error('it is a shell script for the container');
       if (run === undefined) throw new Error(`${server.product} has no init scripts`);
-      const script = readSetupFile(file, name, 'save it as UTF-8').replaceAll('\r\n', '\n');
+      const script = readSetupFile(file, name).replaceAll('\r\n', '\n');
       const onError = (index: number, error: unknown): unknown =>
         errors.push(`failed in line ${script.slice(0, index).split('\n').length}: ${messageOf(error)}`);
       await run(script, server, { ...connection, onError });

@@ -4,6 +4,7 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { parse } from 'dotenv';
 import { readText, refuseAt } from '../external/compose/text-file.ts';
 
 export interface Variable {
@@ -25,11 +26,6 @@ const EXAMPLE_FILES = [
   'env.example',
 ];
 
-const QUOTED = ['"', "'", '`'].map((quote) => String.raw`${quote}(?:\\.|[^${quote}\\])*${quote}`).join('|');
-const DEFINITION = new RegExp(
-  String.raw`^[ \t]*(?:export[ \t]+)?([A-Za-z_][\w.-]*)(?:[ \t]*=|: )[ \t]*(?:(${QUOTED})[ \t]*(?:#[^\n]*)?$|([^\n]*))`,
-  'gms',
-);
 const COMMENTED = /^[ \t]*#+[ \t]*((?:export[ \t]+)?[A-Z][A-Z\d_]*[ \t]*=.*)/gm;
 /** Without quotes, the last line of a key would look like a definition, with a part of the key as its name. */
 const PEM_KEY = /(?<=-----BEGIN [A-Z ]+-----)[A-Za-z\d+/=\s]+(?=-----END )/g;
@@ -49,17 +45,12 @@ export function readProjectFile(project: string, name: string): string {
 
 export function parseVariables(text: string): Variable[] {
   const plain = text.replaceAll(PEM_KEY, '');
-  const active = new Map(listDefinitions(plain));
-  const commented = new Map([...plain.matchAll(COMMENTED)].flatMap(([, line]) => listDefinitions(line)));
+  const active = new Map(Object.entries(parse(plain)));
+  const commented = new Map(
+    [...plain.matchAll(COMMENTED)].flatMap(([, line]) => Object.entries(parse(line))),
+  );
   return [
     ...[...active].map(([name, value]) => ({ name, value, isOptional: false })),
     ...[...commented].flatMap(([name, value]) => (active.has(name) ? [] : { name, value, isOptional: true })),
   ];
-}
-
-function listDefinitions(text: string): [name: string, value: string][] {
-  return [...text.matchAll(DEFINITION)].map((found) => [
-    found[1],
-    found.at(2)?.slice(1, -1) ?? found[3].replace(/(?:^|\s)#.*/, '').trim(),
-  ]);
 }

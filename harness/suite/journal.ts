@@ -10,7 +10,7 @@ import { appendFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
-import { readText } from '../base/files/json-file.ts';
+import { readText } from '../base/files/text.ts';
 import { noRoom, writeRunFile } from '../base/files/run-file.ts';
 import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
@@ -299,7 +299,7 @@ export function findJournals(path: string, depth = DEPTH_MAX): string[] {
 /** Keeps every line that can be read. Throws a UsageError if not even the first one can. */
 export function readJournal(file: string): Journal {
   const [first, ...others] = migrateJournal(
-    readText(file)
+    readText(file, file, { isLenient: true })
       .split('\n')
       .filter((text) => text.trim() !== '')
       .map((text) => tryParseJson(text) ?? null),

@@ -4,10 +4,11 @@
  *
  * Many names only mention a secret, such as `TOKEN_TTL` and `SSH_KEY_FILE`. Their values stay visible.
  */
-import { readFileSync, readdirSync, statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { attempt } from '../attempt.ts';
+import { salvageText } from '../files/text.ts';
 import { hidePasswords, isSecret, namesSecretVariable } from '../passwords.ts';
 import { learnFromText, listQueryKeys } from './learn.ts';
 import { addSecret, keepVisible } from './registry.ts';
@@ -94,12 +95,7 @@ export function learnVariables(
 /** Learns the files such as `.env.test` in this directory, which a project's programs load by themselves. */
 export function learnEnvFiles(directory: string): void {
   for (const name of attempt(() => readdirSync(directory)) ?? [])
-    if (ENV_FILE.test(name)) learnVariables(parseEnv(readTextFile(join(directory, name))));
-}
-
-/** Empty unless it is a regular file. Some password managers make `.env` a named pipe, which would block. */
-export function readTextFile(path: string): string {
-  return attempt(() => (statSync(path).isFile() ? readFileSync(path, 'utf8') : '')) ?? '';
+    if (ENV_FILE.test(name)) learnVariables(parseEnv(salvageText(join(directory, name))));
 }
 
 /** Learns a file that the user has declared as a secret, whatever its name. */

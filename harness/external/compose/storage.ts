@@ -8,7 +8,8 @@ import { accessSync, constants, existsSync, lstatSync, readdirSync, realpathSync
 import { join, posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { learnSecretFile, readTextFile } from '../../base/secrets/variables.ts';
+import { salvageText } from '../../base/files/text.ts';
+import { learnSecretFile } from '../../base/secrets/variables.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ContainerSpec, Mount, Permissions } from '../pods/spec.ts';
@@ -133,8 +134,7 @@ export class Volumes {
         (variable &&
           (this.#project.variables.get(variable) ?? definition.refuse(`set the variable ${variable}`)));
       const [mode, uid, gid] = ['mode', 'uid', 'gid'].map((key) => grant.get(key));
-      if (kind === 'secrets')
-        learnSecretFile(name, text ?? readTextFile(definition.need('file').localPath()));
+      if (kind === 'secrets') learnSecretFile(name, text ?? salvageText(definition.need('file').localPath()));
       if (text !== undefined)
         return [
           target,

@@ -4,7 +4,7 @@
  * not even fit into memory.
  */
 import { UsageError } from '../../base/errors.ts';
-import { encodingFault, Utf8Converter } from '../../base/files/encoding.ts';
+import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../base/files/text.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
 
@@ -151,7 +151,7 @@ export class BlockCutter {
 
   /** Yields the rest after the last piece. Throws like `take`. */
   *rest(): Generator<TextBlock, void> {
-    yield* this.#takeText(this.#converter.rest());
+    yield* this.#takeText(this.#converter.take(Buffer.alloc(0), true));
     if (this.#held.length > 0) yield this.#cut(this.#held.bytes, true);
   }
 
@@ -204,8 +204,8 @@ export class BlockCutter {
       );
     }
     const lines = withNewlines(held.subarray(0, held.length - zeros), isWhole, held);
-    const fault = encodingFault(lines, last);
-    if (fault !== undefined) throw this.#malformed(fault.line, fault.message);
+    const invalidLine = findInvalidLine(lines, last);
+    if (invalidLine !== undefined) throw this.#malformed(invalidLine, WRONG_ENCODING);
     this.#linesBefore = this.#counts ? (this.#linesBefore ?? 0) + newlinesIn(lines) : undefined;
     const bytes = withoutUnseen(lines);
     if (bytes[bytes.length - 1] === NEWLINE) return new TextBlock(bytes.subarray(0, -1), false, zeros);

@@ -5,7 +5,7 @@
 import { accessSync, constants, createReadStream, statSync } from 'node:fs';
 import { printable } from '../../../harness/base/words.ts';
 import { messageOf, UsageError } from '../../../harness/base/errors.ts';
-import { encodingFault, Utf8Converter } from '../../../harness/base/files/encoding.ts';
+import { Utf8Converter, WRONG_ENCODING, findInvalidLine } from '../../../harness/base/files/text.ts';
 import { withNewlines } from '../../../harness/history/formats/plain-text.ts';
 
 const NEWLINE = 0x0a;
@@ -26,9 +26,9 @@ export async function* readInput(path: string): AsyncGenerator<Buffer> {
   let linesBefore = 0;
   for await (const block of readBlocks(path)) {
     const lines = withNewlines(block, linesBefore === 0 && block.at(-1) !== NEWLINE);
-    const fault = encodingFault(lines, false);
-    if (fault !== undefined)
-      throw new UsageError(printable(`${path}:${linesBefore + fault.line}: ${fault.message}`));
+    const line = findInvalidLine(lines);
+    if (line !== undefined)
+      throw new UsageError(printable(`${path}:${linesBefore + line}: ${WRONG_ENCODING}`));
     for (let at = 0; (at = lines.indexOf(NEWLINE, at) + 1) > 0;) linesBefore++;
     if (lines.length > 0) yield lines.at(-1) === NEWLINE ? lines : Buffer.concat([lines, Buffer.of(NEWLINE)]);
   }
@@ -47,5 +47,5 @@ async function* readBlocks(path: string): AsyncGenerator<Buffer> {
     }
     held.push(text.subarray(end));
   }
-  yield Buffer.concat([...held, converter.rest()]);
+  yield Buffer.concat([...held, converter.take(Buffer.alloc(0), true)]);
 }

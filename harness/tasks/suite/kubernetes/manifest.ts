@@ -2,10 +2,10 @@
  * The Indexed Job that runs a suite, with one index for each shard. Its pods meet the Pod Security Standard
  * `restricted`. Everything that differs between clusters comes from one file of the user, the pod template.
  */
-import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../../base/errors.ts';
+import { readText } from '../../../base/files/text.ts';
 import { isJsonObject } from '../../../base/json.ts';
 
 export const CONTAINER = 'shard';
@@ -71,9 +71,10 @@ export type PodTemplate = Pick<z.infer<typeof TEMPLATE>, 'metadata' | 'spec'>;
 
 /** Reads the file of `--pod-template`. Fields that splitbrain does not use are left for the cluster to validate. */
 export function readPodTemplate(file: string): PodTemplate {
+  const text = readText(file, `--pod-template: cannot read ${file}`);
   let value: unknown;
   try {
-    value = parse(readFileSync(file, 'utf8'));
+    value = parse(text);
   } catch (error) {
     throw new UsageError(`--pod-template: cannot read ${file}: ${messageOf(error)}`);
   }

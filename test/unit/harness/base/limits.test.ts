@@ -35,9 +35,10 @@ describe('limits', () => {
   });
 
   it('should read JSON in UTF-8 and UTF-16, and refuse other encodings', () => {
-    for (const text of ['["é"]', '\ufeff["é"]'])
-      for (const bytes of [text, Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
-        assert.deepEqual(read(bytes), ['é']);
+    const text = '\ufeff["é"]';
+    for (const bytes of ['["é"]', text, Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+      assert.deepEqual(read(bytes), ['é']);
+    assert.throws(() => read(Buffer.from('[1]', 'utf16le')), /a\.json:1: .*UTF-16 with a byte order mark/);
     assert.throws(() => read(Buffer.from('\n["é"]', 'latin1')), /a\.json:2: expected UTF-8/);
   });
 });

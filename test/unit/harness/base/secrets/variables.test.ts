@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
-import { isSecretVariable } from '../../../../../harness/base/secrets/variables.ts';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { hideInFile } from '../../../../../harness/base/secrets/hide.ts';
+import { isSecretVariable, learnEnvFiles } from '../../../../../harness/base/secrets/variables.ts';
 
 const judge = (entry) => isSecretVariable(...entry.split(/=(.*)/s, 2));
 
@@ -28,4 +32,21 @@ describe('isSecretVariable', () => {
     'DATABASE_URL=postgres://ann@db/shop',
   ])
     it(`should show ${entry}`, () => assert.equal(judge(entry), false));
+});
+
+describe('learnEnvFiles', () => {
+  it('should find the secrets of a file in any encoding', () => {
+    using directory = mkdtempDisposableSync(join(tmpdir(), 'splitbrain-env-'));
+    for (const [encoding, mark] of [
+      ['utf8', '\ufeff'],
+      ['utf16le', '\ufeff'],
+      ['latin1', ''],
+    ] as const) {
+      const secret = `7d1x-9f3k-${encoding}`;
+      writeFileSync(join(directory.path, '.env'), `${mark}API_KEY=${secret}\r\n# Größe\r\n`, encoding);
+      assert.equal(hideInFile('a.txt', secret), secret);
+      learnEnvFiles(directory.path);
+      assert.notEqual(hideInFile('a.txt', secret), secret);
+    }
+  });
 });

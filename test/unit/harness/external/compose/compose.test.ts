@@ -275,7 +275,7 @@ networks:
       const saved = (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, encoding);
       assert.equal(read(saved(fileWith('user: é$SB_A')), {}, { '.env': saved('SB_A=ü\n') }).a.user, 'éü');
     }
-    refused(() => read(Buffer.from(fileWith('user: é'), 'latin1')), /compose.yml:5: .* not UTF-8/);
+    refused(() => read(Buffer.from(fileWith('user: é'), 'latin1')), /compose.yml:5: expected UTF-8/);
     refused(() => read('#'.repeat(2 ** 20 + 1)), /limit of 1 MiB/);
   });
 

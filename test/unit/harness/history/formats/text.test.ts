@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { Utf8Converter } from '../../../../../harness/base/files/encoding.ts';
+import { Utf8Converter } from '../../../../../harness/base/files/text.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
 import { parseHistory } from '../parse.ts';
@@ -46,9 +46,7 @@ const TIME = '2024-05-01T10:00:00.1234567Z';
 const saved: Readonly<Record<string, Saved>> = {
   'with a byte order mark': (text) => `\ufeff${text}`,
   'in UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  'in UTF-16 without a mark': (text) => Buffer.from(text, 'utf16le'),
   'in big-endian UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
-  'in big-endian UTF-16 without a mark': (text) => Buffer.from(text, 'utf16le').swap16(),
   'in UTF-16, packed': (text) => gzipSync(Buffer.from(`\ufeff${text}`, 'utf16le')),
   'with line ends of Windows': (text) => text.replaceAll('\n', '\r\n'),
   'with line ends converted twice': (text) => text.replaceAll('\n', '\r\r\n'),
@@ -132,37 +130,43 @@ const refused: readonly [title: string, bad: string | Buffer, good: string | Buf
     'a Windows code page',
     Buffer.from(clean['EDN, a map a line'] ?? '', 'latin1'),
     clean['EDN, a map a line'] ?? '',
-    /^h:1: expected UTF-8, got ".*gr\ufffd.*": convert the file, for instance with iconv -f WINDOWS-1252 -t UTF-8$/,
+    /^h:1: expected UTF-8, .* another encoding .*: save it as UTF-8$/,
   ],
   [
     'bytes of a code page in a later line',
     Buffer.from(`${LOG}INFO  jepsen.core - größer\n`.replaceAll('größer"', '"'), 'latin1'),
     Buffer.from(`${LOG}INFO  jepsen.core - \n`.replaceAll('größer"', '"'), 'latin1'),
-    /^h:5: expected UTF-8, got/,
+    /^h:5: expected UTF-8, .* another encoding .*: save it as UTF-8$/,
   ],
   [
     'NUL bytes before the end',
     jsonl(invocation, '\0\0', completion),
     jsonl(invocation, completion),
-    /^h:2: expected text, got NUL bytes: the file is binary, corrupt, or in two encodings/,
+    /^h:2: expected UTF-8, .* another encoding .*: save it as UTF-8$/,
   ],
   [
     'UTF-16 behind UTF-8',
     Buffer.concat([Buffer.from(LOG), Buffer.from(LOG, 'utf16le')]),
     LOG,
-    /^h:5: expected text, got NUL bytes: .*in two encodings \(UTF-8 and UTF-16\)$/,
+    /^h:5: expected UTF-8, .* another encoding .*: save it as UTF-8$/,
   ],
   [
     'UTF-8 behind UTF-16',
     Buffer.concat([Buffer.from(`\ufeff${LOG}`, 'utf16le'), Buffer.from([0, 0xdc, 0, 0xdc])]),
     Buffer.from(`\ufeff${LOG}`, 'utf16le'),
-    /^h: the file mixes UTF-16 with a different encoding: save it as UTF-8$/,
+    /^h: expected UTF-8, .* another encoding .*: save it as UTF-8$/,
   ],
   [
     'UTF-32',
     Buffer.concat([Buffer.from([0xff, 0xfe, 0, 0]), Buffer.from('[\0\0\0')]),
     Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(LOG, 'utf16le')]),
-    /^h: the file is encoded as UTF-32, which is not supported: save it as UTF-8$/,
+    /^h:1: expected UTF-8, .* another encoding/,
+  ],
+  [
+    'UTF-16 without a mark',
+    Buffer.from(LOG, 'utf16le'),
+    Buffer.from(`\ufeff${LOG}`, 'utf16le'),
+    /^h:1: expected UTF-8, or UTF-16 with a byte order mark/,
   ],
   ['NUL bytes alone', '\0\0\0\0\0', `${LOG}\0\0\0\0\0`, /^h:1: expected text, got NUL bytes only/],
   [
@@ -204,7 +208,10 @@ describe('encodings', () => {
         const pieces: Buffer[] = [];
         for (let at = 0; at < bytes.length; at += size)
           pieces.push(converter.take(bytes.subarray(at, at + size)));
-        assert.equal(Buffer.concat([...pieces, converter.rest()]).toString(), text.slice(1));
+        assert.equal(
+          Buffer.concat([...pieces, converter.take(Buffer.alloc(0), true)]).toString(),
+          text.slice(1),
+        );
       }
     }
   });

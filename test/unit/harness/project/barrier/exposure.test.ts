@@ -44,7 +44,10 @@ describe('the databases that are exposed without the barrier', () => {
     const files = {
       '.env':
         '\uFEFFDATABASE_URL="postgres://ann:hunter2@db.invalid:5433/shop"\r\nMAIL_HOST=mail.invalid\r\n',
-      '.env.production': 'DB_HOST=192.0.2.7\nDB_PORT=6000\nDB_PASSWORD=hunter2',
+      '.env.production': Buffer.from(
+        '# Größe\nDB_HOST=192.0.2.7\nDB_PORT=6000\nDB_PASSWORD=hunter2',
+        'latin1',
+      ),
       'prisma/.env': 'DATABASE_URL=mysql://root@prisma.invalid/shop',
     };
     assert.deepEqual(await list(files, { REDIS_URL: 'rediss://:hunter2@cache.invalid' }), [

@@ -36,6 +36,6 @@ describe('input of a job', () => {
 
   it('should name the line that is in another encoding', async () => {
     const mixed = Buffer.concat([Buffer.from(text), Buffer.from('café', 'latin1')]);
-    await assert.rejects(read(mixed), /input.txt:210001: expected UTF-8.*iconv/);
+    await assert.rejects(read(mixed), /input.txt:210001: expected UTF-8.*another encoding/);
   });
 });
