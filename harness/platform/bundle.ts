@@ -7,6 +7,7 @@
  * published (.js). So the program and the runtime share every class.
  */
 import { existsSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, BuildOptions, Message, OnResolveResult, Plugin } from 'esbuild';
@@ -51,7 +52,11 @@ export function bundleScript(module: string): Promise<string> {
   return bundle({ entryPoints: [fileURLToPath(module)] });
 }
 
-async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints' | 'define'>): Promise<string> {
+/** @param packages those of the harness's packages that the code turns out to use */
+async function bundle(
+  entry: Pick<BuildOptions, 'stdin' | 'entryPoints' | 'define'>,
+  packages: readonly string[] = [],
+): Promise<string> {
   const { build } = await import('esbuild');
   const result = await build({
     ...entry,
@@ -71,13 +76,16 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints' | 'defin
     sourceRoot: pathToFileURL(ROOT).href,
     logLevel: 'silent',
     banner: { js: REQUIRE_BANNER },
-    plugins: [thisInstallation, keepLocations],
+    plugins: [thisInstallation, omitPackagesExcept(packages), keepLocations],
   });
+  const missing = Object.values(result.metafile.outputs)
+    .flatMap(({ imports }) => imports)
+    .filter(({ path, kind }) => kind === 'import-statement' && !isBuiltin(path) && !packages.includes(path));
+  if (missing.length > 0) return bundle(entry, [...packages, ...missing.map(({ path }) => path)]);
   for (const input of Object.keys(result.metafile.inputs)) recordLoadedFile(resolve(ROOT, input));
   return result.outputFiles.map(({ text }) => text).join('');
 }
 
-/** Resolves the package's own name to this installation, and keeps the harness's dependencies out of nodes. */
 const thisInstallation: Plugin = {
   name: 'this-installation',
   setup(resolver) {
@@ -86,14 +94,21 @@ const thisInstallation: Plugin = {
       if (entry !== undefined) return { path: fileURLToPath(entry), sideEffects: false };
       return { errors: [{ text: explainUnknownEntry(path) }] };
     });
-    // A node uses none of the harness's packages, such as the Docker client. But the index modules import them, and
-    // bundling them would take seconds.
-    resolver.onResolve({ filter: /^[^./]/ }, ({ path, importer }): OnResolveResult | undefined => {
-      const isOurs = importer.startsWith(ROOT) && !importer.startsWith(join(ROOT, 'node_modules'));
-      return isOurs ? { path, external: true, sideEffects: false } : undefined;
-    });
   },
 };
+
+/** The index modules import many packages that no node uses, such as the Docker client. Reading those takes seconds. */
+function omitPackagesExcept(packages: readonly string[]): Plugin {
+  return {
+    name: 'omit-packages',
+    setup(resolver) {
+      resolver.onResolve({ filter: /^[^./]/ }, ({ path, importer }): OnResolveResult | undefined => {
+        const isOurs = importer.startsWith(ROOT) && !importer.startsWith(join(ROOT, 'node_modules'));
+        return isOurs && !packages.includes(path) ? { path, external: true, sideEffects: false } : undefined;
+      });
+    },
+  };
+}
 
 function modulePath(nodeModule: string): string {
   if (!URL.canParse(nodeModule) || !nodeModule.startsWith('file:')) {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { transform } from 'esbuild';
-import { bundleNode } from '../../../../harness/platform/bundle.ts';
+import { bundleNode, bundleScript } from '../../../../harness/platform/bundle.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
 
 describe('bundleNode', () => {
@@ -94,4 +94,22 @@ describe('bundleNode', () => {
       usageError(/'splitbrain\/magic' is not a part of splitbrain; import one of/),
     );
   });
+});
+
+describe('bundleScript', () => {
+  const listPackages = (text: string): string[] =>
+    text.match(/(?<=^import .*")(?!node:)[^"]+(?=";$)/gm) ?? [];
+
+  for (const script of [
+    'external/pods/agent/agent-main',
+    'external/pods/resources/tools-main',
+    'external/vm/guest/agent-main',
+    'platform/agents/disk-main',
+    'programs/docker/agent-main',
+  ])
+    it(`should leave ${script} no package to import, since a container has none`, async () => {
+      const text = await bundleScript(import.meta.resolve(`../../../../harness/${script}.ts`));
+      assert.deepEqual(listPackages(text), []);
+      assert.deepEqual(listPackages(`import { a } from "package";\n${text}`), ['package']);
+    });
 });
