@@ -2,8 +2,6 @@
  * Records where a run was made (the working directory and the git commit), and finds the run's target file again later.
  * A run that failed in CI is usually repeated in another checkout, where absolute paths mean nothing. So commands and
  * repros name the target by a relative path, and a lookup tries several directories.
- *
- * A target is referred to either by the path of its module (`./shop.ts`) or by a registered name (`raft`).
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
@@ -17,7 +15,6 @@ const GIT_TIMEOUT_MS = 2000;
 
 /** Returns the fields of a plan that say where this command runs. `checkout` is absent outside a git repository. */
 export function readOrigin(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
-  // Returns undefined if the git command fails.
   const runGit = (...args: string[]): string | undefined => git(cwd, args, { timeout: GIT_TIMEOUT_MS });
   const commit = runGit('rev-parse', '--verify', 'HEAD');
   if (commit === undefined) return { cwd };

@@ -107,7 +107,7 @@ export async function findProblemAfterHealing(
   }
 
   let why = await findLinkProblem(cluster, nodes);
-  // The simulator's record has shown that no fault is left on a link, so a slow link is slow by the user's settings.
+  // The simulator's record proves that no fault is left, so a silent link may only be slow, and gets more time.
   if (why !== undefined && isHealed && cluster.record !== undefined)
     why = await findLinkProblem(cluster, nodes, LINK_DELIVERY_LIMIT_MS);
   return why === undefined ? undefined : { why, nodes: [], blamesSystem: false };

@@ -1,6 +1,6 @@
 /**
- * Works out which nodes a run's cluster has, and which program they run. Runs that write a directory (run.ts) and
- * simulations in memory (explore/evaluate/simulate.ts) share this code, so that a plan gives the same cluster in both.
+ * Works out which nodes a run's cluster has, and which program they run. Stored runs and simulations in memory share
+ * this code, so that a plan gives the same cluster in both.
  */
 import { defined } from '../base/json.ts';
 import type { Ability } from '../cluster/abilities.ts';

@@ -24,8 +24,6 @@ const POLLS_UNTIL_DEAD = 2;
 /**
  * Polls the members of the cluster until `stop` aborts, and calls `onDeath` once each time a member goes down although
  * no fault affects it. Never rejects.
- *
- * @param ledger the record of which faults affect which nodes at present
  */
 export async function watchNodes(
   ledger: FaultLedger,

@@ -1,17 +1,7 @@
 /**
- * The three kinds of system, and what differs between them:
- *
- * - a *node program* is written against `NodeContext`, and splitbrain bundles and runs it;
- * - a *server* knows nothing of splitbrain, and its nodes hold the data;
- * - an *application* knows nothing of splitbrain either, and its instances keep their data in databases.
- *
- * Servers and applications are *external systems*. Other files call `findKind`, and read the trait that they need, such
- * as `hasReplicas`, instead of testing for a kind. So a change to one kind is a change to this file. Where a whole
- * algorithm differs, the caller picks it from a table that is keyed by `Kind.name`. The functions at the end answer
- * questions that need more than a trait, such as whether the leader can be found.
- *
- * A *search* (`splitbrain explore`) makes many runs with random faults. The *final reads* end a run: they read the data
- * back after all faults are healed.
+ * What differs between the three kinds of system: node programs, servers and applications (ARCHITECTURE.md). Other
+ * files call `findKind` and read the trait that they need, such as `hasReplicas`, instead of testing for a kind. Where
+ * a whole algorithm differs, the caller picks it from a table that is keyed by `Kind.name`.
  */
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
@@ -121,7 +111,6 @@ const PROGRAM: Kind = {
  */
 const EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN = 10_000;
 
-/** The traits that servers and applications share. */
 const EXTERNAL: TargetTraits = {
   isSlowToSimulate: true,
   variesDataWithinRun: true,

@@ -1,6 +1,5 @@
 /**
- * The two sources of a run's client operations. Both are generators: values from which the run takes the next
- * operation whenever a client is idle (generator/generator.ts).
+ * The two sources of a run's client operations, both as generators (generator/generator.ts):
  *
  * - `createGenerator` asks the workload. Users write workloads, so any exception or invalid result becomes a UsageError
  *   that names the workload's function and its line.

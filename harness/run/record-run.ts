@@ -1,6 +1,5 @@
 /**
- * The part of a run (run.ts) in which the cluster exists. It starts the cluster, lets the request's driver work on it,
- * and stops it again. The result is a `Recording`: the history of all operations and faults, which is not checked yet.
+ * The part of a run in which the cluster exists: it starts the cluster, lets the driver work on it, and stops it again.
  *
  * Whatever goes wrong, the nodes' logs are collected, the cluster is stopped, and the history so far is kept. A
  * clean-up step that fails becomes a problem in the `RunLog`, and does not keep the later steps from running.

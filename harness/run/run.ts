@@ -1,5 +1,5 @@
 /**
- * Performs one test run, from a plan to a verdict and its reports. write-run.ts calls it. `performRun` has the steps:
+ * Performs one test run, from a plan to a verdict and its reports. `performRun` has the steps:
  *
  * 1. The plan and the fault schedule are written to the run's directory.
  * 2. The cluster starts (start.ts), and must be healthy (cluster-health.ts).
@@ -138,8 +138,7 @@ async function runCheckers(
 
 /**
  * Adds to the checks' problems what checkers cannot see: lines of code, hints about the client, and database
- * statements. Also stores and returns the *exchanges* (the clients' requests with their responses) that are worth
- * keeping for these problems.
+ * statements. Also stores and returns the exchanges that are worth keeping for these problems.
  */
 async function addEvidence(
   plainChecks: readonly CheckResult[],
@@ -157,7 +156,7 @@ async function addEvidence(
   return { checks: await addStatements(withHints, directory, { ...recording, history }), exchanges };
 }
 
-/** Clears the run's files of all secrets that are known by now. Returns the results with what that has to report. */
+/** Hides the secrets known by now in the run's files. Returns the results, with any note or problem from that. */
 async function clearSecrets(
   secrets: RunSecrets,
   { results, ...recorded }: Pick<RunRecord, 'history' | 'logs' | 'results'>,

@@ -1,6 +1,5 @@
 /**
- * Starts the cluster of a run, and decides who is to blame if an external system (a server or an application that was
- * not written for splitbrain) does not start. There are four explanations:
+ * Starts the cluster of a run, and decides who is to blame if an external system does not start:
  *
  * - The system has a bug that shows at some starts: for example, two instances race in their migrations. The failed
  *   start is recorded in the history, and the checker `startup` fails the run.
@@ -10,10 +9,7 @@
  *
  * One failure cannot tell these apart, so this file makes further *start attempts* on fresh clusters. The failed
  * cluster stays up meanwhile if it can: a node that was only slow then gets ready, and a port that two instances both
- * want is still taken.
- *
- * A *real* start is one on processes or containers, as opposed to one in the simulator. Only a real start can fail
- * because of the machine's load.
+ * want is still taken. Only a *real* start, on processes or containers, can fail because of the machine's load.
  */
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -219,7 +215,6 @@ async function tryStart(
     if (error instanceof NotStarted) return error;
     throw error;
   }
-  const nodeSets = startedNodeSets.get(runtime) ?? new Set<string>();
-  startedNodeSets.set(runtime, nodeSets.add(nodeSetKey(plan)));
+  startedNodeSets.getOrInsert(runtime, new Set()).add(nodeSetKey(plan));
   return undefined;
 }

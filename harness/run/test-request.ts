@@ -1,8 +1,6 @@
 /**
- * What `runTest` (run.ts) is asked to do. write-run.ts builds the `TestRequest` from a scenario.
- *
- * All kinds of run share the steps of run.ts, and differ only in their `Driver`, which works on the started cluster. An
- * ordinary test has the driver `CLIENTS_AND_NEMESIS`. A search for races has its own (races/kind/drive.ts).
+ * The request to `runTest` (run.ts). All kinds of run share the steps of that file, and differ only in their `Driver`,
+ * which works on the started cluster. A search for races has its own driver (races/kind/drive.ts).
  */
 import assert from 'node:assert/strict';
 import type { ClusterPlan, Cluster } from '../cluster/cluster.ts';
@@ -39,7 +37,6 @@ export interface StartedRun extends TestRequest {
   readonly log: RunLog;
   /** The checks that watch the growing history, if the run stops at its first violation. */
   readonly follower: Follower | undefined;
-  /** Stores the exchanges: the requests that clients send to an external system, with their responses. */
   readonly exchangeSink?: ExchangeSink | undefined;
 }
 

@@ -1,14 +1,10 @@
 /**
- * A testbed is the code that a run needs besides its plan: the target (the system under test), the fault families (such
- * as `partition`), and the standard checkers, which run with every workload. This layer may not import faults or
- * checkers, so stock/testbed.ts supplies them. A testbed also keeps the URLs of its modules, because functions cannot
- * be sent to another process: each worker process of a search loads its own copy.
- *
- * The functions here load a testbed, and get its simulator and its checkers.
+ * A *testbed* is the code that a run needs besides its plan: the target, the fault families and the standard checkers.
+ * This layer may not import faults or checkers, so stock/testbed.ts supplies them. A testbed also keeps the URLs of its
+ * modules, because each worker process of a search loads its own copy.
  */
 import type { Environment } from '../base/environment.ts';
 import { importUserModule } from '../base/loading/loader.ts';
-import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { runtimeOfSystem } from '../external/runtimes.ts';
 import { withBarrier } from '../project/barrier/target.ts';
@@ -70,15 +66,10 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   const { target, modules } = testbed;
   const system = findSystem(target, variant);
   if (system === undefined) return Promise.resolve(simRuntime);
-  const byVariant = getOrInsert(simRuntimes, testbed, () => new Map<string, Promise<Runtime>>());
-  return getOrInsert(byVariant, variant, async () =>
-    runtimeOfSystem(
-      withBarrier(system, modules.targetModule),
-      modules.targetModule,
-      modules.simulator ?? SIM,
-      variant,
-    ),
-  );
+  const { targetModule, simulator = SIM } = modules;
+  const create = async (): Promise<Runtime> =>
+    runtimeOfSystem(withBarrier(system, targetModule), targetModule, simulator, variant);
+  return simRuntimes.getOrInsert(testbed, new Map()).getOrInsertComputed(variant, create);
 }
 
 /** Returns the table's entry for the kind of system (kind.ts) that the testbed's simulator runs. */

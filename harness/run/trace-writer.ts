@@ -1,6 +1,5 @@
 /**
- * Writes `trace.jsonl`, the list of all events of a simulated run, such as messages and timers. A run has such a
- * writer if the user asks for a trace.
+ * Writes `trace.jsonl`, the list of all events of a simulated run, such as messages and timers.
  *
  * Each entry is serialised or copied at once, because the run may later mutate the messages in it. A write error is
  * reported only by `close`, because an observer must not throw into the run that it observes.

@@ -1,9 +1,6 @@
 /**
- * Runs a scenario (the description of a run as plain data, see repro/scenario.ts), and stores the run in a directory
- * with its history and reports. `splitbrain test` does this for every run, and searches and replays do it for the runs
- * that they keep. This file turns the scenario into a request for run.ts, which does the work.
- *
- * In the simulator, the result is the same run that explore/evaluate/simulate.ts makes in memory.
+ * Runs a scenario, and stores the run in a directory with its history and reports. This file turns the scenario into a
+ * request for run.ts. In the simulator, the result is the same run that explore/evaluate/simulate.ts makes in memory.
  */
 import { join } from 'node:path';
 import { readEnvironment, withVariables } from '../base/environment.ts';

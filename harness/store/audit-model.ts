@@ -14,7 +14,7 @@ import type { RunRecord } from './reporter.ts';
 export interface AuditModel {
   readonly fromNs: number;
   readonly toNs: number;
-  /** The audit's operations in the history. They are its last, and every count of the history includes them. */
+  /** The audit's operations in the history. They come last there, and every count of the history includes them. */
   readonly calls: readonly Call[];
   /** The number of its operations outside the history. No count of the history includes them. */
   readonly repeatCount: number;
@@ -23,10 +23,10 @@ export interface AuditModel {
 }
 
 export interface ShownOutage {
-  /** Undefined if no node served. */
+  /** Undefined if the outage is not limited to one node. */
   readonly node: string | undefined;
   readonly functions: readonly string[];
-  /** The first few that are stuck. Empty if the node is out as a whole, or if the workload has no keys. */
+  /** The first few keys that are stuck. Empty if the node serves no key at all, or if the workload has no keys. */
   readonly keys: readonly Json[];
   /** From the first failure to the end of the audit, as in the figure of the problem. */
   readonly fromNs: number;
@@ -46,23 +46,19 @@ export function buildAuditModel({
   const { time: toNs, value: result } = entry;
   const listCallsSince = (sinceNs: number): Call[] =>
     pairCalls(history.slice(history.findLastIndex(({ time }) => time < sinceNs) + 1));
-  const { nodes = [], failed = [] } = results.repeats ?? {};
-  const outages = groupOutages(result.outages).map((alike): ShownOutage => {
-    const [{ node, failedNs, error, servedNs = 0 }] = alike;
-    const recorded = listCallsSince(servedNs).flatMap(({ invoke, completion }) =>
-      completion === undefined || completion.type === 'ok'
-        ? []
-        : { ...toFailedAttempt(invoke.time, completion), index: invoke.index },
-    );
-    const attempts = [...recorded, ...failed].filter((attempt) => isPartOf(alike, attempt));
+  const { nodes = [], failed: failedRepeats = [] } = results.repeats ?? {};
+  const outages = groupOutages(result.outages).map((group): ShownOutage => {
+    const [{ node, failedNs, error, servedNs = 0 }] = group;
+    const recorded = listCallsSince(servedNs).flatMap(({ invoke, completion }) => {
+      if (completion === undefined || completion.type === 'ok') return [];
+      return { ...toFailedAttempt(invoke.time, completion), index: invoke.index };
+    });
+    const attempts = [...recorded, ...failedRepeats].filter((attempt) => isPartOf(group, attempt));
+    const keys = group.map(({ key }) => key).filter((key) => key !== undefined);
     return {
       node,
-      functions: [...new Set(alike.map(({ f }) => f))].sort(),
-      keys: [
-        ...new Map(
-          alike.flatMap(({ key }) => (key === undefined ? [] : [[toKeyId(key), key] as const])),
-        ).values(),
-      ],
+      functions: [...new Set(group.map(({ f }) => f))].sort(),
+      keys: [...new Map(keys.map((key) => [toKeyId(key), key])).values()],
       fromNs: failedNs,
       toNs,
       error,
@@ -70,16 +66,11 @@ export function buildAuditModel({
     };
   });
   const repeatCount = sum(nodes.map(({ sent }) => sent));
-  return {
-    fromNs: result.beganNs,
-    toNs,
-    calls: listCallsSince(result.beganNs),
-    repeatCount,
-    outages,
-    result,
-  };
+  const calls = listCallsSince(result.beganNs);
+  return { fromNs: result.beganNs, toNs, calls, repeatCount, outages, result };
 }
 
+/** An outage without a node or without a key includes the attempts at all nodes, or on all keys. */
 function isPartOf(outages: readonly Outage[], attempt: FailedAttempt): boolean {
   const keyId = toKeyId(attempt.key);
   return outages.some(

@@ -1,7 +1,7 @@
 /**
- * What experiments have found out about a simulated failure: a small run that fails in the same way, the faults that
- * it needs, and the event after which nearly all reruns fail. harness/explore/diagnose makes it. All times, nodes and
- * operations here are those of the small run, which `repro.json` describes.
+ * The stored form of what experiments have found out about a simulated failure (harness/explore/diagnose): the faults
+ * that it needs, and the event after which nearly all reruns fail. All times, nodes and operations here are those of
+ * the shrunk run, which `repro.json` describes.
  */
 import { z } from 'zod';
 import type { CodePlace } from '../history/code-place.ts';
@@ -14,7 +14,7 @@ const nodeEvent = z.object({
   /** Nanoseconds since the start of the test. */
   time: z.number(),
   node: z.string(),
-  /** A `loss` is a fault's strike at a message for the node. */
+  /** `loss`: a fault has dropped a message for the node. */
   what: z.enum(['message', 'request', 'timer', 'start', 'loss']),
   /** The type of the message, or the name of the request. */
   name: z.string().exactOptional(),
@@ -36,7 +36,8 @@ const nodeState = z.object({
   before: z.record(z.string(), z.string()),
 });
 
-const sighting = z.object({
+/** An event, with what led to it and the state of each node after it. */
+const eventInContext = z.object({
   event: nodeEvent,
   /** How many events of its node precede it in the same nanosecond. */
   tied: count,
@@ -49,25 +50,27 @@ const sighting = z.object({
     .exactOptional(),
 });
 
-export const certainShape = sighting.extend({
-  /** How many futures were drawn, and how many of them failed if drawn just before the event and just after it. */
+/** The event that makes the failure certain: reruns that branch off before it often pass, and after it they fail. */
+export const certainShape = eventInContext.extend({
+  /** How many reruns branch off at each point, and how many fail from just before the event and just after it. */
   futures: z.object({ drawn: count, before: count, after: count }),
 });
 
+/** A fault without which the shrunk run passes. */
 export const needShape = z.union([
   z.object({
-    /** Its place among the faults of the small run. */
+    /** Its index among the faults of the shrunk run. */
     fault: count,
     /** If it stopped one node: the last thing that the node sent before, and the first after. */
     between: z.tuple([z.string(), z.string()]).exactOptional(),
     /** If it killed nodes: the changes of their files that it undid, with the lines that made them. */
     lost: z.array(z.string()).exactOptional(),
   }),
-  /** Trouble that no schedule has: `lost messages`. */
+  /** A fault setting (fault-count.ts), by its name: `lost messages`. */
   z.object({ words: z.string() }),
 ]);
 
 export type NodeEvent = z.infer<typeof nodeEvent>;
-export type Sighting = z.infer<typeof sighting>;
+export type Sighting = z.infer<typeof eventInContext>;
 export type Certain = z.infer<typeof certainShape>;
 export type Need = z.infer<typeof needShape>;

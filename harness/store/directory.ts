@@ -15,7 +15,7 @@ export const RUN_FILES = {
   exchanges: 'exchanges.jsonl',
   log: 'harness.log',
   repro: 'repro.json',
-  /** A run directory of its own, without reports. */
+  /** The directory of the shrunk run, which has no reports. */
   shrunk: 'shrunk',
   violated: 'violated.jsonl',
   running: 'running.jsonl',
@@ -39,8 +39,8 @@ export const NODE_DATA_PATTERN = '**/nodes/*/data/**';
  */
 export function makeDirectory(path: string, mode?: number): void {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return;
-  const above = dirname(path);
-  if (above !== path && !existsSync(above)) makeDirectory(above);
+  const parent = dirname(path);
+  if (parent !== path && !existsSync(parent)) makeDirectory(parent);
   try {
     mkdirSync(path, { mode });
   } catch (error) {
@@ -55,8 +55,8 @@ export function createRunDirectory(store: string, target: string, started: Date,
     .toISOString()
     .replaceAll(/[-:]/g, '')
     .replace(/\.\d+Z$/, 'Z');
-  const safe = (text: string): string => text.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
-  const base = resolve(store, safe(target), `${stamp}-${safe(seed)}`);
+  const toFileName = (text: string): string => text.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
+  const base = resolve(store, toFileName(target), `${stamp}-${toFileName(seed)}`);
   try {
     makeDirectory(resolve(store), OWNER_ONLY);
     makeDirectory(dirname(base));
@@ -78,11 +78,11 @@ export function createRunDirectory(store: string, target: string, started: Date,
 export function linkLatest(store: string, directory: string): void {
   for (const link of [join(dirname(directory), 'latest'), resolve(store, 'latest')]) {
     // Renaming a new link over the old one keeps the link valid at all times, even if several runs end together.
-    const aside = `${link}.${basename(directory)}.${process.pid}`;
+    const newLink = `${link}.${basename(directory)}.${process.pid}`;
     try {
-      rmSync(aside, { force: true });
-      symlinkSync(relative(dirname(link), directory), aside);
-      renameSync(aside, link);
+      rmSync(newLink, { force: true });
+      symlinkSync(relative(dirname(link), directory), newLink);
+      renameSync(newLink, link);
     } catch {
       // The links are only a convenience, and some file systems have none.
     }

@@ -2,8 +2,8 @@
  * `exchanges.jsonl`: what each operation of an external system's clients has sent and received.
  *
  * The file has a size limit, and must have the operations of a failure, which are known only after the checks. So the
- * run first writes all lines to a spool, in chunks. It then keeps the chunks around the failure, and hides their
- * secrets. The spool has no name on the disk, so a killed run leaves no secret behind.
+ * run first collects all lines in chunks, in a *spool*. It then keeps the chunks around the failure, and hides their
+ * secrets. The spool's file is unlinked at once, so a killed run leaves no secret behind.
  */
 import { closeSync, existsSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,11 +19,11 @@ import { RUN_FILES } from './directory.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import type { CheckResult } from './results.ts';
 
-/** The most characters in the file. The report embeds all of them. */
+/** The maximum number of characters in the file. The report embeds all of them. */
 export const EXCHANGES_LENGTH_MAX = 4e6;
 const CHUNK_LENGTH = 64_000;
-/** The most problems of a check, and the most operations of a problem, whose exchanges a long run must keep. */
-const EXPLAINED_MAX = 10;
+/** A long run keeps the exchanges of this many problems of each check, and of this many operations of each problem. */
+const EVIDENCE_MAX = 10;
 
 interface Chunk {
   /** The lowest and the highest index of its operations. */
@@ -36,8 +36,8 @@ interface Chunk {
 export class ExchangeSpool implements ExchangeSink {
   readonly #directory: string;
   readonly #chunks: Chunk[] = [];
-  #open = { first: Infinity, last: -Infinity, text: '' };
-  #length = 0;
+  #pending = createEmptyChunk();
+  #totalLength = 0;
   #file: number | undefined;
   #fileBytes = 0;
 
@@ -46,32 +46,28 @@ export class ExchangeSpool implements ExchangeSink {
   }
 
   add(operation: number, line: string): void {
-    const open = this.#open;
-    open.first = Math.min(open.first, operation);
-    open.last = Math.max(open.last, operation);
-    open.text += `${line}\n`;
-    if (open.text.length >= CHUNK_LENGTH) this.#closeChunk();
+    const pending = this.#pending;
+    pending.first = Math.min(pending.first, operation);
+    pending.last = Math.max(pending.last, operation);
+    pending.text += `${line}\n`;
+    if (pending.text.length >= CHUNK_LENGTH) this.#closeChunk();
   }
 
   /** The exchanges that fit into the file, without secrets. If no check has a problem, the run's end is kept. */
   select(checks: readonly CheckResult[], history: History): OperationExchanges[] {
     this.#closeChunk();
     if (this.#chunks.length === 0) return [];
-    const wanted = listEvidence(checks, history);
-    const centre = wanted.at(0) ?? Number.MAX_SAFE_INTEGER;
-    const ranked = this.#chunks.map((chunk) => {
-      const { first, last } = chunk;
-      const place = wanted.findIndex((operation) => first <= operation && operation <= last);
-      return { chunk, rank: place >= 0 ? place : wanted.length + Math.abs(centre - last) };
-    });
-    let length = 0;
-    const kept = ranked
-      .sort((a, b) => a.rank - b.rank)
-      .filter(({ chunk }) => (length += chunk.length) <= EXCHANGES_LENGTH_MAX)
-      .flatMap(({ chunk }) => chunk.read().split('\n').slice(0, -1))
+    const kept: Chunk[] = [];
+    let keptLength = 0;
+    for (const chunk of sortByRelevance(this.#chunks, listEvidence(checks, history))) {
+      keptLength += chunk.length;
+      if (keptLength <= EXCHANGES_LENGTH_MAX) kept.push(chunk);
+    }
+    return kept
+      .flatMap((chunk) => chunk.read().split('\n').slice(0, -1))
       .map((line) => JSON.parse(line) as OperationExchanges)
-      .sort((a, b) => a.operation - b.operation);
-    return kept.map((line) => ({ ...line, exchanges: line.exchanges.map(hideInExchange) }));
+      .sort((a, b) => a.operation - b.operation)
+      .map((line) => ({ ...line, exchanges: line.exchanges.map(hideInExchange) }));
   }
 
   close(): void {
@@ -79,16 +75,16 @@ export class ExchangeSpool implements ExchangeSink {
     this.#file = undefined;
   }
 
-  /** A run that fits into the file stays in memory. */
+  /** The chunks stay in memory until they exceed the size limit. Later chunks go to the spool's file. */
   #closeChunk(): void {
-    const { first, last, text } = this.#open;
+    const { first, last, text } = this.#pending;
     if (text === '') return;
-    this.#open = { first: Infinity, last: -Infinity, text: '' };
-    this.#length += text.length;
+    this.#pending = createEmptyChunk();
+    this.#totalLength += text.length;
     const bytes = Buffer.from(text);
     // A full disk loses this chunk. The recorder of the history reports that disk.
     const read =
-      this.#length <= EXCHANGES_LENGTH_MAX ? readFromMemory(bytes) : attempt(() => this.#spool(bytes));
+      this.#totalLength <= EXCHANGES_LENGTH_MAX ? readFromMemory(bytes) : attempt(() => this.#spool(bytes));
     if (read !== undefined) this.#chunks.push({ first, last, length: text.length, read });
   }
 
@@ -102,13 +98,29 @@ export class ExchangeSpool implements ExchangeSink {
   }
 }
 
+const createEmptyChunk = (): { first: number; last: number; text: string } => ({
+  first: Infinity,
+  last: -Infinity,
+  text: '',
+});
+
+/** The chunks with wanted operations come first, and then those nearest to the first of these, or to the run's end. */
+function sortByRelevance(chunks: readonly Chunk[], wanted: readonly number[]): Chunk[] {
+  const centre = wanted.at(0) ?? Number.MAX_SAFE_INTEGER;
+  const ranked = chunks.map((chunk) => {
+    const position = wanted.findIndex((operation) => chunk.first <= operation && operation <= chunk.last);
+    return { chunk, rank: position >= 0 ? position : wanted.length + Math.abs(centre - chunk.last) };
+  });
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ chunk }) => chunk);
+}
+
 /** The invocations that the problems name, the culprits first. */
 function listEvidence(checks: readonly CheckResult[], history: History): number[] {
   const problems = checks.flatMap(({ valid, problems }) =>
-    valid === true ? [] : problems.slice(0, EXPLAINED_MAX),
+    valid === true ? [] : problems.slice(0, EVIDENCE_MAX),
   );
   const culprits = problems.flatMap(({ culprit }) => culprit ?? []);
-  const others = problems.flatMap(({ operations = [] }) => operations.slice(-EXPLAINED_MAX));
+  const others = problems.flatMap(({ operations = [] }) => operations.slice(-EVIDENCE_MAX));
   return [...culprits, ...others].flatMap((index) =>
     callsAt([index], history).map(({ invoke }) => invoke.index),
   );
@@ -132,7 +144,7 @@ function hideInExchange(exchange: Exchange): Exchange {
   return hidden;
 }
 
-/** A secret field of JSON may have a number, a list or an object as its value. */
+/** A secret field of JSON may hold a number, a list or an object, which only a parsed body reveals. */
 function hideInBody(text: string): string {
   const json = /^[[{]/.test(text) && mayNameSecret(text) ? tryParseJson(text) : undefined;
   const hiddenJson = hideInData(json);

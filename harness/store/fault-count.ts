@@ -1,7 +1,7 @@
 /**
- * The one way to count and name the faults of a run. A *fault* is what the nemesis has injected, and has a record. A
+ * Counts and names the faults of a run, for all reports. A fault is what the nemesis has injected, and has a record. A
  * *fault setting*, such as late messages, lasts for the whole run and has no record. It is never added to the number of
- * faults, and always named beside it, so that no report says "0 faults" of a run that needs one.
+ * faults, but always named beside it, so that no report says "0 faults" of a failure that needs such a setting.
  */
 import { type Json, type JsonObject, isJsonObject } from '../base/json.ts';
 import { formatList, plural } from '../base/words.ts';
@@ -36,7 +36,7 @@ export type FaultSetting = { readonly words: string } & (
   | { readonly field: 'late'; readonly index: number }
 );
 
-/** The fields that plans and scenarios share. Nothing has checked the settings of a stored plan. */
+/** The fields that plans and scenarios share. `settings` is plain JSON, because a stored plan's is not validated. */
 type Settings = Pick<RunFields, 'habits' | 'startTrouble'> & { readonly settings?: JsonObject };
 
 export function listFaultSettings({ settings = {}, habits, startTrouble }: Settings): FaultSetting[] {
@@ -62,7 +62,7 @@ export function listFaultSettings({ settings = {}, habits, startTrouble }: Setti
  * The faults of a shrunk repro.
  *
  * @param labels its `shrunk.faults`, which lists faults and fault settings alike
- * @param records those of the shrunk run, if they are known. One label stands for all removals of nodes at its end.
+ * @param records the fault records of the shrunk run, if known. They are more exact: one label covers all removals.
  */
 export function countShrunkFaults(
   labels: readonly string[],
@@ -70,11 +70,8 @@ export function countShrunkFaults(
   records?: readonly FaultRecord[],
 ): FaultCount {
   const names = new Set(listFaultSettings(scenario).map(({ words }) => words));
-  const { true: settings = [], false: injected = [] } = Object.groupBy(
-    labels,
-    (label) => `${names.has(label)}`,
-  );
-  return { injected: (records ?? injected).length, settings: [...new Set(settings)] };
+  const settings = labels.filter((label) => names.has(label));
+  return { injected: records?.length ?? labels.length - settings.length, settings: [...new Set(settings)] };
 }
 
 export function tallyFaults(faults: readonly FaultRecord[]): FaultTally {

@@ -1,15 +1,17 @@
 /**
- * What a recorded fault did, and when. Unfinished runs and users' own families may record no effect, or only a part of
- * it. The rest is then parsed from the fault's words.
+ * Reads from a fault's record what the fault did, and when. Unfinished runs and users' own families may record no
+ * `effect`, or only a part of it. The rest is then parsed from the fault's description.
  */
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { FaultRecord } from './results.ts';
 
 type Described = Pick<FaultRecord, 'effect' | 'description' | 'nodes' | 'sides'>;
 
-const SPLIT = /(?:^|, )([\w.\- |]+) cut both ways/;
-const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
-const STATE = /^(killed|paused|without power|out of memory|slow by|busy for)[^;]*$/;
+/** Captures the sides in `n1 n2 | n3 cut both ways`. */
+const PARTITION = /(?:^|, )([\w.\- |]+) cut both ways/;
+const STOPS_NODES = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
+/** Matches the nodes' state in the words that follow their names, as in `n1 n2 paused`. */
+const NODE_STATE = /^(killed|paused|without power|out of memory|slow by|busy for)[^;]*$/;
 const STOPPED_BY = [
   ['kill', /^killed$/],
   ['pause', /^paused/],
@@ -17,8 +19,8 @@ const STOPPED_BY = [
 ] as const;
 
 /**
- * The fault with the times at which it held, for showing it. Its `start` and `end` include the injection and the
- * healing, during which nodes may respond as usual. Those times still decide whether it can have caused a problem.
+ * The fault with only the period in which it had its full effect, for display. The original `start` and `end` include
+ * the injection and the healing, and they decide whether the fault can have caused a problem.
  */
 export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord): FaultRecord {
   // A change of members has several steps, and the first may be a kill.
@@ -29,8 +31,9 @@ export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord)
 /** The time from the restart of a fault's killed nodes until they listened. Undefined for any other fault. */
 export function findRestart(fault: FaultRecord): { readonly from: number; readonly to: number } | undefined {
   const { confirmed, end, heldUntil = end } = fault;
-  const { by = 'pause' } = readEffect(fault);
-  if (by === 'pause' || !confirmed || end === undefined || heldUntil === undefined) return undefined;
+  const { by } = readEffect(fault);
+  const hasKilled = by !== undefined && by !== 'pause';
+  if (!hasKilled || !confirmed || end === undefined || heldUntil === undefined) return undefined;
   return { from: heldUntil, to: end };
 }
 
@@ -42,15 +45,15 @@ export function readEffect(fault: Described): FaultEffect {
 
 function parseDescription({ description, nodes, sides }: Described): FaultEffect {
   const names = `${nodes.join(' ')} `;
-  const state = description.startsWith(names) ? STATE.exec(description.slice(names.length))?.[0] : undefined;
-  const groups =
-    sides ??
-    SPLIT.exec(description)?.[1]
-      .split(' | ')
-      .map((side) => side.split(' '));
+  const state = description.startsWith(names)
+    ? NODE_STATE.exec(description.slice(names.length))?.[0]
+    : undefined;
+  const sidesInText = PARTITION.exec(description)?.[1].split(' | ');
+  const groups = sides ?? sidesInText?.map((side) => side.split(' '));
+  // A fault of single links is described by only those links, such as `n1↛n2 n2↮n3`.
   const links = description.split(' ');
   return {
-    ...(STOPS.test(description) && { stops: true }),
+    ...(STOPS_NODES.test(description) && { stops: true }),
     ...(state !== undefined && { state }),
     ...(groups !== undefined && { sides: groups }),
     ...(groups !== undefined && description.endsWith(' again and again') && { flaps: true }),
@@ -59,20 +62,20 @@ function parseDescription({ description, nodes, sides }: Described): FaultEffect
 }
 
 /**
- * The deaths that a crash point has caused: `n2 died just after it sent vote-reply`. Its description is only its plan,
- * and the record has them only in words.
+ * The deaths that a crash point has caused: `n2 died just after it sent vote-reply`. The record has them only as text:
+ * in its evidence or, for a fault at named points, in its description.
  */
 export function listDeaths(fault: FaultRecord): string[] {
   const { family, confirmed, description, evidence, nodes } = fault;
-  const isChain = family === 'power' && readEffect(fault).by === undefined;
-  if (!(family === 'crash-point' || isChain) || !confirmed) return [];
+  const isPowerLossAtCrashPoint = family === 'power' && readEffect(fault).by === undefined;
+  if (!confirmed || (family !== 'crash-point' && !isPowerLossAtCrashPoint)) return [];
   // A fault at marked points is confirmed only if each of its nodes has died there.
   if (description.includes(' to die at '))
     return description.replaceAll(' to die at ', ' died at ').split(', ');
   const deaths = evidence
     .split('; ')
     .filter((clause) => nodes.some((node) => clause.startsWith(`${node} died `)));
-  // The evidence has these words also for a node that dies seconds later.
+  // The evidence says "died with it" also of a node that died seconds later, which would mislead here.
   return deaths.map((clause) => clause.replace(/ with it$/, ' too'));
 }
 

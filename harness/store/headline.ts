@@ -1,6 +1,6 @@
 /**
- * Picks what a failed run is called. One bug often fails several checks, and a reader who has ten seconds sees only the
- * first. Runs store their checks in this order, so a stored run keeps its headline when the ranks change.
+ * Picks the *headline* of a failed run: the one problem that reports show first, since one bug often fails several
+ * checks. Runs store their checks in the order of their ranks, so a stored run keeps its headline if the ranks change.
  */
 import type { Problem } from '../history/checker.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
@@ -17,21 +17,22 @@ const PLAIN_KINDS = [
 /** Operations contradict each other, and the problem does not say which rule was broken, or by which operation. */
 const VAGUE_KINDS: ReadonlySet<string> = new Set(['lost update', 'incompatible order', 'impossible answer']);
 
-/** The lower the rank, the more the first problem of the check says. */
+/** A check whose first problem is easier to understand has a lower rank, and comes first. */
 export function rankCheck({ valid, problems }: CheckResult): number {
   if (valid !== false || problems.length === 0) return 0;
   const kind = problemKind(problems[0]);
-  return Number(VAGUE_KINDS.has(kind)) - Number(PLAIN_KINDS.some((plain) => plain.test(kind)));
+  if (PLAIN_KINDS.some((plain) => plain.test(kind))) return -1;
+  return VAGUE_KINDS.has(kind) ? 1 : 0;
 }
 
 export interface Headline {
   readonly checker: string;
-  /** That of the shrunk run, if the failure was shrunk. Undefined if the check names no problem. */
+  /** The shrunk run's problem, if the failure was shrunk. Undefined if the check names no problem. */
   readonly problem: Problem | undefined;
   readonly sentence: string;
 }
 
-/** The failure as every report tells it. Undefined if no check has failed the run. */
+/** Undefined if no check has failed the run. */
 export function findHeadline(
   results: Pick<RunResults, 'checks' | 'claims' | 'diagnosis'>,
 ): Headline | undefined {

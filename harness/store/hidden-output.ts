@@ -34,15 +34,14 @@ export class HiddenOutput {
     closeSync(this.descriptor);
   }
 
-  /** An unfinished line waits, because it may end in the middle of a secret. */
+  /** An unfinished line may end in the middle of a secret, so it is copied only at the end, or if it fills a chunk. */
   #copy(isLast: boolean): void {
     for (;;) {
-      const bytes = this.#chunk.subarray(
-        0,
-        readSync(this.descriptor, this.#chunk, 0, CHUNK_BYTES, this.#copiedBytes),
-      );
+      const bytesRead = readSync(this.descriptor, this.#chunk, 0, CHUNK_BYTES, this.#copiedBytes);
+      const bytes = this.#chunk.subarray(0, bytesRead);
       const lineEnd = bytes.lastIndexOf(NEWLINE) + 1;
-      const end = lineEnd === 0 && (isLast || bytes.length === CHUNK_BYTES) ? bytes.length : lineEnd;
+      const copiesUnfinishedLine = lineEnd === 0 && (isLast || bytesRead === CHUNK_BYTES);
+      const end = copiesUnfinishedLine ? bytesRead : lineEnd;
       if (end === 0) return;
       this.#copiedBytes += end;
       // The recorder of the history reports a full disk.

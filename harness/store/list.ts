@@ -6,8 +6,8 @@ import { existsSync, readdirSync, rmSync, type Dirent } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { RUN_FILES, isRunDirectory, linkLatest } from './directory.ts';
 
-/** The start of every name that `createRunDirectory` gives. */
-const STAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-/;
+/** The timestamp at the start of every name that `createRunDirectory` gives. */
+const TIMESTAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-/;
 
 /** How deep to look for runs. They lie two levels down, or up to four if stores of several CI jobs were unpacked. */
 const DEPTH_MAX = 4;
@@ -25,7 +25,7 @@ export function listStore(store: string, depth = DEPTH_MAX): string[] {
 }
 
 export function isRunName(name: string): boolean {
-  return STAMP.test(name);
+  return TIMESTAMP.test(name);
 }
 
 /** A `test.json` alone is not enough: other projects have one too, and a listed directory can be deleted. */
@@ -35,7 +35,7 @@ function isRenamedRun(directory: string): boolean {
 
 /** The time in a directory's name, in ISO 8601. Empty if the directory was renamed. */
 export function timeInName(path: string): string {
-  return STAMP.exec(basename(path))?.[0].replace(STAMP, '$1-$2-$3T$4:$5:$6.000Z') ?? '';
+  return TIMESTAMP.exec(basename(path))?.[0].replace(TIMESTAMP, '$1-$2-$3T$4:$5:$6.000Z') ?? '';
 }
 
 /** The regular files in a directory, and after them the files below it: `test.json`, `nodes/n1/node.log`. */
@@ -57,15 +57,18 @@ export function entriesOf(directory: string): Dirent[] {
   }
 }
 
-/** Removes a listed directory. A `latest` link to it moves to the newest run that is left, or goes too. */
+/** Removes a listed directory. A `latest` link to it moves to the newest run that is left, or is removed too. */
 export function removeFromStore(store: string, path: string): void {
   rmSync(join(store, path), { recursive: true, force: true });
-  for (const above of new Set([dirname(path), dirname(dirname(path))])) mendLatest(join(store, above));
+  for (const parent of new Set([dirname(path), dirname(dirname(path))]))
+    repairLatestLink(join(store, parent));
 }
 
-function mendLatest(directory: string): void {
+function repairLatestLink(directory: string): void {
   const link = join(directory, 'latest');
-  if (existsSync(link) || !entriesOf(directory).some(({ name }) => name === 'latest')) return;
+  // `existsSync` follows the link, so it is false both for a dangling link and for none.
+  const isDangling = !existsSync(link) && entriesOf(directory).some(({ name }) => name === 'latest');
+  if (!isDangling) return;
   rmSync(link);
   const newest = listStore(directory)
     .sort((left, right) => timeInName(left).localeCompare(timeInName(right)))

@@ -38,7 +38,7 @@ export interface LoadedRun extends RunRecord {
  */
 export async function loadRun(directory: string): Promise<LoadedRun> {
   const { plan, results: written } = loadOutline(directory);
-  const { history, notes } = await readHistoryOf(directory);
+  const { history, notes } = await readRunHistory(directory);
   const results = written ?? unfinishedResults(directory, plan, history);
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   return {
@@ -55,7 +55,7 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
   };
 }
 
-/** The shrunk run as part of a run's record. Empty if it is missing or damaged, because `results` can stand for it. */
+/** The shrunk run as part of a run's record. Empty if it is missing or damaged: reports then use the diagnosis. */
 export async function loadShrunkRun(
   directory: string,
   { diagnosis }: RunResults,
@@ -85,7 +85,7 @@ export function isRunning(directory: string): boolean {
   return owner !== undefined && fatal === undefined && isAlive(owner);
 }
 
-async function readHistoryOf(directory: string): Promise<Pick<ReadHistory, 'history' | 'notes'>> {
+async function readRunHistory(directory: string): Promise<Pick<ReadHistory, 'history' | 'notes'>> {
   const path = join(directory, RUN_FILES.history);
   if (!existsSync(path) || statSync(path).size === 0) {
     return { history: [], notes: [`${path} is missing or empty: the run ended before the first operation`] };
@@ -99,23 +99,24 @@ async function readHistoryOf(directory: string): Promise<Pick<ReadHistory, 'hist
  */
 export function openTrace(directory: string): Pick<RunRecord, 'trace'> {
   const path = join(directory, RUN_FILES.trace);
-  return existsSync(path) ? { trace: { [Symbol.iterator]: () => entriesOf(path) } } : {};
+  return existsSync(path) ? { trace: { [Symbol.iterator]: () => readTraceEntries(path) } } : {};
 }
 
 /** Throws a UsageError for a malformed line, unless it is the last one and torn because the run was killed. */
-function* entriesOf(path: string): Generator<TraceEntry, void> {
+function* readTraceEntries(path: string): Generator<TraceEntry, void> {
   const source = new HistorySource(path, readFileSync(path));
-  let number = 0;
-  let unreadable: number | undefined;
+  let lineNumber = 0;
+  let malformedLine: number | undefined;
   for (const line of source.lines()) {
-    number++;
-    if (unreadable !== undefined) break;
+    lineNumber++;
+    if (malformedLine !== undefined) break;
     const entry = parseLine(line, isTraceEntry);
-    if (entry === undefined) unreadable = number;
+    if (entry === undefined) malformedLine = lineNumber;
     else yield entry;
   }
-  if (unreadable === undefined || (unreadable === number && source.torn)) return;
-  throw source.malformed(unreadable, 'expected an entry of a trace: an object with "time" and "what"');
+  const isTornLastLine = malformedLine === lineNumber && source.torn;
+  if (malformedLine === undefined || isTornLastLine) return;
+  throw source.malformed(malformedLine, 'expected an entry of a trace: an object with "time" and "what"');
 }
 
 function isTraceEntry(value: unknown): value is TraceEntry {

@@ -24,16 +24,16 @@ export const migratePlan = forObjects((plan) => {
   // The oldest plans have only the command line: `npx splitbrain <name> …`.
   const [, , name = '', ...words] = typeof plan['command'] === 'string' ? plan['command'].split(' ') : [];
   const flags = { failFast: words.includes('--fail-fast'), schedule: words.includes('--schedule') };
-  return { invocation: { name, ...flags }, ...migrateRunFields(stamp(plan), 'schedule') };
+  return { invocation: { name, ...flags }, ...migrateRunFields(withEngineVersion(plan), 'schedule') };
 });
 
 /** The content of a `repro.json`, or of a regression. */
 export const migrateRepro = forObjects((repro) => {
   const { scenario, certain, findings } = repro;
-  // The debugger does not stop in clients, where this event lies.
+  // Older releases could name an event in a client, where the debugger cannot stop.
   const isInClient = isJsonObject(certain) && certain['isAnswer'] === true;
   return {
-    ...omit(stamp(repro), isInClient ? ['certain'] : []),
+    ...omit(withEngineVersion(repro), isInClient ? ['certain'] : []),
     ...(isJsonObject(scenario) && { scenario: migrateRunFields(scenario, 'faults') }),
     ...(isJsonObject(findings) && { details: addTables(findings, repro['details']) }),
   };
@@ -54,10 +54,10 @@ function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): 
   };
 }
 
-/** Each chose between an older behaviour of the engine and today's, or had no effect. */
+/** Each of these fields chose between an older behaviour of the engine and today's, or had no effect. */
 const DROPPED_RUN_FIELDS = ['leftOut', 'rules', 'probesAside', 'awaitsInjections', 'followsLeader'];
 
-/** A link of a chain of failovers, whose times stretched with `until.unitMs`, becomes a fault that is only held. */
+/** A fault in an old chain of failovers, whose times stretched with `until.unitMs`, becomes a plain held fault. */
 const migrateScheduled = forObjects(({ until, ...fault }) => ({
   ...fault,
   ...(isJsonObject(until) && { until: omit(until, ['unitMs', 'needsAllReady']) }),
@@ -92,14 +92,11 @@ export const migrateResults = forObjects((results) => {
 /** One line of `running.jsonl`. */
 export const migrateFacts = forObjects((facts) => mapField(facts, 'faults', forItems(migrateFaultRecord)));
 
-/** A hold did not name its victims. If the leader was unknown, the fault's kind is its node, as in `kill:n2`. */
-const migrateFaultRecord = forObjects((fault) =>
-  mapField(
-    fault,
-    'hold',
-    forObjects((hold) => ({ victims: [hold['leader'] ?? fault['kind']], ...hold })),
-  ),
-);
+/** Older holds name no victims. The victim is the leader, or else the node in the fault's kind, as in `kill:n2`. */
+const migrateFaultRecord = forObjects((fault) => {
+  const addVictims = forObjects((hold) => ({ victims: [hold['leader'] ?? fault['kind']], ...hold }));
+  return mapField(fault, 'hold', addVictims);
+});
 
 /** Reruns were once judged by one `invariant`. A rerun that breaks an invariant fails, so the counts still hold. */
 const migrateCertain = forObjects((certain) =>
@@ -121,8 +118,8 @@ function followMovedExample(target: string): string {
 }
 
 /**
- * Gives each finding of `races` the tables that its requests must change. Without them, the data is the origin in the
- * finding's name, such as `item.stock` in `races: lost update [item.stock]`, unless that is an invariant or a request.
+ * Gives each finding of `races` the tables that its requests must change. An older file lists none, so the origin in
+ * the finding's name is used: `item.stock` in `races: lost update [item.stock]`. An invariant or a request is no table.
  */
 function addTables(findings: JsonObject, details: Json | undefined): JsonObject {
   const entries = Object.entries(findings).map(([name, requests]): [string, Json] => {
@@ -162,11 +159,12 @@ function inferShown({ valid, families, unproven }: JsonObject, { kind }: JsonObj
   return { met: kind === 'regression' || valid !== 'unknown' ? [...met, 'run'] : met };
 }
 
-function stamp(file: JsonObject): JsonObject {
+function withEngineVersion(file: JsonObject): JsonObject {
   const { versions } = file;
   return isJsonObject(versions) ? { ...file, versions: { engine: 0, ...versions } } : file;
 }
 
+/** Turns a migration of objects into one that leaves every other value as it is. */
 function forObjects(migrate: (object: JsonObject) => JsonObject): (value: unknown) => Json {
   return (value) => (isJsonObject(value) ? migrate(value) : (value as Json));
 }

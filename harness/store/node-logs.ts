@@ -1,6 +1,6 @@
 /**
- * Reads the nodes' logs. A broken node may print anything, in any amount, and its run needs a report all the more. So
- * binary output is only counted, long lines of output are shortened, and only the beginning of a huge log is read.
+ * Reads the nodes' logs. A broken node may print anything, in any amount, and its run still needs a report. So binary
+ * output is only counted, long lines of output are shortened, and only the beginning of a huge log is read.
  */
 import { type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { LIMITS } from '../base/limits.ts';
 import { parseLine } from './shapes.ts';
 import { readFirstBytes } from '../history/formats/input.ts';
 
-/** For all nodes together. */
+/** The limits for the logs of all nodes together. */
 const LOGS_MAX = { bytes: LIMITS.logBytes.most, lines: LIMITS.logLines.most };
 const OUTPUT_BYTES_MAX = 10_000;
 /** A line is binary if more than this share of it is unprintable. */
@@ -28,20 +28,15 @@ export function readNodeLogs(
   max = LOGS_MAX,
 ): Record<string, LogEntry[]> {
   const paths = nodes.map((node) => join(directory, 'nodes', node, 'node.log'));
-  const stats = paths.map((path) => statSync(path, { throwIfNoEntry: false }));
-  const bytesMax = findShare(
-    stats.map((found) => found?.size ?? 0),
-    max.bytes,
+  const allStats = paths.map((path) => statSync(path, { throwIfNoEntry: false }));
+  const sizes = allStats.map((stats) => stats?.size ?? 0);
+  const bytesMax = findFairShare(sizes, max.bytes);
+  const files = allStats.map(
+    (stats, index) => stats && { stats, bytes: readFirstBytes(paths[index], Math.min(stats.size, bytesMax)) },
   );
-  const files = stats.map(
-    (found, at) =>
-      found && { stats: found, bytes: readFirstBytes(paths[at], Math.min(found.size, bytesMax)) },
-  );
-  const linesMax = findShare(
-    files.map((file) => (file ? countLines(file.bytes) : 0)),
-    max.lines,
-  );
-  return Object.fromEntries(files.map((file, at) => [nodes[at], file ? readLog(file, linesMax) : []]));
+  const lineCounts = files.map((file) => (file ? countLines(file.bytes) : 0));
+  const linesMax = findFairShare(lineCounts, max.lines);
+  return Object.fromEntries(files.map((file, index) => [nodes[index], file ? readLog(file, linesMax) : []]));
 }
 
 /** Names the logs that were not read to their end, with the limit and the remedy. Undefined if all were. */
@@ -56,10 +51,10 @@ export function describeUnreadLogs(logs: Readonly<Record<string, readonly LogEnt
 }
 
 /** The most that each log may take of the total. What a short log does not need goes to the longer ones. */
-function findShare(sizes: readonly number[], total: number): number {
+function findFairShare(sizes: readonly number[], total: number): number {
   let left = total;
-  for (const [at, size] of sizes.toSorted((a, b) => a - b).entries()) {
-    const share = Math.floor(left / (sizes.length - at));
+  for (const [index, size] of sizes.toSorted((a, b) => a - b).entries()) {
+    const share = Math.floor(left / (sizes.length - index));
     if (size > share) return share;
     left -= size;
   }
@@ -68,17 +63,19 @@ function findShare(sizes: readonly number[], total: number): number {
 
 function countLines(bytes: Buffer): number {
   let count = 0;
-  for (let start = 0; start < bytes.length; count++)
-    start = bytes.indexOf(NEWLINE, start) + 1 || bytes.length;
+  for (let start = 0; start < bytes.length; count++) {
+    const newline = bytes.indexOf(NEWLINE, start);
+    start = newline < 0 ? bytes.length : newline + 1;
+  }
   return count;
 }
 
-/** A line of a log: an entry, other text, or a number of binary bytes. */
+/** A line of a log: an entry, a string for other text, or for binary output the number of its bytes. */
 type Line = LogEntry | string | number;
 
 /** `bytes` is the part of the file that was read. */
 function readLog({ stats, bytes }: { stats: Stats; bytes: Buffer }, linesMax: number): LogEntry[] {
-  const { lines, end } = linesOf(bytes, linesMax);
+  const { lines, end } = parseLines(bytes, linesMax);
   // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
   let time = lines.find((line) => typeof line === 'object')?.time ?? stats.mtimeMs;
   const entries = lines.map((line): LogEntry => {
@@ -92,13 +89,13 @@ function readLog({ stats, bytes }: { stats: Stats; bytes: Buffer }, linesMax: nu
 }
 
 /** The first non-empty lines, with adjacent binary lines merged, and the offset after them. */
-function linesOf(bytes: Buffer, linesMax: number): { lines: Line[]; end: number } {
+function parseLines(bytes: Buffer, linesMax: number): { lines: Line[]; end: number } {
   const lines: Line[] = [];
   let start = 0;
   for (let count = 0; start < bytes.length && count < linesMax; count++) {
     const newline = bytes.indexOf(NEWLINE, start);
     const end = newline < 0 ? bytes.length : newline;
-    const line = lineOf(bytes.subarray(start, end));
+    const line = parseLogLine(bytes.subarray(start, end));
     const last = lines.at(-1);
     if (typeof line === 'number' && typeof last === 'number') lines[lines.length - 1] = last + 1 + line;
     else if (line !== '') lines.push(line);
@@ -107,7 +104,7 @@ function linesOf(bytes: Buffer, linesMax: number): { lines: Line[]; end: number 
   return { lines, end: start };
 }
 
-function lineOf(bytes: Buffer): Line {
+function parseLogLine(bytes: Buffer): Line {
   const text = bytes.toString('utf8', 0, OUTPUT_BYTES_MAX);
   const entry = text.trimStart().startsWith('{') ? parseLine(bytes.toString(), isLogEntry) : undefined;
   if (entry !== undefined) return entry;

@@ -1,6 +1,6 @@
 /**
- * Validates problems, which come from users' checkers and from files. A violation matters more than its illustration,
- * so a malformed field is left out and named in the explanation. The verdict and the report survive it.
+ * Validates problems, which come from users' checkers and from files. A malformed field must not hide a violation, so
+ * it is only left out, and named in the explanation.
  */
 import { z } from 'zod';
 import type { Examined, Problem } from '../history/checker.ts';
@@ -86,7 +86,7 @@ const problem = z
   } satisfies FieldShapes<Problem>)
   .partial();
 
-/** A problem with the well-formed fields of this value. A plain text becomes the title. */
+/** Returns a problem with the well-formed fields of this value. A plain string becomes the title. */
 export function sanitizeProblem(value: unknown): Problem {
   const given = isJsonObject(value) ? value : { title: value };
   const issues = new Map(problem.safeParse(given).error?.issues.map((issue) => [issue.path[0], issue]));

@@ -105,15 +105,15 @@ export interface RunFields extends RunKindSettings {
 export type AuditPlan = {
   /** How long the audit retries an operation that fails. */
   readonly limitMs: number;
-  /** The most operations that it repeats although nothing hints at a lasting failure. */
+  /** The maximum number of operations that it repeats on keys that show no sign of damage. */
   readonly sample: number;
-  /** The share of seeds with which it also takes a minority away, from 0 to 1. */
+  /** The share of seeds with which it also takes a minority of the nodes away, from 0 to 1. */
   readonly removalShare: number;
   /** Whether it may pause that minority although the run has no other pause. */
   readonly mayPause?: boolean;
 };
 
-/** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */
+/** A plan's command as data. A flag is true only if the user gave it: searches stop early without `--fail-fast`. */
 export type Invocation = { readonly name: string; readonly failFast?: boolean; readonly schedule?: boolean };
 
 /** The versions of splitbrain, of Node.js and of splitbrain's engine (migrations.ts) that have made a run. */
@@ -123,6 +123,7 @@ export interface TestPlan extends RunFields {
   /** Unique; names the run's directory, containers and labels. */
   readonly runId: string;
   readonly targetName: string;
+  /** The deliberate bug of a broken variant. */
   readonly mistake?: string;
   /** In a replay: the variables that had other values in the original run, with those values. */
   readonly originalEnvironment?: Environment;
@@ -199,10 +200,13 @@ export function listClaimsOn<Claim extends Pick<ClaimResult, 'checker'>>(
   checker: string,
   claims: readonly Claim[],
 ): readonly Claim[] {
-  const on = (name: string): typeof claims => claims.filter((claim) => claim.checker === name);
-  const isPartOfAllClaims = checker === ASSERTIONS || checker === LEADER_TERMS;
-  const others = checker === RECOVERY ? [on(PROGRESS), claims] : isPartOfAllClaims ? [claims] : [];
-  return [on(checker), ...others].find(({ length }) => length > 0) ?? [];
+  const filterBy = (name: string): readonly Claim[] => claims.filter((claim) => claim.checker === name);
+  const ownClaims = filterBy(checker);
+  if (ownClaims.length > 0) return ownClaims;
+  if (checker === ASSERTIONS || checker === LEADER_TERMS) return claims;
+  if (checker !== RECOVERY) return [];
+  const progressClaims = filterBy(PROGRESS);
+  return progressClaims.length > 0 ? progressClaims : claims;
 }
 
 /**
@@ -213,11 +217,11 @@ export function decides(
   checker: string,
   claims: readonly Pick<ClaimResult, 'checker' | 'claimed' | 'earlyChecks'>[],
 ): boolean {
-  const own = listClaimsOn(checker, claims);
+  const relevantClaims = listClaimsOn(checker, claims);
+  if (relevantClaims.length === 0) return true;
   // One check's early violation must not make another check's later violation count.
-  return (
-    own.length === 0 ||
-    own.some(({ claimed, earlyChecks }) => earlyChecks?.includes(checker) ?? claimed === 'yes')
+  return relevantClaims.some(
+    ({ claimed, earlyChecks }) => earlyChecks?.includes(checker) ?? claimed === 'yes',
   );
 }
 
@@ -261,11 +265,10 @@ export interface Symptoms {
 export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): Symptoms | undefined {
   const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
   if (failed.length === 0) return undefined;
-  const kinds = failed.flatMap(({ checker, problems }) =>
-    (problems.length === 0 ? ['no problem named'] : problems.map(problemKind)).map(
-      (kind) => `${checker}: ${kind}`,
-    ),
-  );
+  const kinds = failed.flatMap(({ checker, problems }) => {
+    const problemKinds = problems.length === 0 ? ['no problem named'] : problems.map(problemKind);
+    return problemKinds.map((kind) => `${checker}: ${kind}`);
+  });
   const problem = failed[0].problems.at(0);
   const sentence = problem ? problemSentence(problem) : failed[0].summary;
   return {
@@ -288,7 +291,7 @@ export function confirmedFamilies(faults: readonly FaultRecord[]): string[] {
   return [...new Set(confirmed.map(({ family }) => family))];
 }
 
-/** The same by kind, as `family:kind`. Known failures are matched against these. */
+/** Like `confirmedFamilies`, as `family:kind`. Known failures are matched against these. */
 export function confirmedKinds(faults: readonly FaultRecord[]): string[] {
   const confirmed = faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
   return [...new Set(confirmed.map(({ family, kind }) => `${family}:${kind}`))];
@@ -382,7 +385,7 @@ export interface EarlyStop {
 /** `history`: the run was cut short. `logs`: the nodes' logs are missing, or were not read to their end. */
 export type Gap = 'history' | 'logs';
 
-/** How well the system worked while it was attacked. */
+/** How well the system has served its clients during the run. */
 export interface Service {
   /** Successful operations: before the first confirmed fault, while one was in force, between two, after the last. */
   readonly successes: Readonly<Successes>;
@@ -405,10 +408,11 @@ export interface Diagnosis {
   readonly history: History;
   readonly faults: readonly FaultRecord[];
   readonly startedMs: number;
-  /** Present if proved: the check passed without each one of these. Empty: it fails without any fault. */
+  /** Present if reruns have shown that the check passes without any one of these. Empty if it needs no fault. */
   readonly needs?: readonly Need[];
   /** The faults that shrinking has added, such as `statements:delay`. */
   readonly added?: readonly string[];
+  /** The event after which nearly all reruns fail. */
   readonly certain?: Certain;
 }
 
@@ -451,9 +455,7 @@ export interface RunResults {
   readonly durationNs: number;
   /** Present if the run was stopped at a violation. */
   readonly stopped?: EarlyStop;
-  /**
-   * Remarks that change no verdict, one sentence each: for example, a check that could not follow the run to its end.
-   */
+  /** Remarks that change no verdict, one sentence each, such as that a check could not follow the run to its end. */
   readonly notes?: readonly string[];
   /** What precedes each key of the history in the system, if anything. */
   readonly keyPrefix?: string;
@@ -493,10 +495,16 @@ function describeUnclaimed(checker: string, claims: readonly ClaimResult[]): str
 export function describeViolations({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): string[] {
   const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
   return failed.map(({ checker }) => {
-    const all = claimedProperties({ claims: claims.filter((claim) => claim.checker === checker) }, false);
-    // "linearizable, also while shards move" says all that "linearizable" does.
-    const own = all.filter((property) => !all.some((other) => other.startsWith(`${property},`)));
-    if (own.length === 0) return `failed the check "${checker}"${describeUnclaimed(checker, claims)}`;
-    return `violated its ${own.length === 1 ? 'claim' : 'claims'} "${own.join('" and "')}"`;
+    const violated = claimedProperties(
+      { claims: claims.filter((claim) => claim.checker === checker) },
+      false,
+    );
+    // The claim "linearizable, also while shards move" includes the claim "linearizable", which is then left out.
+    const mostSpecific = violated.filter(
+      (property) => !violated.some((other) => other.startsWith(`${property},`)),
+    );
+    if (mostSpecific.length === 0)
+      return `failed the check "${checker}"${describeUnclaimed(checker, claims)}`;
+    return `violated its ${mostSpecific.length === 1 ? 'claim' : 'claims'} "${mostSpecific.join('" and "')}"`;
   });
 }

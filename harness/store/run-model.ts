@@ -11,6 +11,7 @@ import type { OutcomeCounts } from '../history/operation.ts';
 import { DEFAULT_SETTINGS } from '../simulator/options.ts';
 import {
   type FaultCount,
+  type FaultSetting,
   type FaultTally,
   describeFaultCount,
   listFaultSettings,
@@ -74,38 +75,38 @@ export function buildRunModel({ plan, results, repro }: Run): RunModel {
 }
 
 export function sumOperations(counts: RunResults['counts']): OperationTotals {
-  const add = (type: keyof OutcomeCounts): number => sum(Object.values(counts).map((own) => own[type]));
+  const add = (type: keyof OutcomeCounts): number => sum(Object.values(counts).map((count) => count[type]));
   const outcomes = { ok: add('ok'), fail: add('fail'), info: add('info') };
   return { ...outcomes, all: outcomes.ok + outcomes.fail + outcomes.info };
 }
 
 /** @param needed the fault settings that the shrunk run still has */
 function countFaults(plan: TestPlan, { faults }: RunResults, needed: readonly string[] = []): RunFaults {
-  // Every simulated run has the default share of duplicates, even one of servers, on which it has no effect.
-  const chosen = listFaultSettings(plan).filter(
-    ({ field, words }) =>
-      field !== 'duplicates' ||
-      needed.includes(words) ||
-      plan.settings?.[field] !== DEFAULT_SETTINGS.duplicates,
-  );
+  // Every simulated run has the default share of duplicates, so that setting is named only if the failure needs it.
+  const isUnneededDefault = ({ field, words }: FaultSetting): boolean =>
+    field === 'duplicates' &&
+    !needed.includes(words) &&
+    plan.settings?.[field] === DEFAULT_SETTINGS.duplicates;
+  const chosen = listFaultSettings(plan).filter((setting) => !isUnneededDefault(setting));
   const byFamily = [...Map.groupBy(faults, ({ family }) => family)];
   return {
     ...tallyFaults(faults),
     settings: [...new Set(chosen.map(({ words }) => words))],
-    byFamily: new Map(byFamily.map(([family, own]) => [family, tallyFaults(own)])),
+    byFamily: new Map(byFamily.map(([family, records]) => [family, tallyFaults(records)])),
     families: confirmedFamilies(faults),
   };
 }
 
-/** The diagnosis has the run that the reports show. A shrunk recipe, or a run that ended its process, has none. */
+/** Prefers the diagnosis, whose run the reports show. A shrunk recipe, or a run that ended its process, has none. */
 function measureShrunkRun(
   diagnosis: RunResults['diagnosis'],
-  listed: NonNullable<Run['repro']>['shrunk'],
+  reproSummary: NonNullable<Run['repro']>['shrunk'],
 ): RunSize | undefined {
-  const { operations, nodes } = diagnosis ?? listed ?? {};
-  if (operations === undefined || nodes === undefined || listed?.unchanged) return undefined;
-  const settings = listed?.settings ?? [];
-  const injected = diagnosis?.faults ?? listed?.faults.filter((label) => !settings.includes(label)) ?? [];
+  const { operations, nodes } = diagnosis ?? reproSummary ?? {};
+  if (operations === undefined || nodes === undefined || reproSummary?.unchanged) return undefined;
+  const settings = reproSummary?.settings ?? [];
+  const injected =
+    diagnosis?.faults ?? reproSummary?.faults.filter((label) => !settings.includes(label)) ?? [];
   return { operations, nodes, faults: { injected: injected.length, settings } };
 }
 

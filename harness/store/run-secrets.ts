@@ -33,12 +33,14 @@ const TEXT_FILE = /\.(?:log|jsonl?|[cm]?js)$/;
 export class RunSecrets {
   readonly #directory: string;
   readonly #isSimulated: boolean;
+  /** The revision of the registry of secrets, which rises with each secret that is learned, at the run's start. */
   readonly #firstRevision: number;
 
   /** Call before the first file is written. */
   constructor(directory: string, plan: TestPlan & { readonly operations?: readonly object[] | undefined }) {
     this.#directory = directory;
-    const isSimulated = (this.#isSimulated = isSimulator(plan.runtime));
+    const isSimulated = isSimulator(plan.runtime);
+    this.#isSimulated = isSimulated;
     keepNamesVisible(plan);
     learnVariables(process.env);
     learnCommand(plan.command);
@@ -49,12 +51,12 @@ export class RunSecrets {
   /** Call when nothing writes to the run's files any more. Returns notes for the user. */
   finish({ history, logs }: Pick<RunRecord, 'history' | 'logs'>): string[] {
     const revision = readRevision();
-    // A log may name a secret that the history has without a name, and the history tells whose value that is.
+    // The logs are searched first: a log may label a value as a secret, which the history has without a label.
     const logFiles = listTextFiles(this.#directory).filter((name) => name.endsWith('.log'));
-    const withoutFinds = logFiles.filter((name) => !learnFromLog(join(this.#directory, name)));
+    const logsWithoutSecrets = logFiles.filter((name) => !learnFromLog(join(this.#directory, name)));
     if (readRevision() !== this.#firstRevision) this.#rewriteHistory(history);
-    // Logs can be the largest part of a run, so those without a secret are searched only once.
-    const cleanLogs = readRevision() === revision ? withoutFinds : [];
+    // Logs can be the largest part of a run. Unless a new secret has turned up, clean logs are not searched again.
+    const cleanLogs = readRevision() === revision ? logsWithoutSecrets : [];
     for (const [node, log] of Object.entries(logs))
       if (cleanLogs.includes(`nodes/${node}/node.log`)) noteClean(log);
     return hideInRunFiles(this.#directory, [RUN_FILES.history, ...cleanLogs]);
@@ -63,19 +65,19 @@ export class RunSecrets {
   #rewriteHistory(history: History): void {
     const options = { isSimulated: this.#isSimulated, isFinal: true };
     let hasSecrets = false;
-    // The first pass settles the origins, which may change what earlier entries show.
+    // A first pass finds out where each secret came from, which may change what earlier entries must hide.
     for (const entry of history) if (hideInEntry(entry, options) !== entry) hasSecrets = true;
     if (!hasSecrets && !history.some((entry) => noteOperation(entry, options))) return;
     replaceFile(join(this.#directory, RUN_FILES.history), (write) => {
-      for (let at = 0; at < history.length; at += ENTRIES_PER_WRITE) {
-        const entries = history.slice(at, at + ENTRIES_PER_WRITE);
+      for (let start = 0; start < history.length; start += ENTRIES_PER_WRITE) {
+        const entries = history.slice(start, start + ENTRIES_PER_WRITE);
         write(entries.map((entry) => formatLine(hideInEntry(entry, options))).join(''));
       }
     });
   }
 }
 
-/** Paths and stored runs have these names, and must keep them even if a test's password is the same word. */
+/** Paths and stored runs contain these names, which must stay readable even if a test's password is the same word. */
 export function keepNamesVisible({ nodes, targetName, workload, target, cwd = '' }: TestPlan): void {
   const inPaths = [target, cwd].flatMap((path) => [...path.split('/'), ...path.split(/[/.]/)]);
   for (const name of [...nodes, targetName, workload, ...inPaths]) keepVisible(name);
@@ -91,23 +93,23 @@ export function hideInRunFiles(directory: string, except: readonly string[] = []
 export function removeSecretData(directory: string): string[] {
   const secrets = listConfiguredTexts().map((text) => Buffer.from(text));
   const data = isDataWanted() ? [] : listFiles(directory).filter((name) => DATA_FILE.test(name));
-  const removed = data.filter((name) => hasAny(join(directory, name), secrets));
+  const removed = data.filter((name) => containsAny(join(directory, name), secrets));
   for (const name of removed) rmSync(join(directory, name));
   if (removed.length === 0) return [];
   const verb = removed.length === 1 ? 'has a secret, and was' : 'have secrets, and were';
   return [`${listFew(removed)} ${verb} not stored. SPLITBRAIN_KEEP_DATA=1 keeps such files.`];
 }
 
-/** Returns whether the log may have a secret. */
+/** Learns the secrets that the log names, as a side effect of hiding them. Returns whether the log may have one. */
 function learnFromLog(path: string): boolean {
-  let hasFinds = false;
+  let hasSecrets = false;
   for (const chunk of readChunks(path)) {
     const text = chunk.toString();
     if (!mayHaveSecret(text)) continue;
-    hasFinds = true;
+    hasSecrets = true;
     hideInLines(text);
   }
-  return hasFinds;
+  return hasSecrets;
 }
 
 function listTextFiles(directory: string): string[] {
@@ -122,7 +124,8 @@ function* readChunks(path: string): Generator<Buffer> {
       const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
       const bytes = buffer.subarray(0, readSync(descriptor, buffer, 0, CHUNK_BYTES, position));
       if (bytes.length === 0) return;
-      const end = bytes.length < CHUNK_BYTES ? bytes.length : bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
+      const linesEnd = bytes.lastIndexOf(NEWLINE) + 1;
+      const end = bytes.length === CHUNK_BYTES && linesEnd > 0 ? linesEnd : bytes.length;
       position += end;
       yield bytes.subarray(0, end);
     }
@@ -144,21 +147,22 @@ function rewriteFile(path: string): void {
 }
 
 function replaceFile(path: string, fill: (write: (content: string | Buffer) => void) => void): void {
-  const aside = `${path}.new`;
+  const newPath = `${path}.new`;
   try {
-    withFile(aside, 'w', (descriptor) => fill((content) => writeFileSync(descriptor, content)));
-    renameSync(aside, path);
+    withFile(newPath, 'w', (descriptor) => fill((content) => writeFileSync(descriptor, content)));
+    renameSync(newPath, path);
   } finally {
-    rmSync(aside, { force: true });
+    rmSync(newPath, { force: true });
   }
 }
 
-function hasAny(path: string, secrets: readonly Buffer[]): boolean {
+function containsAny(path: string, secrets: readonly Buffer[]): boolean {
   const overlap = Math.max(0, ...secrets.map(({ length }) => length));
-  let before: Buffer = Buffer.alloc(0);
+  // A secret may lie across two chunks, so the end of the text so far is searched together with each chunk's start.
+  let tail: Buffer = Buffer.alloc(0);
   return readChunks(path).some((chunk) => {
-    const joint = Buffer.concat([before, chunk.subarray(0, overlap)]);
-    before = Buffer.concat([before, chunk.subarray(-overlap)]).subarray(-overlap);
-    return secrets.some((secret) => chunk.includes(secret) || joint.includes(secret));
+    const seam = Buffer.concat([tail, chunk.subarray(0, overlap)]);
+    tail = Buffer.concat([tail, chunk.subarray(-overlap)]).subarray(-overlap);
+    return secrets.some((secret) => chunk.includes(secret) || seam.includes(secret));
   });
 }

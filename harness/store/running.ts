@@ -22,7 +22,7 @@ export interface RunFacts {
   readonly watched?: readonly string[];
   /** By their index in the order of injection. */
   readonly faults?: Readonly<Record<number, FaultRecord>>;
-  /** Goes to a file of its own, which stays. */
+  /** It goes to `violated.jsonl`, which is kept after the run. */
   readonly violated?: ViolatedInvariant;
   /** The test came to its end, and the logs were collected. Only the checks remain. */
   readonly recorded?: true;

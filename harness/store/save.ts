@@ -21,13 +21,10 @@ export interface WrittenReports {
   readonly problems: readonly Problem[];
 }
 
-/** Smaller and smaller versions of a record to fall back on, each with a description of what it lacks. */
-const PARTS: readonly (readonly [lacks: string, of: (record: RunRecord) => RunRecord])[] = [
-  [
-    "the nodes' logs and messages",
-    ({ trace: _trace, exchanges: _exchanges, shrunk: _shrunk, ...record }) => ({ ...record, logs: {} }),
-  ],
-  ["the history, the figures, the repro and the nodes' logs", wordsOnly],
+/** Ever smaller versions of a record to fall back on, each with the words for what it lacks. */
+const FALLBACKS: readonly (readonly [lacks: string, reduce: (record: RunRecord) => RunRecord])[] = [
+  ["the nodes' logs and messages", withoutLogs],
+  ["the history, the figures, the repro and the nodes' logs", withOnlyText],
 ];
 
 /** Writes these reports into the run's directory. Never rejects: one report that fails must not prevent the others. */
@@ -65,9 +62,9 @@ async function writeReport(directory: string, record: RunRecord, reporter: Repor
   } catch (error) {
     // A partial report must not replace a whole one.
     if (existsSync(join(directory, reporter.file))) throw error;
-    for (const [lacks, partOf] of PARTS) {
+    for (const [lacks, reduce] of FALLBACKS) {
       const note = `${reporter.file} omits ${lacks}, because writing the full report failed: ${messageOf(error)}.`;
-      const isWritten = await write(withNote(partOf(record), note)).then(
+      const isWritten = await write(withNote(reduce(record), note)).then(
         () => true,
         () => false,
       );
@@ -77,20 +74,34 @@ async function writeReport(directory: string, record: RunRecord, reporter: Repor
   }
 }
 
-function wordsOnly({ plan, results }: RunRecord): RunRecord {
-  const inWords = ({
-    operations: _o,
-    culprit: _c,
-    figures: _f,
-    linearization: _l,
-    ...words
-  }: Problem): Problem => words;
-  const checks = results.checks.map(({ details: _, ...check }) => ({
+function withoutLogs({
+  trace: _trace,
+  exchanges: _exchanges,
+  shrunk: _shrunk,
+  ...record
+}: RunRecord): RunRecord {
+  return { ...record, logs: {} };
+}
+
+function withOnlyText({ plan, results }: RunRecord): RunRecord {
+  const checks = results.checks.map(({ details: _details, ...check }) => ({
     ...check,
-    problems: check.problems.map(inWords),
+    problems: check.problems.map(withoutIllustrations),
   }));
-  const harnessProblems = results.harnessProblems.map(inWords);
+  const harnessProblems = results.harnessProblems.map(withoutIllustrations);
   return { plan, results: { ...results, checks, harnessProblems }, history: [], logs: {} };
+}
+
+/** Removes the figures, and the fields that point into the history. */
+function withoutIllustrations(problem: Problem): Problem {
+  const {
+    operations: _operations,
+    culprit: _culprit,
+    figures: _figures,
+    linearization: _order,
+    ...text
+  } = problem;
+  return text;
 }
 
 export function withNote<Run extends RunRecord>(record: Run, note: string): Run {

@@ -1,9 +1,8 @@
 /**
- * A run as reports show it. The record in memory has every value. Reports also hide what the files must keep for
- * checkers and replays, such as the password `test` in an operation.
+ * Hides the secrets in a run's record for reports. The record in memory has every value. Reports hide more than the
+ * run's files, which must keep some values for checkers and replays, such as the password `test` in an operation.
  */
 import { tryParseJson } from '../base/attempt.ts';
-import { getOrInsert } from '../base/collections.ts';
 import { hideInReport } from '../base/secrets/hide.ts';
 import { learnFromData } from '../base/secrets/learn.ts';
 import { readRevision } from '../base/secrets/registry.ts';
@@ -13,26 +12,26 @@ import type { History } from '../history/operation.ts';
 import type { RunRecord } from './reporter.ts';
 import { keepNamesVisible } from './run-secrets.ts';
 
-/** Every report of a run asks, and the answer takes a pass over the whole history. */
+/** Caches. Every report of a run needs the hidden record, and hiding takes a pass over the whole history. */
 const hiddenRecords = new WeakMap<RunRecord, RunRecord>();
 const hiddenLists = new WeakMap<object, { readonly revision: number; readonly hidden: readonly unknown[] }>();
 const learnedLengths = new WeakMap<History, number>();
 
 /** Learns the secrets that operations have sent or got. */
 export function learnFromHistory(history: History): void {
-  // A history may still grow.
-  for (let at = learnedLengths.get(history) ?? 0; at < history.length; at++) {
-    const { process, f, value } = history[at];
+  // A history may still grow, so each call goes on where the previous one has ended.
+  for (let index = learnedLengths.get(history) ?? 0; index < history.length; index++) {
+    const { process, f, value } = history[index];
     if (process !== 'nemesis' || f === CREDENTIALS) learnFromData(value);
   }
   learnedLengths.set(history, history.length);
 }
 
 export function withoutSecrets(record: RunRecord): RunRecord {
-  return getOrInsert(hiddenRecords, record, () => hideInRecord(record));
+  return hiddenRecords.getOrInsertComputed(record, hideInRecord);
 }
 
-/** The records of one run share their long lists, and differ only in their results. */
+/** The records of one run share their long lists. A list is hidden anew only if it has grown, or a secret is new. */
 function hideList<T>(list: readonly T[]): readonly T[] {
   const known = hiddenLists.get(list);
   if (known?.revision === readRevision() && known.hidden.length === list.length) return known.hidden as T[];
@@ -61,7 +60,7 @@ function hideInRecord(record: RunRecord): RunRecord {
     ...(exchanges && { exchanges: hideList(exchanges) }),
     ...(trace && { trace: { [Symbol.iterator]: () => hideEach(trace) } }),
     ...(shrunk && { shrunk: withoutSecrets(shrunk) }),
-    // With more hidden than its placeholders, the repro would be another run.
+    // If a report hid further values in the repro, it would describe another run. So its text is left out.
     ...(repro && hasSecrets && { repro: { ...repro, text: '', hasSecrets } }),
   };
 }

@@ -50,7 +50,7 @@ export function readFacts(directory: string): RunFacts {
     .map((line): unknown => migrateFacts(tryParseJson(line)))
     .filter(isFacts);
   const faults = Object.fromEntries(lines.flatMap((line) => Object.entries(line.faults ?? {})));
-  return { ...lines.reduce((all, line) => ({ ...all, ...line }), {}), faults };
+  return { ...lines.reduce((merged, line) => ({ ...merged, ...line }), {}), faults };
 }
 
 /** The entry on this line. Undefined for other output, and for a line that was torn when its writer died. */

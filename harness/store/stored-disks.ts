@@ -1,5 +1,5 @@
 /**
- * Which nodes' files a run copies into its directory. Only people read them: no check, report or replay does.
+ * Decides which nodes' files a run copies into its directory. Only people read them: no check, report or replay does.
  *
  * The databases of an application are left out. An empty PostgreSQL has tens of megabytes, which pipelines would upload
  * with every failure, and the statements and rows that explain the failure are in the report. But after a fault of the

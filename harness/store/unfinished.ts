@@ -9,8 +9,8 @@ import type { FaultRecord, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import { readFacts } from './shapes.ts';
 
-const CUT_SHORT = 'the run ended while this fault was being injected';
-const UNTOLD = 'reconstructed from the history, because the run saved no results';
+const UNFINISHED_INJECTION = 'the run ended while this fault was being injected';
+const RECONSTRUCTED = 'reconstructed from the history, because the run saved no results';
 
 /** Results that say what is missing, with the faults and counts that were recorded. */
 export function unfinishedResults(directory: string, plan: TestPlan, history: History): RunResults {
@@ -39,8 +39,14 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
 }
 
 /** No fault counts as confirmed, because the responses to the probes were in the missing results. */
-function toRecord({ family, kind, description = CUT_SHORT, start, end }: FaultSpan): FaultRecord | [] {
+function toRecord({
+  family,
+  kind,
+  description = UNFINISHED_INJECTION,
+  start,
+  end,
+}: FaultSpan): FaultRecord | [] {
   if (typeof kind !== 'string') return [];
-  const probes = { confirmed: false, evidence: UNTOLD, healed: false, healEvidence: UNTOLD };
+  const probes = { confirmed: false, evidence: RECONSTRUCTED, healed: false, healEvidence: RECONSTRUCTED };
   return { family, kind, description, nodes: [], start, ...(end !== Infinity && { end }), ...probes };
 }

@@ -1,13 +1,14 @@
 /**
- * Invariants on an application's own data, and one look at one of them. A look must give an answer about one moment:
+ * Evaluates an invariant on an application's data. One evaluation is a *look*, and its result must describe one moment:
  *
  * - An invariant that throws, or that returns before its reads have finished, has not held.
- * - A violation in reads of several moments may never have existed. It counts only if another look finds it at one
+ * - A violation in reads of several moments may never have existed. It counts only if another attempt finds it at one
  *   moment, or gets the same replies (the double collect of Afek and others, JACM 1993).
  *
  * An invariant proves nothing about data that never changes. So a look can also take a digest of what the invariant
  * reads: the tables in the plans of its queries, and the replies to its commands.
  */
+import { sum } from '../../base/collections.ts';
 import { UsageError, isFetchFailure, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
@@ -33,24 +34,35 @@ type Check =
  */
 export type DataInvariant = Check | { readonly eventually: Check };
 
-interface Answer {
+export interface LookWithResult {
   readonly outcome: 'held' | 'violated';
   /** Empty if the invariant holds. */
   readonly violations: readonly Json[];
-  /** The function returned nothing, and its code shows no assertion. */
+  /** Whether the function returned nothing although its code has no assertion, so that it may test nothing. */
   readonly isSilent: boolean;
-  /** Empty unless it was asked for. */
+  /** Empty without `wantsDigest`. */
   readonly digest: string;
-  /** Only the last look lists them. */
+  /** The tables that the invariant reads and that have no rows. Only the last look lists them. */
   readonly emptyTables: readonly string[];
-  /** Empty if the invariant holds. */
+  /** The services and tables that a violated invariant has read. Empty if the invariant holds. */
   readonly reads: InvariantReads;
-  /** Why an earlier attempt of this look did not hold, though that proved nothing. */
-  readonly doubt?: string | undefined;
+  /** Present if an earlier attempt of this look seemed violated, but proved nothing. It says why. */
+  readonly unprovenViolation?: string | undefined;
 }
 
-/** `unreachable`: a database did not serve the reads. `unclear`: no attempt held, and none proved a violation. */
-export type Look = Answer | { readonly outcome: 'unreachable' | 'unclear'; readonly why: string };
+export interface LookWithoutResult {
+  /** `unreachable`: a database did not serve the reads. `unclear`: no attempt held, and none proved a violation. */
+  readonly outcome: 'unreachable' | 'unclear';
+  readonly why: string;
+}
+
+export type Look = LookWithResult | LookWithoutResult;
+
+/** An attempt that proves nothing, and is repeated. */
+interface FailedAttempt {
+  readonly outcome: 'table replaced' | 'mixed moments' | 'threw';
+  readonly why: string;
+}
 
 export interface LookOptions {
   readonly succeeded: readonly Operation[];
@@ -60,20 +72,26 @@ export interface LookOptions {
   readonly timeoutMs: number;
 }
 
-const ATTEMPTS = 5;
-const REPLACED = 'a table was replaced while it was read';
-const MIXED = 'it was violated in reads of different moments, and the data kept changing';
-const STRINGS = /(["'`])(?:\\.|(?!\1)[^\\])*\1/g;
-const ASSERTS = /assert|\bexpect\b|\bthrow\b/i;
+const ATTEMPTS_MAX = 5;
+const TABLE_REPLACED: FailedAttempt = {
+  outcome: 'table replaced',
+  why: 'a table was replaced while it was read',
+};
+const MIXED_MOMENTS: FailedAttempt = {
+  outcome: 'mixed moments',
+  why: 'it was violated in reads of different moments, and the data kept changing',
+};
+const STRING_LITERALS = /(["'`])(?:\\.|(?!\1)[^\\])*\1/g;
+const ASSERTION = /assert|\bexpect\b|\bthrow\b/i;
 
-/** Looks at one invariant again and again, and keeps its connections where that pays. */
+/** Makes the looks at one invariant. The readers of its databases may keep their connections from look to look. */
 export class InvariantReader {
   readonly #check: Check;
   readonly #databases: readonly DatabaseAddress[];
   readonly #runHook: NonNullable<SystemAccess['runHook']>;
   /** One for each database. */
   readonly #readers: readonly (Readers | undefined)[];
-  /** Whether the function has ever asked for an address. A driver of its own may last for many looks. */
+  /** Whether the function has ever read a database's address, and so may use a driver of its own in any later look. */
   #hasDriver = false;
 
   constructor(check: Check, databases: readonly DatabaseAddress[], runHook?: SystemAccess['runHook']) {
@@ -85,19 +103,16 @@ export class InvariantReader {
 
   /** Rejects with a UsageError if the invariant is wrong. */
   async look(options: LookOptions): Promise<Look> {
-    let doubt: string | undefined;
+    let unprovenViolation: string | undefined;
     let previousReplies: string | undefined;
-    for (let attempts = 0; attempts < ATTEMPTS; attempts++) {
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
       const done = Promise.withResolvers<undefined>();
       const reads = this.#createReads({ ...options, done: done.promise });
       try {
-        const found: Answer | string = await within(
-          options.timeoutMs,
-          this.#attempt(reads, options, previousReplies),
-        );
-        if (typeof found === 'object') return { ...found, doubt };
-        if (found !== REPLACED) doubt = found;
-        previousReplies = found === MIXED ? reads.replies : undefined;
+        const result = await within(options.timeoutMs, this.#attempt(reads, options, previousReplies));
+        if (!('why' in result)) return { ...result, unprovenViolation };
+        if (result.outcome !== 'table replaced') unprovenViolation = result.why;
+        previousReplies = result.outcome === 'mixed moments' ? reads.hashReplies() : undefined;
       } catch (error) {
         if (error instanceof UsageError) throw error;
         if (reads.isStuck && !this.#hasDriver)
@@ -107,12 +122,11 @@ export class InvariantReader {
         done.resolve(undefined);
       }
     }
-    return doubt === undefined
-      ? { outcome: 'unreachable', why: REPLACED }
-      : { outcome: 'unclear', why: doubt };
+    if (unprovenViolation === undefined) return { outcome: 'unreachable', why: TABLE_REPLACED.why };
+    return { outcome: 'unclear', why: unprovenViolation };
   }
 
-  /** Call after an undo, which also takes back what a mock has received. */
+  /** Forgets the requests that mocks have received. Call it after a search for races has undone a run. */
   forget(): void {
     for (const readers of this.#readers) readers?.forget?.();
   }
@@ -123,43 +137,46 @@ export class InvariantReader {
 
   #createReads(options: Omit<ReaderOptions, 'address'>): Reads {
     const reads = new Reads();
-    for (const [at, database] of this.#databases.entries()) {
-      const reader = this.#readers[at]?.create({ ...options, address: database.address });
+    for (const [index, database] of this.#databases.entries()) {
+      const reader = this.#readers[index]?.create({ ...options, address: database.address });
       reads.add(database, reader, () => (this.#hasDriver = true));
     }
     return reads;
   }
 
-  /** Returns a reason if the attempt proves nothing. Rejects like `look`, and if a database is unreachable. */
+  /** Calls the invariant once. Rejects like `look`, and if a database is unreachable. */
   async #attempt(
     reads: Reads,
     { succeeded, wantsDigest, phase }: LookOptions,
     previousReplies: string | undefined,
-  ): Promise<Answer | string> {
+  ): Promise<LookWithResult | FailedAttempt> {
     const check = this.#check;
-    const [answer] = await Promise.allSettled([this.#call(reads.databases, succeeded)]);
+    const [call] = await Promise.allSettled([this.#call(reads.databases, succeeded)]);
     reads.hasEnded = true;
     // The function may have caught this error, and returned as if it had seen the data.
     if (reads.failure !== undefined) throw reads.failure;
-    if (answer.status === 'fulfilled' && reads.isUnawaited)
+    if (call.status === 'fulfilled' && reads.isUnawaited)
       throw new UsageError(`it did not wait for the result of a read${atFunction(check)}; add await`);
     const { readers } = reads;
-    const moments = readers.reduce((sum, reader) => sum + reader.moments, 0);
-    const isHeld = answer.status === 'fulfilled' && listViolations(answer.value).length === 0;
+    // A snapshot of a database counts as one moment, and so does each read outside a snapshot.
+    const moments = sum(readers.map((reader) => reader.moments));
+    const isHeld = call.status === 'fulfilled' && listViolations(call.value).length === 0;
     reads.remember();
     // The clients wait for the first look, so it makes no further query if the invariant holds.
     const needsProof = phase !== 'first' || !isHeld;
-    if (needsProof && (await reads.hasReplacedTable())) return REPLACED;
-    if (!isHeld && moments > 1 && reads.replies !== previousReplies) return MIXED;
-    if (answer.status === 'rejected' && !isVerdict(answer.reason, this.#hasDriver || moments === 0)) {
+    if (needsProof && (await reads.hasReplacedTable())) return TABLE_REPLACED;
+    if (!isHeld && moments > 1 && reads.hashReplies() !== previousReplies) return MIXED_MOMENTS;
+    if (call.status === 'rejected' && !meansViolation(call.reason, this.#hasDriver || moments === 0)) {
+      // If a database is down, that explains the error, and `ping` rejects.
       for (const reader of readers) await reader.ping();
-      return `it threw "${describeThrown(answer.reason)}". If that means a violation, return false instead`;
+      const why = `it threw "${describeThrown(call.reason)}". If that means a violation, return false instead`;
+      return { outcome: 'threw', why };
     }
-    const isSilent = answer.status === 'fulfilled' && answer.value === undefined;
+    const isSilent = call.status === 'fulfilled' && call.value === undefined;
     return {
       outcome: isHeld ? 'held' : 'violated',
-      violations: answer.status === 'fulfilled' ? listViolations(answer.value) : [messageOf(answer.reason)],
-      isSilent: isSilent && !ASSERTS.test(String(check).replaceAll(STRINGS, '')),
+      violations: call.status === 'fulfilled' ? listViolations(call.value) : [messageOf(call.reason)],
+      isSilent: isSilent && !ASSERTION.test(String(check).replaceAll(STRING_LITERALS, '')),
       emptyTables: phase === 'last' ? await reads.listEmptyTables() : [],
       reads: isHeld ? {} : reads.listTables(this.#hasDriver),
       digest: wantsDigest ? await reads.digest(succeeded.length) : '',
@@ -172,21 +189,21 @@ export class InvariantReader {
   ): Promise<unknown> {
     const check = this.#check;
     if (typeof check !== 'string') return await this.#runHook(() => check(databases, succeeded));
-    const first = this.#databases.find(({ wire }) => PROTOCOLS[wire].isSql);
-    if (first === undefined)
+    const sqlDatabase = this.#databases.find(({ wire }) => PROTOCOLS[wire].isSql);
+    if (sqlDatabase === undefined)
       throw new UsageError(
         'an SQL query needs a postgres() or mysql() in the system; write a function instead',
       );
-    return databases[first.name].query(check);
+    return databases[sqlDatabase.name].query(check);
   }
 }
 
 /**
  * Whether a thrown error says that the invariant is violated. Throws a UsageError if it is a bug in the invariant.
  *
- * @param mayBeDriver whether it may come from a driver of the function's own
+ * @param mayBeDriver whether the error may come from a driver of the function's own. Only an assertion counts then.
  */
-function isVerdict(error: unknown, mayBeDriver: boolean): boolean {
+function meansViolation(error: unknown, mayBeDriver: boolean): boolean {
   if (error instanceof UsageError) throw error;
   if (isProgrammingError(error)) throw new UsageError(describeThrown(error), { cause: error });
   if (isFetchFailure(error)) return false;

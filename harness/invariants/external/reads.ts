@@ -25,11 +25,11 @@ export interface Database extends UsedService {
   readonly received: <Body = Record<string, Json>>() => Promise<ReceivedRequest<Body>[]>;
 }
 
-/** These only change the connection, so the invariant need not wait for their results. */
-const SETTING = { query: /^\s*SET\s/i, command: /^SELECT$/i };
+/** These reads only change a setting of the connection, so the invariant need not wait for their results. */
+const CHANGES_SETTING = { query: /^\s*SET\s/i, command: /^SELECT$/i };
 
-/** The result of a read. `await` calls `then` on a subclass of Promise, so it shows whether anything has waited. */
-class Result<T> extends Promise<T> {
+/** The promise of a read. `await` calls `then` on a subclass of Promise, which shows whether anything has waited. */
+class TrackedPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   isAwaited = false;
 
@@ -42,7 +42,7 @@ class Result<T> extends Promise<T> {
   }
 }
 
-/** The reads of one call of the function. */
+/** Records the reads of one call of the invariant's function. */
 export class Reads {
   readonly databases: Record<string, Database> = {};
   readonly readers: Reader[] = [];
@@ -50,13 +50,17 @@ export class Reads {
   failure: Unreachable | undefined;
   /** Whether the function has returned or thrown. */
   hasEnded = false;
-  readonly #reads: { readonly result: Result<unknown>; isPending: boolean; reply?: unknown }[] = [];
+  readonly #reads: { readonly result: TrackedPromise<unknown>; isPending: boolean; reply?: unknown }[] = [];
   readonly #services: (Pick<DatabaseAddress, 'name' | 'wire'> & { reader: Reader | undefined })[] = [];
-  #hasUnreadable = false;
+  #hasUnreadableService = false;
 
-  add({ name, wire, address }: DatabaseAddress, reader: Reader | undefined, onAddress: () => void): void {
+  /**
+   * @param reader undefined if the harness cannot read this kind of service
+   * @param onAddressRead called when the function reads a field such as `url`, with which it can use its own driver
+   */
+  add({ name, wire, address }: DatabaseAddress, reader: Reader | undefined, onAddressRead: () => void): void {
     this.#services.push({ name, wire, reader });
-    if (reader === undefined) this.#hasUnreadable = true;
+    if (reader === undefined) this.#hasUnreadableService = true;
     else this.readers.push(reader);
     const refuse = (method: string, needed: string): never => {
       throw new UsageError(`${name}.${method}() works only with ${needed}(); use ${name}.url with a driver`);
@@ -64,20 +68,20 @@ export class Reads {
     const database: Database = {
       ...describeService([address], wire),
       query: (sql, values) =>
-        this.#follow(
+        this.#track(
           reader?.query?.(sql, [...(values ?? [])]) ?? refuse('query', 'postgres() or mysql'),
-          SETTING.query.test(sql),
+          CHANGES_SETTING.query.test(sql),
         ),
       command: (command, ...words) =>
-        this.#follow(
+        this.#track(
           reader?.command?.([command, ...words]) ?? refuse('command', 'redis'),
-          SETTING.command.test(command),
+          CHANGES_SETTING.command.test(command),
         ),
-      received: () => this.#follow(reader?.list?.() ?? refuse('received', 'httpMock'), false),
+      received: () => this.#track(reader?.list?.() ?? refuse('received', 'httpMock'), false),
     };
     this.databases[name] = new Proxy(database, {
       get(_, field: keyof Database) {
-        if (typeof database[field] !== 'function') onAddress();
+        if (typeof database[field] !== 'function') onAddressRead();
         return database[field];
       },
     });
@@ -93,18 +97,22 @@ export class Reads {
     return !this.hasEnded && isServed && !this.#reads.some(({ isPending }) => isPending);
   }
 
-  get replies(): string {
+  hashReplies(): string {
     const replies = this.#reads.map(({ reply }) => reply);
     return hash('sha1', inspect(replies, { depth: null, maxArrayLength: null, maxStringLength: null }));
   }
 
-  /** @param successes stands in for the data of a service that the harness cannot read */
+  /**
+   * A digest of the data that the function has read.
+   *
+   * @param successes the number of successful operations, which replaces the data of a service that cannot be read
+   */
   async digest(successes: number): Promise<string> {
-    // A function with a driver of its own may have read anything.
-    const isUnseen = this.readers.every(({ digests }) => digests.length === 0);
-    if (isUnseen) for (const reader of this.readers) await reader.digestAll();
+    // A function without a recorded read has used a driver of its own, and may have read anything.
+    const hasSeenNoRead = this.readers.every(({ digests }) => digests.length === 0);
+    if (hasSeenNoRead) for (const reader of this.readers) await reader.digestAll();
     const digests = this.readers.flatMap((reader) => reader.digests.toSorted());
-    return hash('sha1', [...digests, isUnseen && this.#hasUnreadable ? successes : ''].join());
+    return hash('sha1', [...digests, hasSeenNoRead && this.#hasUnreadableService ? successes : ''].join());
   }
 
   listTables(hasDriver: boolean): InvariantReads {
@@ -119,17 +127,16 @@ export class Reads {
   }
 
   async hasReplacedTable(): Promise<boolean> {
-    return (await Promise.all(this.readers.flatMap((reader) => reader.hasReplacedTable?.() ?? []))).includes(
-      true,
-    );
+    const replaced = await Promise.all(this.readers.flatMap((reader) => reader.hasReplacedTable?.() ?? []));
+    return replaced.includes(true);
   }
 
   async listEmptyTables(): Promise<string[]> {
     return (await Promise.all(this.readers.flatMap((reader) => reader.listEmptyTables?.() ?? []))).flat();
   }
 
-  #follow<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {
-    const result = new Result<T>((resolve, reject) => {
+  #track<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {
+    const result = new TrackedPromise<T>((resolve, reject) => {
       reading.then(
         (reply) => {
           Object.assign(read, { isPending: false, reply });

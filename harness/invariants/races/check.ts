@@ -1,9 +1,4 @@
-/**
- * Checks the target's `invariants` during a search for races. An invariant is the user's condition on the data, such as
- * "no stock is negative", written as a query or a function. app-session.ts calls `check` on the initial data, and after
- * each run of one or two requests. An *eventual* invariant, declared with `eventually`, need only hold once all
- * background jobs are over.
- */
+/** Checks the target's data invariants in a search for races: on the initial data, and after each run of requests. */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { hideSecrets } from '../../base/passwords.ts';
 import { poll } from '../../base/polling.ts';

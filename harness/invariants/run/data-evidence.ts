@@ -1,7 +1,6 @@
 /**
- * Rewrites the problem of a violated invariant with what the database statements show. The checker sees only the
- * history, so it can only guess which operations have broken the invariant. culprits.ts finds the writes that did. This
- * file puts their operations, their explanation, their line of code and a table of their statements into the problem.
+ * The checker of invariants sees only the history, so it can only guess which operations have broken an invariant. This
+ * file replaces that guess with the writes that the database statements show (run/checks/evidence/culprits.ts).
  */
 import { isAbsolute } from 'node:path';
 import { SCRIPT } from '../../base/loading/compile.ts';

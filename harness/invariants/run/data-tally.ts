@@ -1,27 +1,21 @@
 /**
- * Sums up the checks of one invariant during a run, for the invariant's entry in the history. invariants.ts makes the
- * checks. Each check is one *look* at the application's data (invariants/external/invariant.ts). The counts let the
- * checker tell an invariant that was really tested from an invariant that passed only because it saw nothing.
+ * Sums up the looks at one invariant during a run, for its entry in the history. The counts let the checker tell an
+ * invariant that was really tested from an invariant that passed only because it saw nothing.
  */
 import { type Json, defined } from '../../base/json.ts';
 import { hideSecrets } from '../../base/passwords.ts';
-import type { Look } from '../external/invariant.ts';
+import type { Look, LookWithResult, LookWithoutResult } from '../external/invariant.ts';
 import type { InvariantOutcome, SomeChecks } from '../../history/external/background.ts';
 
 /** The history keeps this many offending rows, and this many characters of each text, to keep reports short. */
 const ROWS_MAX = 5;
 const TEXT_MAX = 200;
 
-/** A look that has neither shown the invariant to hold, nor proved a violation. */
-type LookWithoutResult = Extract<Look, { readonly why: string }>;
-type LookWithResult = Exclude<Look, LookWithoutResult>;
-
 export function hasResult(look: Look): look is LookWithResult {
   return look.outcome === 'held' || look.outcome === 'violated';
 }
 
 export class InvariantTally {
-  /** Whether the invariant only has to hold at the end of the run. */
   readonly #isEventual: boolean;
   /** A digest of the data before the clients began. Undefined until the first look. */
   #initialDigest: string | undefined;
@@ -55,14 +49,14 @@ export class InvariantTally {
     this.#initialDigest = digest;
   }
 
-  addResult({ outcome, digest, doubt: refutedViolation }: LookWithResult, begunNs: number): void {
+  addResult({ outcome, digest, unprovenViolation }: LookWithResult, begunNs: number): void {
     this.#wasUnreachable = false;
     if (digest !== this.#initialDigest) this.#hasChanged = true;
     if (outcome !== 'held') return;
     this.#heldCount++;
     if (this.#isEventual) return;
     this.#heldNs = begunNs;
-    if (refutedViolation !== undefined) this.#refuted = countCheck(this.#refuted, refutedViolation);
+    if (unprovenViolation !== undefined) this.#refuted = countCheck(this.#refuted, unprovenViolation);
   }
 
   /** The lack of a result counts only with `mustHold`, which says that a violation would have been a failure. */

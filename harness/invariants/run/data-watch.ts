@@ -1,12 +1,7 @@
 /**
- * Checks one invariant on an application's data, such as "no stock is negative": before the clients begin, repeatedly
- * while they work, and at the end. An `eventually` invariant only has to hold at the end. background.ts creates an
- * `InvariantWatch` for each invariant.
- *
- * A *look* reads the data once (invariants/external/invariant.ts). The invariant then `held` or was `violated`, or the
- * look has no result, because a database was `unreachable` or the data was `unclear`. Such a look is tolerated during
- * the run, but the last check must have a result. The history gets one entry for each invariant
- * (invariant-tally.ts), which checkers/standard/invariants.ts judges.
+ * Checks one data invariant: before the clients begin, repeatedly while they work, and at the end. A look without a
+ * result is tolerated during the run, but the last check must have one. The history gets one entry for each invariant
+ * (data-tally.ts), which checkers/standard/invariants.ts judges.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
@@ -24,10 +19,7 @@ import { InvariantTally, hasResult, toReportedRow } from './data-tally.ts';
  * so that checks take at most a fifth of the time.
  */
 const PAUSE = { minMs: 200, factor: 4 };
-/**
- * The timeout of a look. During the run, a look can be skipped. The first and the last look cannot, so they wait
- * longer.
- */
+/** The timeout of a look. A look during the run can be skipped. The first and the last cannot, so they wait longer. */
 const TIMEOUT_MS = { during: 3000, atEnds: 30_000 };
 
 export interface InvariantOptions {
@@ -101,10 +93,7 @@ export class InvariantWatch {
     await this.#watching;
   }
 
-  /**
-   * Makes the last check, and retries it until `limitMs` if needed. Call when all faults are healed and all work is
-   * done.
-   */
+  /** Makes the last check, and retries it until `limitMs`. Call when all faults are healed and all work is done. */
   async finish(signal: AbortSignal): Promise<void> {
     const { time, limitMs } = this.#options;
     await this.#stopWatching();
@@ -180,8 +169,6 @@ export class InvariantWatch {
   }
 
   #toUsageError(error: unknown): UsageError {
-    return new UsageError(`the invariant "${this.#name}": ${messageOf(error)}`, {
-      cause: error,
-    });
+    return new UsageError(`the invariant "${this.#name}": ${messageOf(error)}`, { cause: error });
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Tests the state of a cluster's node programs for violations, and reports each violation once. A *violation* is a
- * failed `always` assertion inside a node, or a broken *invariant*, which is a function of the target over the statuses
- * of all nodes. invariants.ts obtains the state from the simulator or from real nodes.
+ * Tests the state of node programs, which node-watch.ts obtains, and reports each violation once. A *violation* is a
+ * failed `always` assertion inside a node, or a broken status invariant.
  */
 import { UsageError } from '../../base/errors.ts';
 import { received as copyAsJson, type JsonObject } from '../../base/json.ts';
@@ -30,7 +29,6 @@ export interface InvariantCheckerOptions {
 }
 
 export class InvariantChecker {
-  /** The target's invariants, by name. */
   readonly invariants: Readonly<Record<string, Invariant>>;
   readonly #options: InvariantCheckerOptions;
   readonly #names: readonly string[];

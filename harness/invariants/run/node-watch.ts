@@ -1,7 +1,5 @@
 /**
- * Watches a cluster of node programs for failed `always` assertions, and for broken invariants on the nodes' statuses.
- * watcher.ts starts the watch. This file obtains the nodes' state, and invariant-checker.ts tests it. Invariants on the
- * data of an external system are in ../application/invariants.ts.
+ * Obtains the state of a cluster of node programs again and again, for node-checker.ts to test.
  *
  * The simulator shows all nodes at one moment. Real nodes respond one after another, and such a mixture of moments can
  * look wrong although the cluster never was. So a violation is *confirmed* only if a second round of requests finds no

@@ -2,8 +2,6 @@
  * Finds the faults that shrinking has added to a failing run. Shrinking mostly removes faults, but it also adds a delay
  * that widens a race, and tries other kinds of a fault family. The original run failed without those faults, so no
  * report may call them the cause of the failure.
- *
- * A fault has a family and a kind, written `kill:leader` or `statements:delay`.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';

@@ -34,7 +34,7 @@ export function compareHistories(
 ): HistoryComparison {
   // After the last line break there is nothing, or a partial line from a run that was killed.
   const recordedLines = history.split('\n').slice(0, -1);
-  // An interruption ends the history with a cut, where the repetition goes on.
+  // An interrupted history ends with an entry about its cut, which the repetition does not have.
   const last = attempt(() => JSON.parse(recordedLines.at(-1) ?? '') as Operation);
   if (!complete && last && findCut([last]) !== undefined) recordedLines.pop();
   const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());

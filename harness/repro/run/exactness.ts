@@ -1,6 +1,6 @@
 /**
- * Tells whether a stored run must repeat exactly. Its *setup* names all that it has depended on, such as the image, the
- * kernel and QEMU of a guest. A change of any of them changes all later events, so a replay is then only a similar run.
+ * Tells whether a stored run must repeat exactly. A change in its setup, such as a guest's image, changes all later
+ * events, so a replay is then only a similar run.
  */
 import { HarnessError } from '../../base/errors.ts';
 import type { Runtime, Setup } from '../../cluster/cluster.ts';

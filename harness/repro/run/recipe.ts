@@ -1,9 +1,7 @@
 /**
- * Repros of failures on real clusters. A repro stores a scenario (scenario.ts), which usually lists every operation. A
- * *recipe* is a scenario without that list: its workload generates the operations again. Some races need load, and a
- * list of thousands of operations repeats them no better than a recipe, because the timing differs in every run.
- *
- * For the same reason, such a repro fails only in some runs. So this file also computes how often it must be repeated.
+ * Repros of failures on real clusters, whose timing differs in every run. Some races need load, and a list of thousands
+ * of operations repeats them no better than a recipe does. Such a repro fails only in some runs, so this file also
+ * computes how often it must be repeated.
  */
 import type { History } from '../../history/operation.ts';
 import type { Recipe } from '../../store/reporter.ts';

@@ -1,15 +1,10 @@
 /**
- * Derives a scenario (scenario.ts) from the history of its run, so that a replay or shrinking can start from what the
- * run has really done. A scenario may leave three things to the run:
+ * Derives a scenario from the history of its run, so that a replay or shrinking can start from what the run has really
+ * done. A scenario may leave three things to the run, which `withRecordedOperations` replaces with their results:
  *
- * - Without `operations`, the workload's generator produces the operations.
- * - With `steps`, the run injects a fault, waits until some node serves, sends a few operations, and repeats that. It
- *   chooses the times and nodes of its faults as it goes.
+ * - Without `operations`, the workload's generator produces the operations. Final operations are never listed.
+ * - With `steps`, the run chooses the times and nodes of its faults as it goes.
  * - A run may pause its faults to wait for a failover or for the system's recovery, which moves all later faults.
- *
- * `withRecordedOperations` replaces all these choices with their results. The *final operations*, such as a last read,
- * follow the workload after all faults are healed, and are never listed. The *audit* is an optional last phase, which
- * tests that all that worked before the faults works again.
  */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -98,13 +93,15 @@ function findEndOfWorkloadNs(scenario: Scenario, history: History): number {
   const hasBegunFaults = listRequestedFaults(history).some(({ family }) => family !== PROGRESS);
   // A run in steps has no planned end.
   const plannedNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS : 0;
-  if (!mayWait(scenario) || (!hasBegunFaults && lastWait === undefined && plannedNs > 0)) return plannedNs;
+  const hasKeptItsTimes = !hasBegunFaults && lastWait === undefined && plannedNs > 0;
+  if (!mayWait(scenario) || hasKeptItsTimes) return plannedNs;
   if (lastWait !== undefined) return Math.max(lastWait.time, lastWait.value.limit);
   // A run with a recovery limit ends its workload with a wait for recovery. This run has none, so it was stopped early,
   // and has no final operations. In any other run, the final operations follow the last healing of a fault.
-  const isLast = ({ f }: Operation): boolean =>
-    (scenario.recoveryLimitMs ?? 0) > 0 || (f.startsWith('stop-') && f !== PROGRESS_STOP);
-  return Math.max(plannedNs, (history.findLast(isLast)?.time ?? 0) + 1);
+  const wasStoppedEarly = (scenario.recoveryLimitMs ?? 0) > 0;
+  const isHealing = ({ f }: Operation): boolean => f.startsWith('stop-') && f !== PROGRESS_STOP;
+  const lastEntry = wasStoppedEarly ? history.at(-1) : history.findLast(isHealing);
+  return Math.max(plannedNs, (lastEntry?.time ?? 0) + 1);
 }
 
 /**

@@ -1,7 +1,4 @@
-/**
- * The rules and words for a *regression*, a repro that the user keeps to see that its bug stays fixed. A suite judges
- * by them from its journals, and repro/tasks/regression.ts from runs in memory.
- */
+/** The rules and words for regressions that suites (from their journals) and tasks/regression.ts (in memory) share. */
 import { ANY_FAULT, type Requirement, isFaultRequirement } from '../../run/checks/requirements.ts';
 
 /** Marks a regression that has passed although it is outdated. */

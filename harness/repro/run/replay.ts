@@ -1,8 +1,6 @@
 /**
- * The decisions and checks before a stored run (stored-run.ts) is repeated by `splitbrain replay`, `splitbrain shrink`
- * or a suite: which of its findings to repeat, on which runtime, and whether that can work. The target may have changed
- * since the run was stored, and the user may ask for another runtime. The checks report such a mismatch before anything
- * starts, with the file and the field of the stored run that no longer fit.
+ * The decisions before a stored run is repeated: which findings to repeat, on which runtime, and whether that can
+ * work. The target may have changed since, so a mismatch is reported before anything starts, with its file and field.
  */
 import { didYouMean, UsageError } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';

@@ -1,6 +1,5 @@
 /**
- * Reads and writes `repro.json`, the file from which `splitbrain replay` repeats a failure. It holds a scenario (the
- * run's seed, faults and operations, see scenario.ts) and what is known about the failure. Users commit these files as
+ * Reads and writes `repro.json`, which holds a scenario and what is known about its failure. Users commit the files as
  * regressions, so the text is laid out for reading and diffing, with one operation or fault per line.
  */
 import { basename, dirname, join, resolve } from 'node:path';

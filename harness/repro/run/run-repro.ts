@@ -1,10 +1,6 @@
 /**
- * Gives the reports of a failing run a repro to embed: the text of a `repro.json` (repro.ts), so that the report's page
- * alone is enough to repeat the failure. If shrinking has left a `repro.json` in the run's directory, that file is
- * used. Otherwise the repro describes the complete run.
- *
- * The *progress check* (`PROGRESS`) is a last phase of a run, which takes a minority of the nodes away and requires the
- * other nodes to serve. It is in no schedule, but the summary of a shrunk repro lists it like a fault.
+ * Gives the reports of a failing run the text of a `repro.json` to embed, so that the report's page alone is enough to
+ * repeat the failure. That is the shrunk repro in the run's directory if there is one, and otherwise the complete run.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -75,7 +71,7 @@ function findAddedFaults({ scenario, shrunk }: Repro, original: JudgedRun): stri
     scenario.faults.filter(({ plan }) => shrunkFamilies.has(plan.family)),
     toScenario(original.plan, RUN_FILES.plan).faults.filter(({ plan }) => originalFamilies.has(plan.family)),
   );
-  // The progress check is in no schedule, so it is compared separately.
+  // The removal that tests progress is in no schedule, but a shrunk repro lists it like a fault.
   const isProgressCheckNew = shrunkFamilies.has(PROGRESS) && !originalFamilies.has(PROGRESS);
   return shrunk?.finished && isProgressCheckNew ? [...added, PROGRESS] : added;
 }

@@ -1,10 +1,4 @@
-/**
- * A scenario holds everything that a run depends on, as plain data. In the simulator, the same scenario gives the same
- * run, byte for byte. A search generates scenarios, shrinking simplifies one, and `repro.json` stores one.
- *
- * This file defines and validates scenarios, and removes their optional parts. stored-plan.ts converts between
- * scenarios and the plans of stored runs, and recorded-scenario.ts derives a scenario from the history of a run.
- */
+/** Defines and validates scenarios, and removes their optional parts. */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
@@ -115,14 +109,13 @@ export function isScenario(value: unknown): boolean {
   return scenarioShape.safeParse(value).success;
 }
 
-/** Whether a scenario has a field of this name. */
 export function isScenarioField(name: string): boolean {
   return Object.hasOwn(scenarioShape.shape, name);
 }
 
 /**
- * Returns the scenario without the fields that only shape generated operations. Of the clients' `habits` (unusual
- * behaviours), those that affect how a request is sent remain, because they also apply to listed operations.
+ * Returns the scenario without the fields that only shape generated operations. The habits that affect how a request is
+ * sent remain, because they also apply to listed operations.
  */
 export function withoutGenerator({ rate: _rate, habits, ...scenario }: Scenario): Scenario {
   if (habits === undefined) return scenario;
@@ -143,7 +136,6 @@ export function hasOperationsWithNodes({ operations = [] }: Scenario): boolean {
   return operations.some(({ node }) => node !== undefined);
 }
 
-/** Removes the recovery audit, which tests at the end of a run that all that worked before the faults works again. */
 export function withoutAudit({ audit: _audit, ...scenario }: Scenario): Scenario {
   return scenario;
 }

@@ -1,7 +1,6 @@
 /**
- * Converts between the two descriptions of a run. A *scenario* (scenario.ts) has exactly what is needed to repeat the
- * run. A *test plan* is what runtimes and reports read, and what a run stores as `test.json`. It shares most fields
- * with the scenario, and also says when, where and by which command the run was made.
+ * Converts between a scenario, which has exactly what is needed to repeat a run, and a *test plan*, which a run stores
+ * as `test.json`. The plan shares most fields, and also says when, where and by which command the run was made.
  */
 import { UsageError } from '../../base/errors.ts';
 import type { History } from '../../history/operation.ts';
@@ -10,7 +9,7 @@ import { toRealReplay } from './recorded-scenario.ts';
 import { type Scenario, isScenarioField, parseScenario } from './scenario.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
-/** Converts a scenario to a test plan, which reports and runtimes read. `identity` has what a scenario lacks. */
+/** @param identity the fields that a scenario lacks */
 export function toTestPlan(
   scenario: Scenario,
   identity: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &

@@ -1,10 +1,7 @@
 /**
- * Reads an earlier run so that it can be repeated, for `splitbrain replay`, `splitbrain shrink` and the regressions of
- * a suite. The main result is its *scenario*, which is the complete description of a run.
- *
- * A run is stored as a run directory, or as a *repro*: the file `repro.json`, which describes one failing run.
- * A simulated run is repeated byte for byte, unless an older engine has made it. For a run on a real runtime, its
- * operations and faults are repeated at their recorded times, but its messages and delays were not recorded.
+ * Reads a run directory or a `repro.json`, so that the run can be repeated. A simulated run is repeated byte for byte,
+ * unless it is outdated. A real run repeats its operations and faults at their recorded times, but its messages and
+ * delays were not recorded.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';

@@ -44,7 +44,7 @@ export interface RegressionsFolder {
   readonly hasSuite: boolean;
 }
 
-/** The most characters of a failure in the name of a file. */
+/** The maximum number of characters that the failure contributes to the name of a file. */
 const NAME_MAX = 100;
 
 /** Returns what to tell the user. A run with findings gives a regression for each. */
@@ -54,21 +54,23 @@ export async function keepRegression(
   options: KeepOptions,
   watch: Watch,
 ): Promise<string> {
+  // Refuses a malformed budget before anything is read.
   if (options.budget !== undefined) duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
-  const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, options, watch)];
-  const messages = all.map((kept) => {
+  const drafts = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, options, watch)];
+  const messages = drafts.map((kept) => {
     const file = writeRegression(directory, kept, testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
-    const told = hasSuite
-      ? `Kept as ${file}. Every suite now runs it first. ${commit}`
-      : `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatCommand('replay', file, kept)}`;
-    return [told, ...formatKeptSize(kept, stored.path)].join('\n');
+    const nextSteps = hasSuite
+      ? `Every suite now runs it first. ${commit}`
+      : `${commit}\nRepeat it:\n  ${formatCommand('replay', file, kept)}`;
+    return [`Kept as ${file}. ${nextSteps}`, ...formatKeptSize(kept, stored.path)].join('\n');
   });
-  return [...messages, ...(hasSuite ? [] : [suggestConfig(all[0])])].join('\n');
+  if (!hasSuite) messages.push(suggestConfig(drafts[0]));
+  return messages.join('\n');
 }
 
 /** Renews this file, or else all regressions of the suite. Tells the user about each, and returns the exit code. */
@@ -81,31 +83,32 @@ export async function renewRegressions(
 ): Promise<number> {
   if (options.budget !== undefined) duration('--budget', options.budget);
   const files = path === undefined ? findRegressions(directory).map((name) => join(directory, name)) : [path];
-  const results: boolean[] = [];
+  const wasRenewed: boolean[] = [];
   for (const file of files) {
     const stored = await readStoredRun(file);
-    if (stored.path !== stored.file)
+    const isRunDirectory = stored.path !== stored.file;
+    if (isRunDirectory)
       throw new UsageError(`--renew: ${file} is a run; pass a repro.json or a regression, or omit --renew`);
     if (!stored.isOutdated) continue;
-    const { renewed, words } = await renew(stored, options, watch);
+    const { renewed, explanation } = await renew(stored, options, watch);
     if (watch.signal.aborted) return EXIT.unknown;
     if (renewed) writeReproAs(stored.path, renewed);
-    tell(`${renewed ? 'Renewed' : 'Not renewed:'} ${fromHere(stored.path)}. ${printable(words)}`);
-    results.push(renewed !== undefined);
+    tell(`${renewed ? 'Renewed' : 'Not renewed:'} ${fromHere(stored.path)}. ${printable(explanation)}`);
+    wasRenewed.push(renewed !== undefined);
   }
-  if (results.length === 0) tell(`Nothing to renew among ${plural(files.length, 'file')}.`);
-  return results.includes(false) ? EXIT.unknown : EXIT.valid;
+  if (wasRenewed.length === 0) tell(`Nothing to renew among ${plural(files.length, 'file')}.`);
+  return wasRenewed.includes(false) ? EXIT.unknown : EXIT.valid;
 }
 
 /**
- * If the failure comes back, the failing run replaces the stored one. A fixed bug cannot prove a regression again. The
- * file then keeps its scenario, provided that its runs still give the bug its chance.
+ * If the failure comes back, the failing run replaces the stored one. If the bug seems fixed, no run can fail any more,
+ * so the file keeps its scenario, provided that its runs still meet the regression's requirements.
  */
 async function renew(
   stored: StoredRun,
   options: KeepOptions,
   watch: Watch,
-): Promise<{ readonly renewed?: ReproDraft; readonly words: string }> {
+): Promise<{ readonly renewed?: ReproDraft; readonly explanation: string }> {
   const testbed = await loadStoredTestbed(stored);
   const choice = { ...stored.scenario, runtime: stored.runtime };
   const runtime = await findRunKind(stored.scenario).resolveRuntime(testbed, choice, 'sim');
@@ -114,18 +117,18 @@ async function renew(
   const { runs, notFixed, failing, isOwn } = await searchOutdated(stored, context);
   const unchanged = withoutVersions(toRepro(stored));
   if (notFixed === undefined) {
-    const words = `Its bug seems fixed: ${plural(runs, 'run')} met its requirements, and none failed.`;
-    return { renewed: unchanged, words };
+    const explanation = `Its bug seems fixed: ${plural(runs, 'run')} met its requirements, and none failed.`;
+    return { renewed: unchanged, explanation };
   }
   const failure = notFixed.run?.outcome.failure;
-  if (failing === undefined || failure === undefined) return { words: notFixed.why };
-  if (!isOwn) return { words: `Its runs fail in another way, which \`replay\` shows: ${notFixed.why}` };
-  const words = `Its bug is still there: ${failure.summary}`;
+  if (failing === undefined || failure === undefined) return { explanation: notFixed.why };
+  if (!isOwn) return { explanation: `Its runs fail in another way, which \`replay\` shows: ${notFixed.why}` };
+  const explanation = `Its bug is still there: ${failure.summary}`;
   // A run that still fails as it was stored needs no shrinking.
-  if (failing.scenario === stored.scenario) return { renewed: { ...unchanged, failure }, words };
+  if (failing.scenario === stored.scenario) return { renewed: { ...unchanged, failure }, explanation };
   const shrunk = await shrinkIfSimulated({ ...failing, failure }, testbed, options, watch);
   const kept = stored.kept && { kept: { failure: stored.kept.failure } };
-  return { renewed: { ...kept, ...withoutVersions(shrunk) }, words };
+  return { renewed: { ...kept, ...withoutVersions(shrunk) }, explanation };
 }
 
 function toRepro({ failure, ...stored }: StoredRun): ReproDraft {
@@ -153,12 +156,12 @@ function suggestConfig(kept: ReproDraft): string {
   ].join('\n');
 }
 
-function writeRegression(directory: string, draft: ReproDraft, target: string, given?: string): string {
+function writeRegression(directory: string, draft: ReproDraft, target: string, givenName?: string): string {
   const repro = prepareRepro(directory, draft);
   const failure = repro.findings === undefined ? repro.failure.kind : repro.failure.summary.replace(/]$/, '');
   const digest = hash('sha256', JSON.stringify(repro.scenario));
   const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest.slice(0, 6)}`;
-  const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
+  const name = `${(givenName ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
   if (existsSync(file) && readFileSync(file, 'utf8') !== formatRepro(repro, file))
     throw new UsageError(`${file} already contains a different regression; choose another --name`);
@@ -194,7 +197,7 @@ async function shrinkIfSimulated(
   const run = stored.smaller ?? stored;
   const given = toRepro(run);
   const symptoms = stored.results && symptomsOf(stored.results);
-  // The stored results tell what happened only in the run as it was before shrinking.
+  // The stored results describe the run before shrinking, so `shown` is undefined if `run` is the smaller one.
   const asRecorded = noteEvidence(given, { symptoms, shown: run.results?.shown });
   if (!isSimulator(run.runtime ?? defaultReplayRuntime(run, testbed) ?? '')) return asRecorded;
   await prepareSimulator(testbed, run.scenario.variant, watch);
@@ -206,7 +209,7 @@ async function shrinkIfSimulated(
       : outcome.failure?.summary === failure.summary;
     if (!isSame) return asRecorded;
     if (!needsMoreShrinking(run, budget !== undefined)) return noteEvidence(withoutVersions(given), outcome);
-    // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
+    // A smaller run has other events. If the repro named an event for the debugger, one is searched again in any case.
     const context = { testbed, evaluator, watch, isThorough: run.certain !== undefined };
     const shrunk = await shrinkRepeated(run, { failure, ...outcome }, budget, context);
     return noteEvidence(shrunk.repro, shrunk.outcome);
@@ -218,7 +221,7 @@ function noteEvidence(
   repro: ReproDraft,
   { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
 ): ReproDraft {
-  // A run that ended its process is guarded by the name of its check.
+  // A run that has ended its process has no named failure, so its regression goes by the name of its check.
   if (symptoms === undefined || isFatal(repro.failure.kind)) return repro;
   const kept = { failure: symptoms.names[0] };
   if (shown === undefined) return { ...repro, kept };

@@ -1,7 +1,4 @@
-/**
- * The sentences that `splitbrain replay` prints about repetitions. All functions are pure, so tests cover each
- * sentence.
- */
+/** The sentences that `splitbrain replay` prints about repetitions. */
 import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
 import type { HistoryComparison } from '../run/compare-histories.ts';
@@ -93,13 +90,13 @@ export function formatFailureRate(
   runtime: string,
 ): string {
   const failed = runs.filter(({ valid }) => valid === false);
-  const shown =
+  const reproduced =
     recorded === undefined ? failed : failed.filter(({ failure }) => failure?.kind === recorded.kind);
   const what = recorded === undefined ? 'A violation' : `The violation (${recorded.kind})`;
-  const others = failed.length - shown.length;
+  const others = failed.length - reproduced.length;
   const unknown = runs.filter(({ valid }) => valid === 'unknown').length;
   return [
-    `${what} showed in ${shown.length} of ${plural(runs.length, 'run')} on ${runtime}`,
+    `${what} showed in ${reproduced.length} of ${plural(runs.length, 'run')} on ${runtime}`,
     ...(others === 0 ? [] : [`a different violation in ${others}`]),
     ...(unknown === 0 ? [] : [`${unknown} without a verdict`]),
   ].join('; ');

@@ -1,16 +1,13 @@
 /**
- * Makes the *neighbours* of a regression, for regression.ts and suites. A regression is a failing scenario that the
- * user keeps to see that its bug stays fixed, and a neighbour is a similar scenario with other timing.
- *
- * Shrinking leaves a run in which each action comes at the last possible moment. Any change in the system's speed makes
- * the actions miss each other, so the run can pass although the bug is still there. A neighbour gives the same bug
- * another chance, in one of two ways:
+ * Makes the neighbours of a regression. Shrinking leaves a run in which each action comes at the last possible moment.
+ * Any change in the system's speed makes the actions miss each other, so the run can pass although the bug is still
+ * there. A neighbour tries to trigger the same bug with other timing, in one of two ways:
  *
  * - `retime` keeps the operations and faults, and stretches and shifts their times.
  * - `repeatUnderLoad` repeats the faults while the workload generates operations, so that some are always in flight.
  *
  * Every neighbour also has a new seed, and may have other delays in the simulator. Some have further variations of
- * their faults (`EVERY_NTH`). A run in steps chooses its own times, so its neighbours are neither retimed nor repeated.
+ * their faults (`EVERY_NTH`).
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { ScheduledFault } from '../../run/script/schedule.ts';

@@ -1,8 +1,7 @@
 /**
- * Looks for the failure of an *outdated* run, which an older engine has stored (store/migrations.ts). Its times and its
- * seed now give a slightly different run, so a pass says nothing about its bug. `replay`, `shrink` and `keep --renew`
- * therefore search among similar runs (regression.ts), and go on with the first that fails. `replay` and `shrink` also
- * do so for a run whose setup has changed.
+ * Looks for the failure of a stored run that is outdated, or whose setup has changed.
+ * Its times and its seed now give a slightly different run, so a pass says nothing about its bug. The search tries its
+ * neighbours (regression.ts), and the command goes on with the first that fails.
  */
 import { fromHere, quoted } from '../../base/shell.ts';
 import { plural, printable, formatList } from '../../base/words.ts';
@@ -28,17 +27,17 @@ export interface SearchResult {
   readonly runs: number;
   /** Undefined if no run has failed, and the runs have met the requirements of a regression. */
   readonly notFixed?: NotFixed | undefined;
-  /** Present if a run has failed, perhaps in another way. It stands in for the stored run, and is not outdated. */
+  /** Present if a run has failed, perhaps in another way. It replaces the stored run, and is not outdated. */
   readonly failing?: StoredRun;
   /** Whether that run has the stored failure. */
   readonly isOwn?: boolean;
-  /** The first run that has passed. A small run often tests too little for that, once its timing has changed. */
+  /** The first run that has passed. With other timing, a small run often tests too little to pass. */
   readonly passing?: Scenario | undefined;
 }
 
 /**
- * Searches if the stored failure cannot be repeated exactly.
- * `changes` names what has changed of its setup, and is undefined for a run without one (repro/run/exactness.ts).
+ * Searches if the stored failure cannot be repeated exactly. In the result, `changes` names the parts of its setup
+ * that have changed, and is undefined for a run without a setup.
  */
 export async function searchIfInexact(
   stored: StoredRun,
@@ -71,6 +70,7 @@ export async function searchOutdated(
       if (outcome.valid === true) passing ??= scenario;
       return outcome;
     };
+    // The neighbours are those of the shrunk run, but the whole run may still fail as it is.
     if (isSimulated && regression !== stored) {
       const outcome = await evaluate(stored.scenario);
       if (isOwnFailure(stored, outcome)) return { why: '', run: { scenario: stored.scenario, outcome } };
@@ -113,25 +113,26 @@ export function describeInexact(changes: readonly string[], found: SearchResult 
   if (found === undefined) return [cause];
   const { runs, notFixed, failing, isOwn } = found;
   const tried = `${plural(runs, 'run')} of its scenario, under different seeds`;
-  if (failing !== undefined)
-    return [
-      cause,
-      isOwn ? `Its failure came back in the last of ${tried}.` : `Another failure came in ${tried}.`,
-    ];
-  return [cause, `None of ${tried}, has failed.`, ...(notFixed ? [printable(notFixed.why)] : [])];
+  if (failing === undefined)
+    return [cause, `None of ${tried}, has failed.`, ...(notFixed ? [printable(notFixed.why)] : [])];
+  return [
+    cause,
+    isOwn ? `Its failure came back in the last of ${tried}.` : `Another failure came in ${tried}.`,
+  ];
 }
 
 /** Says what the search has found, and how to store that. `directory` has a run with the failure. */
 export function describeSearch(stored: StoredRun, found: SearchResult, directory = ''): string[] {
   const { runs, notFixed, failing, isOwn } = found;
   const isFile = stored.path === stored.file;
-  const keep = `npx splitbrain keep ${isFile ? '--renew ' : ''}${quoted(fromHere(isFile ? stored.path : directory))}`;
+  const keepArguments = isFile ? `--renew ${quoted(fromHere(stored.path))}` : quoted(fromHere(directory));
+  const keep = `npx splitbrain keep ${keepArguments}`;
   const age = `stored by splitbrain ${stored.versions.splitbrain}, it predates the engine.`;
-  if (failing === undefined)
-    return [
-      `${age} None of ${plural(runs, 'run')} like it failed, so the verdict is unknown.`,
-      ...(notFixed ? [printable(notFixed.why)] : isFile ? [`If its bug is fixed, renew it: ${keep}`] : []),
-    ];
+  if (failing === undefined) {
+    const noFailure = `${age} None of ${plural(runs, 'run')} like it failed, so the verdict is unknown.`;
+    if (notFixed !== undefined) return [noFailure, printable(notFixed.why)];
+    return isFile ? [noFailure, `If its bug is fixed, renew it: ${keep}`] : [noFailure];
+  }
   if (!isOwn) return [`${age} Its failure did not come back in ${plural(runs, 'run')}, but another did.`];
   const what = failing.scenario === stored.scenario ? 'It still fails.' : 'A similar run fails in its place.';
   return [`${age} ${what}`, `To store the renewed repro: ${keep}`];

@@ -1,13 +1,7 @@
 /**
- * Decides whether the bug of a *regression* is fixed, for suites and for `assertMended`. A regression is a failing run
- * that the user keeps as a `repro.json`. It is replayed, and then its *neighbours* run, which are similar runs with
- * other timing (neighbours.ts). None of these runs may fail.
- *
- * That alone is not enough, because a run that tests nothing does not fail either. So the runs together must show that
- * the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed. Each of
- * these is a *requirement*, a string such as `fault kill:leader` or `check durability` (run/checks/requirements.ts).
- *
- * A regression is *outdated* if an older engine has stored it. Its replay is then only one more neighbour.
+ * Decides whether the bug of a regression is fixed. The regression is replayed, and then its neighbours run. None of
+ * these runs may fail. But a run that tests nothing does not fail either, so together they must also meet requirements:
+ * the regression's faults occurred, its operations succeeded, and the check that had failed passed.
  */
 import { describeVariables, findChangedVariables } from '../../base/environment.ts';
 import { capitalized } from '../../base/words.ts';
@@ -37,7 +31,7 @@ export type Regression = Pick<
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };
-/** A regression with a setup is from a guest, where each run takes seconds too. These have each variation once. */
+/** A regression with a setup is from a guest, where each run takes seconds too. Six neighbours cover each variation. */
 const GUEST_NEIGHBOURS = 6;
 /**
  * An outdated regression cannot rely on its replay, so it has this many times the usual neighbours. The hardest shrunk
@@ -65,7 +59,7 @@ export function listRegressionRequirements(regression: Regression): Requirement[
   // Some files record which requirements the failing run itself met. What that run did not meet, the bug cannot need.
   const metByFailingRun = kept?.met;
   const actions = [...planned].filter((requirement) => metByFailingRun?.includes(requirement) ?? true);
-  // No run meets these, so a regression cannot pass with other values.
+  // A variable with another value becomes a requirement that no run meets, so the regression cannot pass then.
   const changed = describeVariables(findChangedVariables(scenario.environment) ?? {});
   return [
     ...changed.map((variable) => `variable ${variable}`),
@@ -118,12 +112,13 @@ export function planRegressionRuns(
   { scenario, fails, setup, isOutdated = false }: Regression,
   { isSimulated = true, isThorough = false, target }: RunOptions,
 ): RegressionRuns {
-  const { replays, neighbours } = isSimulated
-    ? { replays: 1, neighbours: setup === undefined ? countNeighbours(scenario) : GUEST_NEIGHBOURS }
-    : { ...REAL_RUNS, replays: countRepeats(fails, REAL_RUNS.replays) };
+  const replays = isSimulated ? 1 : countRepeats(fails, REAL_RUNS.replays);
+  const simulatedNeighbours = setup === undefined ? countNeighbours(scenario) : GUEST_NEIGHBOURS;
+  const neighbours = isSimulated ? simulatedNeighbours : REAL_RUNS.neighbours;
   const isCostly =
     !isSimulated || setup !== undefined || (target !== undefined && findKind(target).hasCostlyRuns === true);
-  const effort = OUTDATED_EFFORT[isCostly ? 'costly' : isThorough ? 'thorough' : 'usual'];
+  const cheapEffort = isThorough ? OUTDATED_EFFORT.thorough : OUTDATED_EFFORT.usual;
+  const effort = isCostly ? OUTDATED_EFFORT.costly : cheapEffort;
   // The usual neighbours would slow down the load that a recipe needs.
   const isRecipe = !isSimulated && scenario.operations === undefined;
   return {
@@ -136,7 +131,7 @@ export function planRegressionRuns(
   };
 }
 
-/** With the regression's own setup, its bug cannot be fixed. So its replay must fail, or splitbrain is at fault. */
+/** If the regression's setup is unchanged, so is the system. Its replay must then fail, or splitbrain is at fault. */
 export function expectFailure(
   { scenario: { seed }, setup, isOutdated, failure }: Regression,
   { changedVariables }: Pick<Testbed, 'changedVariables'>,
@@ -146,10 +141,10 @@ export function expectFailure(
 }
 
 /** Whether the run fails the check or the invariant that the regression has failed. */
-export function isOwnFailure({ failure: own }: Regression, { failure }: Outcome): boolean {
-  if (failure === undefined || failure.kind !== own?.kind) return false;
-  const [name, ownName] = [failure, own].map(({ summary }) => /invariant "(.*?)"/s.exec(summary)?.[1]);
-  return name === ownName;
+export function isOwnFailure({ failure: stored }: Regression, { failure }: Outcome): boolean {
+  if (failure === undefined || failure.kind !== stored?.kind) return false;
+  const findInvariant = (summary: string): string | undefined => /invariant "(.*?)"/s.exec(summary)?.[1];
+  return findInvariant(failure.summary) === findInvariant(stored.summary);
 }
 
 export interface NotFixed {

@@ -1,5 +1,5 @@
 /**
- * Does the runs of `splitbrain replay`. In the simulator, the first run gets a directory and all others stay in
+ * Performs the runs of `splitbrain replay`. In the simulator, the first run gets a directory and all others stay in
  * memory. On other runtimes, each run has its own directory.
  */
 import { HarnessError } from '../../base/errors.ts';
@@ -49,11 +49,12 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const command = formatCommand('replay', stored.path, { scenario }) + flag;
   const first = await replayOnce(scenario, replay, { trace, command, ...stored.madeBy });
   const { history, results } = first.record;
-  const isWhole = !watch.signal.aborted;
-  const comparison = isWhole && stored.history !== undefined ? compareHistories(stored, history) : undefined;
+  const isUninterrupted = !watch.signal.aborted;
+  const comparison =
+    isUninterrupted && stored.history !== undefined ? compareHistories(stored, history) : undefined;
 
   const verdicts = [results.valid];
-  const others: string[][] = [];
+  const otherFailedChecks: string[][] = [];
   const firstHistory = { history: history.map(formatLine).join(''), complete: true };
   let same = true;
   if (times > 1) watch.observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
@@ -61,19 +62,24 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
     const rerun = await simulateAgain(scenario, first.record, replay);
     if (rerun === undefined) break;
     verdicts.push(rerun.valid);
-    others.push(failedChecks(rerun.checks));
+    otherFailedChecks.push(failedChecks(rerun.checks));
     same &&= compareHistories(firstHistory, rerun.history).same;
   }
   const failed = verdicts.filter((valid) => valid === false).length;
-  const repeated = isWhole && times > 1 ? { runs: verdicts.length, failed, same } : undefined;
+  const repeated = isUninterrupted && times > 1 ? { runs: verdicts.length, failed, same } : undefined;
 
-  // With another history the code has changed, and the earlier experiments say nothing about it.
+  // If the history differs, the code has changed, and the stored diagnosis no longer applies.
   const diagnosis = comparison?.same === true ? stored.results?.diagnosis : undefined;
   if (diagnosis !== undefined) copyShrunkRun(stored.path, first.directory);
-  return { ...(await reportReruns(first, stored, others, diagnosis)), verdicts, comparison, repeated };
+  return {
+    ...(await reportReruns(first, stored, otherFailedChecks, diagnosis)),
+    verdicts,
+    comparison,
+    repeated,
+  };
 }
 
-/** Does the same operations and faults on real clusters, until all runs are made or the harness fails. */
+/** Repeats the operations and faults on real clusters, until all runs are made or the harness fails. */
 export async function replayOnClusters(
   replay: Replay,
   onRun: (run: WrittenRun, number: number) => void,
@@ -104,8 +110,9 @@ export async function replayOnClusters(
     error = thrown;
   }
   for (const [index, { valid, directory }] of runs.entries()) {
-    const others = runs.toSpliced(index, 1).map(({ failed }) => failed);
-    if (valid === false) await reportReruns({ directory, record: await loadRun(directory) }, stored, others);
+    const otherFailedChecks = runs.toSpliced(index, 1).map(({ failed }) => failed);
+    if (valid === false)
+      await reportReruns({ directory, record: await loadRun(directory) }, stored, otherFailedChecks);
   }
   return { runs, error };
 }
@@ -139,13 +146,13 @@ function replayOnce(
 function reportReruns(
   run: WrittenRun,
   stored: StoredRun,
-  others: readonly (readonly string[])[],
+  otherFailedChecks: readonly (readonly string[])[],
   diagnosis?: Diagnosis,
 ): Promise<WrittenRun> {
   const { failure, ...repro } = stored.smaller ?? stored;
   // Count the stored run only if it failed. If it passed, it may have run different code.
-  if (failure === undefined) return updateReports(run, diagnosis, others);
+  if (failure === undefined) return updateReports(run, diagnosis, otherFailedChecks);
   if (repro.shrunk !== undefined && failure.kind === findDecidingCheck(run.record.results, false)?.kind)
     keepRepro(run.directory, { ...repro, failure });
-  return updateReports(run, diagnosis, [[failure.kind], ...others]);
+  return updateReports(run, diagnosis, [[failure.kind], ...otherFailedChecks]);
 }

@@ -1,4 +1,7 @@
-/** `splitbrain shrink`: follows up a stored failure. The code may have changed since, so the run is repeated first. */
+/**
+ * `splitbrain shrink`: shrinks a stored failure, in the simulator if it fails there, and else on real clusters. The
+ * code may have changed since the run was stored, so the run is repeated first.
+ */
 import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -78,8 +81,8 @@ export async function shrinkStored(
   if (whyNotShrunk !== undefined) throw new UsageError(whyNotShrunk);
   const testbed = await loadStoredTestbed(stored, options.runtime);
   if (testbed.changedVariables) watch.observer.phase(explainOtherEnvironment(testbed.changedVariables));
-  const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
-  const directory = options.out === undefined ? home : prepareOutDirectory(options.out);
+  const storedDirectory = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
+  const directory = options.out === undefined ? storedDirectory : prepareOutDirectory(options.out);
   const runtime = options.runtime ?? defaultReplayRuntime(stored, testbed) ?? '';
   const isSimulated = isSimulator(runtime) && listRuntimeNames(testbed.target).includes(runtime);
   if (!isSimulated && options.jobs !== undefined && jobs > 1)
@@ -88,22 +91,12 @@ export async function shrinkStored(
     );
   const isInRun = isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file);
   const context = { testbed, watch, options, runDirectory: isInRun ? directory : undefined };
-  const simulator = isSimulated ? await prepareSimulator(testbed, stored.scenario.variant, watch) : undefined;
-  const search = simulator && { testbed, runtime: simulator, store: directory, watch };
-  const { changes, found } = search ? await searchIfInexact(stored, search) : {};
-  if (changes !== undefined && found !== undefined && found.failing === undefined) {
-    const message = `Nothing to shrink. The run is ${describeInexact(changes, found).join(' ')}`;
-    return found.notFixed === undefined ? { valid: true, message } : unknownBecause(message);
+  const simulated = isSimulated ? await shrinkInSimulator(stored, directory, jobs, context) : undefined;
+  const result = simulated ?? (await shrinkOnClusters(stored, context));
+  if ('message' in result) {
+    const isDoubtfulPass = stored.isOutdated && result.valid === true;
+    return isDoubtfulPass ? unknownBecause(`${result.message} But ${OUTDATED_REPRO}.`) : result;
   }
-  // Only a run in a guest has a setup.
-  const hasSameSetup = changes?.length === 0 && !testbed.changedVariables;
-  const run = found?.failing ?? (hasSameSetup ? findSmallest(stored) : stored);
-  const simulated = simulator && (await trySimulator(run, { ...context, simulator, jobs, hasSameSetup }));
-  const result = simulated ?? (await tryClusters(stored, context));
-  if ('message' in result)
-    return stored.isOutdated && result.valid === true
-      ? unknownBecause(`${result.message} But ${OUTDATED_REPRO}.`)
-      : result;
   const file = writeRepro(directory, result.repro);
   if (isInRun) {
     const record = await loadRun(directory);
@@ -114,13 +107,41 @@ export async function shrinkStored(
   return { ...result, file };
 }
 
+/** Undefined if the failure needs the real clusters on which it was found. */
+async function shrinkInSimulator(
+  stored: StoredRun,
+  directory: string,
+  jobs: number,
+  context: Context,
+): Promise<ShrunkFailure | NotShrunk | undefined> {
+  const { testbed, watch } = context;
+  const simulator = await prepareSimulator(testbed, stored.scenario.variant, watch);
+  const { changes, found } = await searchIfInexact(stored, {
+    testbed,
+    runtime: simulator,
+    store: directory,
+    watch,
+  });
+  if (changes !== undefined && found !== undefined && found.failing === undefined) {
+    const message = `Nothing to shrink. The run is ${describeInexact(changes, found).join(' ')}`;
+    return found.notFixed === undefined ? { valid: true, message } : unknownBecause(message);
+  }
+  // `changes` is undefined unless the run has a setup, as a run in a guest does.
+  const hasSameSetup = changes?.length === 0 && !testbed.changedVariables;
+  const run = found?.failing ?? (hasSameSetup ? findSmallest(stored) : stored);
+  return repeatAndShrink(run, { ...context, simulator, jobs, hasSameSetup });
+}
+
 /** The result of an earlier shrinking, if it is as certain to fail as the run itself. */
 function findSmallest(stored: StoredRun): StoredRun {
   const { smaller, setup } = stored;
   return smaller && !smaller.shrunk?.unchanged && isDeepStrictEqual(smaller.setup, setup) ? smaller : stored;
 }
 
-/** A run in a guest can take a minute. So its record stands in if it can, and else it brings its evidence at once. */
+/**
+ * A run in a guest can take a minute. So its stored record replaces the repetition if the setup is unchanged, and a
+ * repetition also collects the evidence that shrinking needs.
+ */
 async function repeatRun(
   stored: StoredRun,
   evaluator: Evaluator,
@@ -138,15 +159,15 @@ async function repeatRun(
   return evaluator.evaluate(scenario, { ...expectFailure(stored, testbed), evidence });
 }
 
-/** Undefined if the failure needs the real clusters on which it was found. */
-function trySimulator(
+/** Undefined if the run does not fail in the simulator, but has failed on another runtime. */
+function repeatAndShrink(
   stored: StoredRun,
-  given: SimulatorContext,
+  simulatorContext: SimulatorContext,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
-  const { testbed, watch, options, runDirectory, jobs } = given;
+  const { testbed, watch, options, runDirectory, jobs } = simulatorContext;
   const { scenario, runtime, path, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
-    const outcome = await repeatRun(stored, evaluator, given);
+    const outcome = await repeatRun(stored, evaluator, simulatorContext);
     const { failure, valid, unknown } = outcome;
     const failedElsewhere = !isSimulator(runtime) && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)
@@ -166,7 +187,7 @@ function trySimulator(
 /**
  * Shrinks a stored run that has just failed again in the simulator, for `shrink` and `keep`.
  *
- * @param budget the flag `--budget`. A busy machine may stretch only the default.
+ * @param budget the flag `--budget`. Only the default budget is extended on a busy machine.
  */
 export async function shrinkRepeated(
   stored: StoredRun,
@@ -177,28 +198,25 @@ export async function shrinkRepeated(
   const { scenario, path, runtime, results, smaller } = stored;
   const { failure } = outcome;
   const simulator = await findSimRuntime(context.testbed, scenario.variant);
-  // If the run has failed in the same words, its record has the statements for the guesses.
+  // If the run has failed in exactly the same way, shrinking can read the database statements in its stored record.
   const isSame =
     results !== undefined && runtime === simulator.name && isDeepStrictEqual(stored.failure, failure);
   const record = isSame ? await loadRun(path) : undefined;
-  // A run that `test` has shrunk a little goes on from there.
+  // If `test` has shrunk the run already, that result is the first guess.
   const guesses = smaller && [{ scenario: { ...smaller.scenario, target: scenario.target }, rank: 0 }];
+  const hasGuestBudget = budget === undefined && simulator.isOpaque;
+  const runWithGuesses = guesses && { scenario, outcome, guesses };
   const found = { ...stored, failure, directory: path, record };
   return shrinkFailure(found, {
     ...context,
     runtime: simulator,
-    budgetMs:
-      budget === undefined && simulator.isOpaque
-        ? GUEST_SHRINK_MS
-        : duration('--budget', budget ?? SHRINK_BUDGET.simulated),
+    budgetMs: hasGuestBudget ? GUEST_SHRINK_MS : duration('--budget', budget ?? SHRINK_BUDGET.simulated),
     now: budget === undefined ? createLoadAdjustedClock(context.evaluator) : undefined,
-    stored: outcome.evidence
-      ? toRun(scenario, outcome, simulator)
-      : guesses && { scenario, outcome, guesses },
+    stored: outcome.evidence ? toRun(scenario, outcome, simulator) : runWithGuesses,
   });
 }
 
-async function tryClusters(
+async function shrinkOnClusters(
   stored: StoredRun,
   { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk> {

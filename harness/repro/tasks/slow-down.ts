@@ -1,6 +1,5 @@
 /**
- * Adapts a failing run of a simulated application so that it can also fail on real processes. `splitbrain replay` and
- * `splitbrain shrink` use it for a stored run whose operations are listed, as they are after shrinking.
+ * Adapts a shrunk run of a simulated application so that it can also fail on real processes.
  *
  * Shrinking leaves no slack: two requests meet within a millisecond, and a fault ends as soon as it has done its harm.
  * Real timing varies far more than that. So the faults get margins, and the application's database statements are

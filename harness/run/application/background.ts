@@ -1,12 +1,10 @@
 /**
- * The part of a run that goes on beside the clients of an external system. It is the `Watcher` that drive/drive.ts
- * calls around its phases, and it has three duties:
+ * The `Watcher` (drive/watcher.ts) of an external system, which works beside the clients:
  *
  * - It writes the nodes' own events into the history, such as a job that ran, a held lock, or a crash.
- * - It checks the invariants on the data (invariants.ts).
+ * - It checks the invariants on the data (invariants/run/data-watch.ts).
  * - After the faults, it waits for background work that is still to be done, such as queued jobs (backlog.ts).
- *
- * At the end, it also records which services the application has used, so that a checker can tell what was tested.
+ * - At the end, it records which services the application has used, so that a checker can tell what was tested.
  */
 import { attempt } from '../../base/attempt.ts';
 import type { UsageError } from '../../base/errors.ts';
@@ -60,9 +58,7 @@ export interface BackgroundOptions {
   readonly progress: (line: string) => void;
 }
 
-/**
- * Whether the application has used each of its services, by role, such as `postgres`. Undefined for any other system.
- */
+/** Whether the application has used each of its services, by role, such as `postgres`. Undefined for other systems. */
 export async function findServiceUse(application: Application | undefined): Promise<ServiceUse | undefined> {
   if (application === undefined) return undefined;
   const used = await application.listUsedServices().catch((): NodeId[] => []);

@@ -1,6 +1,6 @@
 /**
  * Waits, after the faults of a run, for the workload's *backlog*: the background work that is still to be done, such as
- * queued jobs. Without that wait, the checkers would take a late job for a lost job. background.ts calls this file.
+ * queued jobs. Without that wait, the checkers would take a late job for a lost job.
  *
  * The wait has three parts. It lasts while the backlog keeps shrinking, then a moment longer, and then for as long as
  * finished work may still run a second time. The workload's `patienceMs` limits the first and the last part.

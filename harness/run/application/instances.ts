@@ -2,14 +2,11 @@
  * Tracks whether each instance of an application has recovered from the faults by itself. Healthy instances hide an
  * instance whose connection pool or worker is dead, and a kill would revive that instance. So the wait for recovery
  * (drive/loop/recovery.ts) lasts until every instance has done again all that it did before, and the nemesis does not
- * kill an instance that has yet to show this. The record of service has the operations' outcomes.
+ * kill an instance that has yet to show this.
  *
- * An *activity* is one kind of operation, such as `checkout`, or one recurring background event, such as "a job ran",
- * on one instance. A *lag* is an activity that has not recovered. One success is not enough, because a pool with a
- * single live connection has some successes. So the rate of errors must also be low again.
- *
- * A *refusal* is a response that rejects an operation. A *normal* refusal, such as "sold out", shows that the instance
- * works, and counts as a success. A *mild* fault only slows instances down, and so cannot break anything.
+ * A *lag* is a kind of operation, such as `checkout`, or a recurring event, such as "a job ran", that has not recovered
+ * at one instance. One success is not enough, because a pool with a single live connection has some successes, so the
+ * rate of errors must also be low again. A normal refusal, such as "sold out", counts as a success.
  */
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Application } from '../../cluster/application.ts';
@@ -32,30 +29,30 @@ const CLEAN_ATTEMPTS_MIN = 15;
 /** Fewer errors than this may just come from stale connections in a pool. */
 const ERRORS_MIN = 3;
 
-/** The disturbance with which `delayOtherInstances` slows down the statements of healthy instances, and its length. */
-const HANDICAP = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
+/** How `delayOtherInstances` slows down the statements of healthy instances, and for how long. */
+const SLOWDOWN = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
 
 export class Instances {
   readonly #application: Pick<Application, 'instances' | 'databases' | 'disturb'>;
   /** Maps each background event that an instance must show again to the words for its absence: "ran no job". */
   readonly #recurring: Readonly<Record<string, string>>;
-  readonly #record: ServiceRecord;
+  readonly #service: ServiceRecord;
   readonly #allowedErrors: AllowedErrors | undefined;
   /** How long an attempt counts as recent. */
   readonly #recentNs: number;
-  /** For each recurring event that has occurred, when it last did so at each instance that should show it. */
+  /** When each recurring event last occurred at each instance that should show it; -Infinity if it never has there. */
   readonly #eventsNs = new Map<string, Map<NodeId, number>>();
 
   constructor(
     application: Pick<Application, 'instances' | 'databases' | 'disturb'>,
-    record: ServiceRecord,
+    service: ServiceRecord,
     { background }: Pick<Workload, 'background'>,
     operationTimeoutMs: number,
     allowedErrors?: AllowedErrors,
   ) {
     this.#allowedErrors = allowedErrors;
     this.#application = application;
-    this.#record = record;
+    this.#service = service;
     this.#recurring = background?.recurring ?? {};
     this.#recentNs = RECENT_NS + operationTimeoutMs * NANOS_PER_MS;
   }
@@ -76,14 +73,14 @@ export class Instances {
    * operation in `mayFail`. history/errors.ts calls such a refusal an *answer*.
    */
   findNewNormalRefusal(completion: Ending): string | undefined {
-    const { answers, faults, mayFail } = this.#record;
+    const { answers, faults, mayFail } = this.#service;
     if (!isRefusal(completion) || answers.has(completion)) return undefined;
     return !faults.hasHadFault || mayFail.includes(completion.f) ? refusalKind(completion) : undefined;
   }
 
   /** Whether an instance that still gets operations has had too few since `sinceNs` to show its rate of errors. */
   needsMoreAttempts(sinceNs: number, nowNs: number): boolean {
-    const { activities, faults } = this.#record;
+    const { activities, faults } = this.#service;
     return this.#application.instances.some((node) => {
       const attempts = activities.flatMap(({ nodes }) => nodes.get(node)?.latestAttempts ?? []);
       const errors = attempts.filter(({ works }) => !works);
@@ -99,7 +96,7 @@ export class Instances {
   /** The activities that have not succeeded since `sinceNs`, or that still have too many errors. */
   findLags(sinceNs: number, nowNs: number): Lag[] {
     const lags: Lag[] = [];
-    for (const { f, nodes } of this.#record.activities) {
+    for (const { f, nodes } of this.#service.activities) {
       // An operation that has never worked at any instance cannot be expected to recover.
       if (nodes.values().every(({ workedNs }) => workedNs < 0)) continue;
       for (const [node, tally] of nodes) {
@@ -142,9 +139,9 @@ export class Instances {
     const otherInstances = this.#application.instances.filter((node) => !idle.includes(node));
     if (idle.length === 0 || otherInstances.length === 0) return;
     const stopDisturbing = await this.#application
-      .disturb({ ...HANDICAP.trouble, from: otherInstances })
+      .disturb({ ...SLOWDOWN.trouble, from: otherInstances })
       .catch(() => undefined);
-    await time.sleep(HANDICAP.ms);
+    await time.sleep(SLOWDOWN.ms);
     await stopDisturbing?.().catch(() => undefined);
   }
 
@@ -196,6 +193,7 @@ export class Instances {
 /** For a fault that is still active, this is its start. */
 const getEndNs = ({ start, end }: FaultRecord): number => end ?? start;
 
+/** A mild fault only slows instances down, and so cannot break anything. */
 function isMild({ family, kind }: FaultRecord): boolean {
   return MILD_FAULTS.includes(`${family}:${kind}`);
 }

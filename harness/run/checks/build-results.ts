@@ -1,7 +1,4 @@
-/**
- * Assembles a run's `results.json` from its verdict (verdicts.ts), its summary (summary.ts) and the facts that were
- * recorded during the run. A run calls this at its end, and `splitbrain check` when it checks a stored run again.
- */
+/** Assembles a run's `results.json` from its verdict, its summary and the facts that were recorded during the run. */
 import { defined } from '../../base/json.ts';
 import { withoutFalseSuccesses } from '../../history/external/misreports.ts';
 import { countOutcomes } from '../../history/operation.ts';
@@ -18,7 +15,6 @@ type RunDetails = Pick<
   'startedMs' | 'watched' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders' | 'repeats'
 >;
 
-/** Judges the run, and returns the content of its `results.json`. */
 export function buildResults(run: Evidence & RunDetails): RunResults {
   const { plan, target, history, faults, caveats, startedMs, watched, misreports, leaders, stopped } = run;
   const judgement = judgeRun(run);

@@ -3,8 +3,8 @@
  * way, and so does the process of `checkRun` (check-run.ts), which can be ended from outside.
  *
  * Each checker passes through four layers, from the outside in: the parts of the run that its claims cover
- * (early-violations.ts), the gaps in the record, the known failures (known-failures.ts), and the guards against a bad
- * checker or client (run-checker.ts).
+ * (early-violations.ts), the gaps in the record, the known failures (findings/run/known-failures.ts), and the guards
+ * against a bad checker or client (run-checker.ts).
  */
 import { capitalized } from '../../base/words.ts';
 import type { Checker } from '../../history/checker.ts';

@@ -1,11 +1,8 @@
 /**
- * Runs all checkers on a run's history, in another process. A checker is a function that reads the history and returns
- * a verdict: pass, fail or `unknown`. Users write checkers too, so a checker may hang or exhaust its memory. Neither
- * may count as a pass, or take the run's report down.
- *
- * So the checkers work in a thread (check-worker.ts) that is ended from outside at the deadline. Every
- * unfinished check is then `unknown`. The thread has a process of its own, because V8 aborts the whole process if one
- * large allocation overflows a heap.
+ * Runs all checkers on a run's history. A user's checker may hang or exhaust its memory, and neither may count as a
+ * pass or take the run's report down. So the checkers work in a thread (check-worker.ts) that is ended at the deadline,
+ * and each unfinished check is `unknown`. The thread has a process of its own, because V8 aborts the whole process if
+ * one large allocation overflows a heap.
  *
  * Usually one thread runs all checkers in order. But a bad checker must not hide the violation that a later checker
  * would find. So when a checker kills its thread or takes long, there is a *handover*: a new thread goes on with the
@@ -77,7 +74,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   return results;
 }
 
-/** What the threads that check one run have in common. */
+/** The state that the threads which check one run share. */
 class CheckSession {
   readonly #serializedRequest: Uint8Array;
   readonly #historyBlocks: readonly Uint8Array[];

@@ -1,9 +1,6 @@
 /**
- * The entry point of the thread in which a run's checkers work, so that a checker which hangs or runs out of memory can
- * be ended from outside. check-run.ts starts the thread, and decides what to check.
- *
- * For each run, the thread reads the history from its input, loads the target and the checkers by their URLs, and runs
- * one checker after another. Then it waits for the next run, until it is ended.
+ * The entry point of the checkers' thread (check-run.ts). For each run, it reads the history from its input, loads the
+ * target and the checkers by their URLs, and runs one checker after another. Then it waits for the next run.
  */
 import { flushCompileCache } from 'node:module';
 import { deserialize } from 'node:v8';
@@ -23,12 +20,10 @@ export interface CheckRequest extends Omit<RecordedRun, 'history'> {
   readonly history: History | PackedHistory;
   /** The URL of the module whose default export is the target. A thread cannot receive functions, so it loads them. */
   readonly targetModule: string;
-  /** The name of the workload, whose checkers run. */
   readonly workload: string;
   readonly variant?: string | undefined;
   /** The URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
-  /** The time limit for all checks together. */
   readonly timeoutMs: number;
 }
 

@@ -1,9 +1,7 @@
 /**
- * Assembles the list of checkers for a run from three sources: the workload, the target, and the *standard checkers*,
- * which run with every workload and look for crashes, errors in logs and the like. Results and claims refer to a
- * checker by its name, so each name occurs only once in the list.
+ * Assembles the checkers of a run from the workload, the target and the standard checkers. Results and claims refer to
+ * a checker by its name, so each name occurs only once in the list.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findAudit } from '../../history/recovery.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
@@ -37,10 +35,9 @@ export function collectCheckers(
 }
 
 /**
- * Wraps a checker so that it does not see the recovery audit. At the end of a run, the audit repeats earlier operations
- * to see whether they still work (closing/). Those repeats are not in the history, so the wrapper also removes
- * their entries from the nodes' logs. It removes the audit's own history entry too, because checkers look for the
- * final reads after the last entry of the nemesis.
+ * Wraps a checker so that it does not see the audit. The audit's repeated operations are not in the history, so the
+ * wrapper removes their entries from the nodes' logs. It removes the audit's own history entry too, because checkers
+ * look for the final reads after the last entry of the nemesis.
  */
 function hideAuditFrom(checker: Checker): Checker {
   // The progress checker needs the outcome of the audit.
@@ -79,7 +76,7 @@ function truncateLogs(logs: CheckContext['logs'], endMs: number): CheckContext['
     logs[node].slice(0, logs[node].findLastIndex(({ time }) => time <= endMs) + 1);
   const getters = Object.keys(logs).map((node): [string, PropertyDescriptor] => [
     node,
-    { enumerable: true, get: () => getOrInsert(truncated, node, () => truncate(node)) },
+    { enumerable: true, get: () => truncated.getOrInsertComputed(node, truncate) },
   ]);
   return Object.defineProperties({}, Object.fromEntries(getters));
 }

@@ -1,11 +1,8 @@
 /**
- * Adds up which requirements (requirements.ts) a series of runs has met, such as `fault kill:leader`. A command passes
- * only if nothing is missing from its checklist. A test puts one run on its checklist. A search, a suite entry and a
- * regression put all of their runs on one, so that different runs can meet different requirements.
- *
- * Each run reports the requirements that it has `met`, and for some others an *obstacle*: the reason why it has not met
- * them, such as "skipped, because there was no leader". A run *counts* only if it meets the checklist's preconditions,
- * which by default means that it was checked completely.
+ * Adds up which requirements a series of runs has met. A command passes only if nothing is missing from its checklist.
+ * A test puts one run on its checklist. A search, a suite entry and a regression put all of their runs on one, so that
+ * different runs can meet different requirements. A run *counts* only if it meets the checklist's preconditions, which
+ * by default means that it was checked completely.
  */
 import type { Shown } from '../../store/results.ts';
 import {
@@ -62,8 +59,8 @@ export class Checklist {
   }
 
   /**
-   * Empty if the runs have met all requirements. Otherwise it has only the most telling group of missing requirements:
-   * a missed `READ_BACK`, or else those that no run has met, or else those that only uncounted runs have met.
+   * Empty if the runs have met all requirements. Otherwise it has only the first of these groups that is not empty: a
+   * missed `READ_BACK`, the requirements that no run has met, and those that only uncounted runs have met.
    */
   get missing(): MissingRequirement[] {
     const missedReadBack = this.#unmet.get(READ_BACK);

@@ -1,9 +1,5 @@
 /**
- * Gives each claim of a target its verdict, from the results of the checkers. A claim (target/claim.ts) is a guarantee
- * such as "linearizable under partitions and kills", and names the checker that tests it. verdicts.ts then derives the
- * run's verdict from the claims.
- *
- * Three questions are answered for each claim:
+ * Gives each claim of a target its verdict, from the results of the checkers. That takes three questions:
  *
  * - Does the target make the claim in this run? Not if the run has a fault type that the claim does not cover.
  * - Was the claim tested? Only if its checker ran, some operation succeeded, and each of its *needs* (events such as "a
@@ -87,7 +83,8 @@ export function listClaimsMet(
     if (!isClaimed(claim, planned, run.claims)) return [];
     if (listOtherWorkloads(checker, target, run.workload).length > 0) return [];
     const families = findListedFaults(claim)?.filter((family) => confirmed.includes(family)) ?? [];
-    return [undefined, ...families].map((family) => claimRequirement({ property, family }));
+    const underEachFamily = families.map((family) => claimRequirement({ property, family }));
+    return [claimRequirement({ property }), ...underEachFamily];
   });
 }
 
@@ -104,7 +101,7 @@ export function judgeClaims(run: Evidence): ClaimResult[] {
   /** Returns undefined if the check has tested the claim, so that the check's verdict is the claim's. */
   const explainUntested = (claim: Claim, check: CheckResult): string | undefined => {
     if (check.valid !== false) return hasAnySuccess ? unmetNeeds.get(claim) : NONE_SUCCEEDED;
-    // A checker may stop at its first violation, so its silence about this claim proves nothing.
+    // A checker may stop at its first violation, so it may not have looked for a violation of this claim.
     if (!isViolated(claim, check)) return describeOtherFailure(claim.checker);
     // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must
     // not get lost, so it is blamed on this claim even if a need is unmet.

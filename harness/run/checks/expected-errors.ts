@@ -1,9 +1,7 @@
 /**
- * Prepares the nodes' logs for the checkers. An error in a node's log fails a run, unless an injected fault explains
- * it. For example, a program whose disk a fault has filled may log an error and exit. The node is then down, as after a
- * kill, and the fault restarts it when it heals. That violates no claim, so the error is turned into a warning.
- *
- * Each fault lists in `errors` the texts that its nodes are expected to log, such as `ENOSPC`.
+ * An error in a node's log fails a run, unless a fault explains it: a program whose disk a fault has filled may rightly
+ * log an error and exit. Each fault lists in `errors` the texts that its nodes are expected to log, such as `ENOSPC`,
+ * and this file turns such errors into warnings before the checkers read the logs.
  */
 import { SILENT_EXIT } from '../../programs/silent-exit.ts';
 import type { CheckContext, LogEntry } from '../../history/checker.ts';

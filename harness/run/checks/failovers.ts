@@ -1,9 +1,7 @@
 /**
- * Decides whether a run has met the requirement `FAILOVER` (requirements.ts). Most bugs of a replicated system show
- * only after another node has taken over, so a system that never fails over has passed nothing.
- *
- * Only *held* faults count: those that stayed active while the run waited for a failover, and whose `hold` says how the
- * wait ended.
+ * Decides whether a run has met the requirement `FAILOVER`. Most bugs of a replicated system show only after another
+ * node has taken over, so a run without a failover proves little. Only held faults count, whose `hold` says how the
+ * wait for the failover ended.
  */
 import { formatDuration } from '../../base/time.ts';
 import { NO_LEADER } from '../../cluster/fault.ts';
@@ -21,15 +19,15 @@ interface AttackedRun {
 }
 
 export function collectFailoverEvidence({ plan, target, history, faults }: AttackedRun): Shown {
-  // A target that says that it needs all of these nodes owes no failover.
+  // A target that needs all of these nodes is not expected to fail over.
   const needsAllNodes = target.mayMiss?.(plan.nodes.length) === 0;
   if (needsAllNodes && hasAttackedLeader(faults, plan.nodes)) return { met: [FAILOVER] };
   const attacks = listAttacks(faults);
   // If the leader is unknown, it is enough that the system has served without each node, since one of them led.
   const survived = attacks.filter(({ isReached }) => isReached);
   if (attacks.some(showsFailover) || haveHitEach(survived, plan.nodes)) return { met: [FAILOVER] };
-  const inVain = attacks.find(({ isReached }) => !isReached);
-  if (inVain !== undefined) return { met: [], obstacles: { [FAILOVER]: describeVainAttack(inVain) } };
+  const missed = attacks.find(({ isReached }) => !isReached);
+  if (missed !== undefined) return { met: [], obstacles: { [FAILOVER]: describeMissedFailover(missed) } };
   const lackedLeader = listRequestedFaults(history).some(({ whySkipped }) => whySkipped === NO_LEADER);
   return { met: [], obstacles: lackedLeader ? { [FAILOVER]: SKIPPED_WITHOUT_LEADER } : {} };
 }
@@ -55,7 +53,7 @@ function haveHitEach(attacks: readonly Hold[], nodes: readonly string[]): boolea
   return victims.length > 0 && nodes.every((node) => victims.includes(node));
 }
 
-function describeVainAttack({ leader, victims, waitedMs }: Hold): string {
+function describeMissedFailover({ leader, victims, waitedMs }: Hold): string {
   const victim = leader === undefined ? victims.join(' ') : `the leader ${leader}`;
   return `${NO_TAKEOVER} from ${victim} within ${formatDuration(waitedMs)}`;
 }

@@ -19,7 +19,6 @@ import { sum } from '../../base/collections.ts';
 export interface FollowTask {
   /** The URL of the module whose default export is the target. */
   readonly targetModule: string;
-  /** The name of the workload. */
   readonly workload: string;
   /** The names of the checkers that follow the run. */
   readonly checkers: readonly string[];

@@ -1,7 +1,4 @@
-/**
- * The entry point of the thread that checks a real run's history while it grows, so that `--fail-fast` can stop the run
- * at the first violation. follow-in-process.ts starts the thread, and defines its messages.
- */
+/** The entry point of the thread that checks a real run's history while it grows. follow-in-process.ts starts it. */
 import type { Block } from '../../history/formats/packed.ts';
 import { insideThread } from '../../base/threads/thread.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';

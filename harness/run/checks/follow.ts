@@ -15,7 +15,6 @@ import { type FoundViolation, OnlineChecks } from './online-checks.ts';
 export interface Follower {
   /** Aborts as soon as a violation is found. */
   readonly signal: AbortSignal;
-  /** The first violation. Undefined as long as there is none. */
   readonly found: FoundViolation | undefined;
   /** One sentence for each check that did not see the whole history. The list is complete after `close`. */
   readonly notes: readonly string[];

@@ -1,6 +1,6 @@
 /**
- * Puts into words what is missing from a checklist (checklist.ts), and what the user can do about it. For example: "the
- * fault kill:leader never occurred. Raise --time-limit".
+ * Puts into words what is missing from a checklist, and what the user can do about it. For example: "the fault
+ * kill:leader never occurred. Raise --time-limit".
  */
 import assert from 'node:assert/strict';
 import { capitalized, formatList } from '../../base/words.ts';
@@ -72,14 +72,14 @@ export function describeMissing(missing: readonly MissingRequirement[], defaultR
 function findRemedy(missing: readonly MissingRequirement[]): string | undefined {
   const [{ requirement, obstacle }] = missing;
   if (requirement === FAILOVER && obstacle?.startsWith(NO_TAKEOVER) === true) return FAILOVER_REMEDY;
-  if (missing.some((one) => parseClaimRequirement(one.requirement)?.whyImpossible))
+  if (missing.some((unmet) => parseClaimRequirement(unmet.requirement)?.whyImpossible))
     return IMPOSSIBLE_FAULT_REMEDY;
   return REMEDY_BY_SUBJECT[parseRequirement(requirement).subject];
 }
 
 function describeGroup(group: readonly MissingRequirement[]): string {
   const [{ requirement, obstacle }] = group;
-  const claims = group.flatMap((one) => parseClaimRequirement(one.requirement) ?? []);
+  const claims = group.flatMap((unmet) => parseClaimRequirement(unmet.requirement) ?? []);
   const withReason = (clause: string, reason: string | undefined): string =>
     reason === undefined ? clause : `${clause} (${withoutFullStop(reason)})`;
   if (claims.length === 0) {

@@ -1,9 +1,7 @@
 /**
- * Sums up the notes (notes.ts) of the many runs of a search or a suite, as in "In 3 of 10 runs: The supervisor
- * restarted …".
- *
- * The same note differs from run to run in its numbers and details. So notes are grouped by their *template*, which is
- * the text without those parts, and the first run's text stands for the group.
+ * Sums up the notes of many runs, as in "In 3 of 10 runs: The supervisor restarted …". A note differs from run to run
+ * in its numbers and details, so notes are grouped by their *template*, which is the text without those parts. The
+ * first run's text stands for the group.
  */
 import { plural } from '../../base/words.ts';
 import { NO_INNER_RACES } from '../../history/external/background.ts';

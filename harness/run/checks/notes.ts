@@ -1,9 +1,7 @@
 /**
- * Notes are sentences that change no verdict: what a run has excused, what its runtime cannot test, and what may
- * explain its failure. A note never takes a pass back. Whatever makes a pass wrong or empty belongs in verdicts.ts.
- *
- * `listNotes` derives them from the record of one run, for verdicts.ts. It reads no files, so a simulation in memory
- * has the same notes. note-tally.ts sums up the notes of many runs. Each `describe…` function returns one note or none.
+ * Lists the notes of a run: what it has excused, what its runtime cannot test, and what may explain its failure. Notes
+ * change no verdict, so whatever makes a pass wrong or empty belongs in verdicts.ts. No file is read here, so that a
+ * simulation in memory has the same notes. Each `describe…` function returns one note or none.
  */
 import { formatDuration } from '../../base/time.ts';
 import { formatCount, plural } from '../../base/words.ts';

@@ -18,7 +18,6 @@ import { requireEvidence } from '../../history/examined.ts';
 import { within } from '../../base/settle.ts';
 import { formatList } from '../../base/words.ts';
 
-/** A violation, with the name of the checker that has found it. */
 export interface FoundViolation extends Violation {
   readonly checker: string;
 }
@@ -76,7 +75,6 @@ export class OnlineChecks {
     return checks;
   }
 
-  /** Whether `checkDuePrefixes` has work. */
   get isPrefixDue(): boolean {
     return this.#entries.length >= this.#nextPrefixLength;
   }
@@ -92,16 +90,17 @@ export class OnlineChecks {
     for (const [checker, check] of this.#checks) {
       let { index } = entries[0];
       try {
-        const takesBatch = mode === 'batch' && check.addBatch !== undefined;
-        let violation = takesBatch ? check.addBatch?.(entries) : undefined;
-        for (const entry of takesBatch ? [] : entries) {
-          index = entry.index;
-          violation = check.add(entry);
-          if (violation !== undefined) break;
-        }
+        let violation: Violation | undefined;
+        if (mode === 'batch' && check.addBatch !== undefined) violation = check.addBatch(entries);
+        else
+          for (const entry of entries) {
+            index = entry.index;
+            violation = check.add(entry);
+            if (violation !== undefined) break;
+          }
         if (violation === undefined) continue;
         assertViolation(violation);
-        if (violation.index < (earliest?.index ?? Infinity)) earliest = { checker, ...violation };
+        if (earliest === undefined || violation.index < earliest.index) earliest = { checker, ...violation };
       } catch (error) {
         this.#drop(checker, `failed at entry ${index}: ${messageOf(error)}`);
       }

@@ -1,16 +1,13 @@
 /**
  * Gives problems a `place`: the line of the user's code at which an assertion failed or an error was thrown, with the
- * lines around it. Checkers read no files, so they only hand over a stack trace, and run.ts calls `addCodeLocations`
- * after the checks.
+ * lines around it. Checkers read no files, so they only hand over a stack trace.
  *
- * A stack trace comes from the system under test, and could name any file, while reports get published. So a file is
+ * A stack trace comes from the system under test and could name any file, while reports get published. So a file is
  * opened only if it is one of the *target's scripts* (its modules, and the files that they import), a built-in target,
- * or for an uncaught error a script of an installed package. Finding the target's scripts takes a moment, which a run
- * spends only if it has a problem with a stack trace.
+ * or for an uncaught error a script of an installed package.
  */
 import { resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
-import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
 import { STOCK } from '../../base/loading/entry-points.ts';
 import { definitionOf } from '../../base/mistake.ts';
@@ -124,7 +121,7 @@ export async function findTargetFrames(stack: string, code: TargetCode): Promise
 }
 
 function getTargetScripts(code: TargetCode): Promise<ReadonlySet<string>> {
-  return getOrInsert(scriptsByTarget, code.target, () => findTargetScripts(code));
+  return scriptsByTarget.getOrInsertComputed(code.target, () => findTargetScripts(code));
 }
 
 /**

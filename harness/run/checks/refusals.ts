@@ -23,13 +23,13 @@ const REFUSED_BY_DATA = /^status 4(?:09|12|23)\b/;
 
 /** Describes the first operation that was nearly always refused, and not because of the data. Undefined if none was. */
 export function describeExcessiveRefusals({ activities, mayFail }: ServiceRecord): string | undefined {
-  const countAcknowledged = (some: typeof activities): number =>
-    sum(some.flatMap(({ keys }) => [...keys.values()].map(({ successes }) => successes)));
+  const countAcknowledged = (group: typeof activities): number =>
+    sum(group.flatMap(({ keys }) => [...keys.values()].map(({ successes }) => successes)));
   const hasDataChanged = countAcknowledged(activities) >= SUCCESSES_TO_CHANGE_DATA;
-  for (const [name, alike] of Map.groupBy(activities, ({ f }) => f)) {
-    const successCount = countAcknowledged(alike);
+  for (const [name, group] of Map.groupBy(activities, ({ f }) => f)) {
+    const successCount = countAcknowledged(group);
     if (successCount >= SUCCESSES_ENOUGH || mayFail.includes(name)) continue;
-    const errors = alike.flatMap(({ refusals, served }) =>
+    const errors = group.flatMap(({ refusals, served }) =>
       refusals.flatMap(({ error, time }) => {
         if (typeof error !== 'string' || error === '') return [];
         // After the last success, the data may have run out, as in a shop that is sold out.
@@ -39,7 +39,7 @@ export function describeExcessiveRefusals({ activities, mayFail }: ServiceRecord
     );
     // An operation without any success may be refused as often as an operation with one success.
     if (errors.length <= REFUSALS_PER_SUCCESS_MAX * Math.max(1, successCount)) continue;
-    const callCount = formatCount(sum(alike.map(({ calls }) => calls)));
+    const callCount = formatCount(sum(group.map(({ calls }) => calls)));
     return (
       `the run tested too little: ${successCount} of ${callCount} operations "${name}" ` +
       `succeeded, and most were refused, as with "${errors[0]}"; lift the limit for tests, or send requests that the ` +

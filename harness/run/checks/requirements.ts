@@ -1,13 +1,8 @@
 /**
- * *Requirements* are what the runs of a command must show before it can pass. "Nothing failed" is not enough, because
- * the user has asked for certain things: `--nemesis kill:leader` is not tested if no leader was ever killed.
- *
- * So every plan has a list of requirements, every run reports which of them it has met (run-evidence.ts), and a
- * checklist adds the runs up (checklist.ts). This file spells the requirements: which ones a plan has, and which ones a
- * fault meets. An *obstacle* is the reason why a run has not met a requirement.
- *
- * Requirements are plain strings, because plans and the journals of suites store them. Each invariant, operation and
- * service is a requirement of its own, since evidence for one says nothing about the others.
+ * Spells requirements: which ones a plan has, and which ones a fault meets. "Nothing failed" is not enough for a pass:
+ * `--nemesis kill:leader` is not tested if no leader was ever killed. Requirements are plain strings, because plans and
+ * journals store them. Each invariant, operation and service has its own, since evidence for one says nothing about
+ * the others.
  */
 import { tryParseJson } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -113,7 +108,7 @@ export function listRequiredParts(
   ];
 }
 
-/** That a claim has had a run: one whose faults it covers, and whose workload has its checker. */
+/** Requires a run that tests the claim: the claim covers the run's faults, and the run's workload has its checker. */
 export interface ClaimRequirement {
   readonly property: string;
   /** A fault that the claim lists, and that must have taken effect in that run. */

@@ -1,15 +1,12 @@
 /**
- * Runs one checker in the calling thread, and turns what it returns into a `CheckResult` that reports can trust. A
- * checker is a function that reads a run's history and returns a verdict: pass, fail or `unknown`. Users write checkers
- * too, so the verdict becomes `unknown` if:
+ * Runs one checker in the calling thread, and turns what it returns into a `CheckResult` that reports can trust. Users
+ * write checkers too, so the verdict becomes `unknown` if:
  *
  * - the checker throws, or returns something that is not a verdict;
  * - it passes without having examined anything (history/examined.ts);
  * - it fails on a run that was cut short, and the rest of the run might have undone the violation;
  * - it fails only because the user's client has reported a wrong outcome, or its driver has retried;
  * - it passes, but the client has reported successes that are certainly false.
- *
- * Nothing here can stop a checker that hangs. check-run.ts does that, by calling this code in another process.
  */
 import { messageOf } from '../../base/errors.ts';
 import type { CheckContext, Checker, Misreport, Problem, Verdict } from '../../history/checker.ts';
@@ -77,6 +74,7 @@ export async function runChecker(
   }
 }
 
+/** Known failures match a problem's title, kind and origin, so these must not change with the run's secrets. */
 function withStableName(problem: Problem): Problem {
   const { title, kind, origin } = problem;
   const parts = { kind: kind && hideInName(kind), origin: origin && hideInName(origin) };
@@ -99,25 +97,25 @@ async function checkAllowingForClientBugs(
   const { misreports = [] } = context;
   if (verdict.valid === true) return rejectFalseSuccesses(verdict, misreports);
   if (verdict.valid !== false || misreports.length === 0) return verdict;
-  const recheck = async (corrected: History): Promise<Verdict> => {
-    const again = await checker.check(corrected, context);
-    assertVerdict(again);
-    return again;
+  const recheck = async (changedHistory: History): Promise<Verdict> => {
+    const newVerdict = await checker.check(changedHistory, context);
+    assertVerdict(newVerdict);
+    return newVerdict;
   };
   const retries = misreports.filter(({ reported }) => reported === 'once');
   const outcomes = misreports.filter(({ reported }) => reported !== 'once');
   const corrected = withUnknownOutcomes(history, outcomes);
-  const secondVerdict = outcomes.length === 0 ? verdict : await recheck(corrected);
-  if (secondVerdict.valid !== false) return blameClient(verdict, secondVerdict, outcomes, history);
-  if (retries.length === 0) return secondVerdict;
-  const thirdVerdict = await recheck(withDriverRetries(corrected, retries));
-  if (thirdVerdict.valid !== false || areRetriedMessages(secondVerdict, thirdVerdict, retries, history))
-    return blameClient(secondVerdict, thirdVerdict, retries, history);
-  // The third verdict has the indices of another history, so only its words can be shown.
+  const withoutMisreports = outcomes.length === 0 ? verdict : await recheck(corrected);
+  if (withoutMisreports.valid !== false) return blameClient(verdict, withoutMisreports, outcomes, history);
+  if (retries.length === 0) return withoutMisreports;
+  const withRetries = await recheck(withDriverRetries(corrected, retries));
+  if (withRetries.valid !== false || areRetriedMessages(withoutMisreports, withRetries, retries, history))
+    return blameClient(withoutMisreports, withRetries, retries, history);
+  // `withRetries` has the indices of another history, so only its words can be shown.
   const remaining =
-    thirdVerdict.problems.map(sanitizeProblem).map(problemSentence).at(0) ?? thirdVerdict.summary;
+    withRetries.problems.map(sanitizeProblem).map(problemSentence).at(0) ?? withRetries.summary;
   const note = `The retries of the client's driver do not explain this failure. With them, this remains: ${remaining}`;
-  return { ...secondVerdict, notes: [...(secondVerdict.notes ?? []), note] };
+  return { ...withoutMisreports, notes: [...(withoutMisreports.notes ?? []), note] };
 }
 
 /**
@@ -125,7 +123,7 @@ async function checkAllowingForClientBugs(
  * logs assume that no message is sent twice, so another call with the same message does not satisfy them.
  */
 function areRetriedMessages(
-  without: Verdict,
+  withoutRetries: Verdict,
   withRetries: Verdict,
   retries: readonly Misreport[],
   history: History,
@@ -133,14 +131,14 @@ function areRetriedMessages(
   const isDuplicate = ({ kind }: Problem): boolean => kind === 'duplicated message';
   const isRetried = (problem: Problem): boolean =>
     findNamedMisreport(retries, [problem], history) !== undefined;
-  const duplicates = without.problems.filter(isDuplicate);
+  const duplicates = withoutRetries.problems.filter(isDuplicate);
   return duplicates.length > 0 && duplicates.every(isRetried) && withRetries.problems.every(isDuplicate);
 }
 
-/** @param secondVerdict is that of the history in which the `misreports` are corrected */
+/** Returns `unknown` with an explanation if the misreports have caused the failure, and otherwise `verdict`. */
 function blameClient(
   verdict: Verdict,
-  secondVerdict: Verdict,
+  correctedVerdict: Verdict,
   misreports: readonly Misreport[],
   history: History,
 ): Verdict {
@@ -149,7 +147,7 @@ function blameClient(
   const provenCause = namedInProblem?.misreport ?? misreports.find(({ isCertain }) => isCertain);
   // The second check may be `unknown` only because it ran out of time. So the client gets the blame only if that check
   // has passed, or if a problem names a misreport, or if some misreport is certain.
-  const isClientToBlame = secondVerdict.valid === true || provenCause !== undefined;
+  const isClientToBlame = correctedVerdict.valid === true || provenCause !== undefined;
   if (!isClientToBlame) return verdict;
   // Without a proven cause, the report shows a false success if there is one.
   const cause = provenCause ?? misreports.find(({ reported }) => reported === 'ok') ?? misreports[0];

@@ -1,10 +1,6 @@
 /**
- * Lists the requirements that one run has met, such as `fault kill:leader` or `operation buy` (see requirements.ts).
- * For a requirement that the run has missed, it notes the *obstacle* if that is known: for example, that the fault was
- * skipped because there was no leader.
- *
- * verdicts.ts stores the result with the run as `shown`. It has everything that happened, whatever the plan requires,
- * so that any `Checklist` can judge it later.
+ * Lists the requirements that one run has met, and the obstacles to those that it has missed. The result is stored as
+ * `shown`. It has everything that happened, whatever the plan requires, so that any `Checklist` can judge it later.
  */
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import { SKIPPED, listRequestedFaults } from '../../history/faults.ts';
@@ -35,7 +31,7 @@ export function collectRunEvidence(run: Evidence, claims: readonly ClaimResult[]
   met.push(...failover.met);
 
   met.push(...listClaimsMet(target, plan, listFamilyNames(plan.nemesis), confirmedFamilies(faults)));
-  // What has kept a fault from taking effect has also kept each claim that lists it from meeting it.
+  // The obstacle to a fault is also the obstacle to testing each claim under that fault.
   for (const claim of target.claims)
     for (const family of findListedFaults(claim) ?? [])
       if (`fault ${family}` in obstacles)
@@ -50,9 +46,8 @@ export function collectRunEvidence(run: Evidence, claims: readonly ClaimResult[]
     if (valid === 'unknown' && decides(checker, claims)) obstacles[`check ${checker}`] = summary;
   }
   // An invariant's outcome is `true` if it was tested, and otherwise the reason why it was not.
-  for (const [name, outcome] of checks.flatMap(({ examined }) =>
-    Object.entries(examined?.invariants ?? {}),
-  )) {
+  const invariants = checks.flatMap(({ examined }) => Object.entries(examined?.invariants ?? {}));
+  for (const [name, outcome] of invariants) {
     if (outcome === true) met.push(`invariant ${name}`);
     else obstacles[`invariant ${name}`] = outcome;
   }

@@ -7,10 +7,6 @@
  *   and not operations: a slow machine serves fewer operations, but it serves them all the time.
  * - Some operation was nearly always refused, for example by a rate limit (refusals.ts).
  * - Nothing succeeded after the first fault began.
- *
- * Most runs have a planned length, which is prolonged if the system needs time to recover. A *run in steps*
- * (`plan.steps`) has none: it injects a fault, waits until the system serves again, sends a few operations, and
- * repeats.
  */
 import type { History } from '../../history/operation.ts';
 import { waitsIn } from '../../history/recovery.ts';
@@ -92,7 +88,7 @@ export function describeExcessiveStall(
   return undefined;
 }
 
-/** The time before `endNs` for which each operation was stalled. The first entry is for all operations together. */
+/** The time before `endNs` for which each operation was stalled. The key `undefined` stands for all operations. */
 function sumStalledTimes(
   record: ServiceRecord,
   plan: ServiceRequest['plan'],
@@ -100,7 +96,7 @@ function sumStalledTimes(
 ): Map<Stall['activity'], number> {
   const thresholdMs = plan.stallMs ?? stallThresholdMs(plan);
   const measureNs = ({ sinceNs, untilNs }: Stall): number => Math.max(0, Math.min(untilNs, endNs) - sinceNs);
-  // A run in steps waits out the stall after each of its faults, so a stall that has ended is normal there.
+  // A run in steps has no planned length and waits out the stall after each fault, so a stall that has ended is normal.
   const ended = plan.steps === undefined ? listEndedStalls(record, thresholdMs) : [];
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
   const stalls = [

@@ -1,11 +1,6 @@
 /**
- * Decides which failures end a run early. A failure can show during a run in two ways: a checker that follows the
- * history finds a violation (`--fail-fast`, follow.ts), or the harness itself notices something, such as a broken
- * invariant.
- *
- * Stopping saves time, but gives up the rest of the run. So a failure stops a run only if it will also decide the run's
- * verdict. That depends on the target's *claims*: its guarantees, each with a checker and the fault types that it
- * covers.
+ * Decides which failures end a run early. Stopping saves time, but gives up the rest of the run. So a failure stops a
+ * run only if it will also decide the run's verdict, which depends on the target's claims.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker } from '../../history/checker.ts';

@@ -1,7 +1,6 @@
 /**
- * Puts the verdict of a run into one or two sentences, which are the first line of every report. They say what was
- * tested, which claims (the target's guarantees) held or were violated, and under how many faults. For example: "raft
- * satisfied its claims (linearizable) under 7 confirmed faults." verdicts.ts decides the verdict, and calls this file.
+ * Puts the verdict of a run into one or two sentences, which are the first line of every report. For example: "raft
+ * satisfied its claims (linearizable) under 7 confirmed faults."
  */
 import { explainOtherEnvironment } from './unknown-reasons.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';

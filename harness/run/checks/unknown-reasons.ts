@@ -2,9 +2,6 @@
  * A run in which no check has failed may still have shown too little to pass. Each function here tests one such rule
  * for verdicts.ts, and returns the reason for the verdict `unknown`: a clause without a full stop, which becomes part
  * of the run's summary. Undefined means that the run meets the rule.
- *
- * A *claim* is a guarantee of the target, with the checker that tests it (claims.ts). A check *decides* if it counts
- * for the run's verdict, which it does not if the target makes none of that check's claims under the run's faults.
  */
 import { type Environment, describeVariables } from '../../base/environment.ts';
 import { formatList } from '../../base/words.ts';
@@ -95,9 +92,8 @@ export function explainNoWrite({ plan, target, history }: Evidence): string | un
   // A repro lists its operations, and its bug may need no write. A workload may have none either.
   const { operations = {} } = target.workloads.find(({ name }) => name === plan.workload) ?? {};
   const hasWrites = Object.keys(operations).some((f) => !isRead({ f, value: null }));
-  return hasWrites && plan.operations === undefined
-    ? "no write was sent, so there was nothing to lose; raise --time-limit, or check the workload's generator"
-    : undefined;
+  if (!hasWrites || plan.operations !== undefined) return undefined;
+  return "no write was sent, so there was nothing to lose; raise --time-limit, or check the workload's generator";
 }
 
 /** Turns a caveat into a reason. Each caveat begins with an ordinary word, and not with a name. */
@@ -112,9 +108,8 @@ export function explainNoRecovery(
 ): string | undefined {
   if (decides(RECOVERY, claims)) return undefined;
   const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
-  return hasFailed
-    ? 'the system did not recover, which it does not claim to do under these faults'
-    : undefined;
+  if (!hasFailed) return undefined;
+  return 'the system did not recover, which it does not claim to do under these faults';
 }
 
 /**

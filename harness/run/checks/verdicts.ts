@@ -1,15 +1,14 @@
 /**
  * Decides the verdict of a run: pass, fail or `unknown`. Tests, searches and checks of stored runs all end here.
  *
- * The verdict is the worst verdict among the *deciding* checks. A check decides unless the target makes none of that
- * check's claims (guarantees) under the run's faults. Beyond that, a pass needs evidence, so a run in which no check
- * has failed is still `unknown` if:
+ * The verdict is the worst verdict among the deciding checks. Beyond that, a pass needs evidence, so a run in which no
+ * check has failed is still `unknown` if:
  *
  * - a checker examined nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
  * - no claim was tested (claims.ts), or no check of the workload decides (unknown-reasons.ts);
  * - acknowledged writes were not read back by the final reads, so they may be lost;
  * - no write was acknowledged;
- * - the run has a *caveat*: it has seen something outside its history, such as a worker that never connected;
+ * - the run has a caveat, such as a worker that never connected;
  * - the system hardly served its clients (service.ts), or did not recover;
  * - a fault was injected or healed, and no probe confirmed that;
  * - the run has not shown what its plan requires (requirements.ts);
@@ -62,11 +61,10 @@ export interface Judgement {
   readonly problems: readonly Problem[];
   /** Reasons why the run does not pass although no check failed: one clause each, without a full stop. */
   readonly unknownReasons: readonly string[];
-  /** The most telling reason why the run cannot pass, of all kinds. Undefined if there is none. */
+  /** The most important reason why the run cannot pass, of all kinds. Undefined if there is none. */
   readonly whyNoPass: string | undefined;
   /** What a reader must know to trust the verdict (notes.ts). */
   readonly notes: readonly string[];
-  /** How well the system has served its clients. */
   readonly service: Service;
   /** The requirements that the run has met, for the checklist of a search or a suite (requirements.ts). */
   readonly shown: Shown;
@@ -76,7 +74,7 @@ const SERVICE_WITHOUT_CLIENTS: ServiceJudgement = {
   service: { successes: { before: 0, during: 0, between: 0, after: 0 }, stalledNs: 0, prolongedNs: 0 },
 };
 
-/** Judges a run whose checkers have finished. It only reads `evidence`, so a stored run can be judged again. */
+/** Judges a run whose checkers have finished. It only reads its argument, so a stored run can be judged again. */
 export function judgeRun(recorded: Evidence): Judgement {
   const evidence = { ...recorded, history: withoutFalseSuccesses(recorded.history, recorded.misreports) };
   const { plan, history, faults, stopped, caveats = [] } = evidence;
@@ -172,7 +170,7 @@ function requireReadBack(check: CheckResult): CheckResult {
   return { ...check, valid: 'unknown', summary, problems: [problem] };
 }
 
-/** If the final check has run out of time or memory, the violation that the live check has found stays found. */
+/** If the final check has run out of time or memory, it fails with the violation that the live check has found. */
 function keepLiveViolation(check: CheckResult, stopped: EarlyStop | undefined): CheckResult {
   if (check.checker !== stopped?.checker || check.valid !== 'unknown') return check;
   if (!mentionsTimeout(check.summary) && !check.summary.includes(OUT_OF_MEMORY)) return check;
@@ -188,8 +186,8 @@ function keepLiveViolation(check: CheckResult, stopped: EarlyStop | undefined): 
 
 /** Returns a checker's message about acknowledged writes that were not read back. A failed check does not count. */
 function findUnreadWrites(checks: readonly CheckResult[]): string | undefined {
-  return checks.find(({ valid, examined }) => valid !== false && examined?.unread !== undefined)?.examined
-    ?.unread;
+  const check = checks.find(({ valid, examined }) => valid !== false && examined?.unread !== undefined);
+  return check?.examined?.unread;
 }
 
 /** Whether the system has served again after the faults. True if the run did not check that. */

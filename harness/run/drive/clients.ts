@@ -1,11 +1,4 @@
-/**
- * Creates the clients of a run, for live-run.ts. A *client* is the target's code that performs one operation at a time
- * (find-client.ts), and a `ClientWorker` runs one client for one thread. All workers share a few objects that observe
- * or disturb the operations.
- *
- * A plan's *habits* are unusual behaviours of the clients, such as crowding at one node, which a search picks at
- * random. A workload's *signatures* declare the types of each operation's argument and result.
- */
+/** Creates the `ClientWorker` of each thread, and the objects that they share to observe or disturb operations. */
 import { createRandom } from '../../base/random.ts';
 import type { Time } from '../../base/time.ts';
 import { Impatience } from '../../client/impatience.ts';
@@ -22,11 +15,9 @@ import { findClient } from './find-client.ts';
 import type { DriveRequest } from './request.ts';
 
 export interface Clients {
-  /** One worker for each thread, indexed by thread. */
   readonly workers: readonly ClientWorker[];
   /** Reports some requests as lost, to provoke the clients' retries. Undefined unless the plan has `habits`. */
   readonly impatience: Impatience | undefined;
-  /** Checks that each result has the type that the workload declares. */
   readonly results: ResultValidator;
   /**
    * Records the requests and responses of each operation. Undefined unless the system is external and its client is
@@ -35,11 +26,7 @@ export interface Clients {
   readonly exchanges: ExchangeWatch | undefined;
 }
 
-/**
- * Creates one worker for each of the plan's threads.
- *
- * @param watch the test's clock, and the callbacks with which the clients report a bug in the target
- */
+/** @param watch the test's clock, and the callbacks with which the clients report a bug in the target */
 export function createClients(
   { plan, target, workload, exchangeSink }: DriveRequest,
   { routing }: Kind,

@@ -1,6 +1,6 @@
 /**
- * Cuts a run short when its budget of real time is used up. drive.ts creates a `CutWatch` for each run. A limit on
- * simulated time is not enough: if a worker polls in a tight loop, one simulated minute can take many real minutes.
+ * Cuts a run short when its budget of real time is used up. A limit on simulated time is not enough: if a worker polls
+ * in a tight loop, one simulated minute can take many real minutes.
  *
  * The history ends at the *cut*. The checkers then report only violations that no later event could undo
  * (checks/check-run.ts), and the run never passes.
@@ -20,9 +20,7 @@ import type { DriveRequest } from './request.ts';
 
 /** How many of the busiest nodes and links the message about a cut names. */
 const BUSIEST_SHOWN = 2;
-/**
- * Matches the harness's host, and its link to itself. The message omits them, because they only relay the nodes' work.
- */
+/** The harness's host, and its link to itself. The message omits them, because they only relay the nodes' work. */
 const HARNESS_HOST_OR_LINK = /^harness(?:>harness)?$/;
 
 /** Creates a signal that aborts after this real time. Call it outside a simulation, whose timers are not real. */

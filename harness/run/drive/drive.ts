@@ -1,6 +1,5 @@
 /**
- * Drives a running cluster through one test. run.ts calls `drive` for a stored run, and explore/evaluate/simulate.ts
- * for a run in memory. A run has two phases:
+ * Drives a running cluster through the two phases of a run:
  *
  * 1. In the main phase, clients send operations while the loop plays the script of faults (main-phase.ts).
  * 2. The closing phase checks what is left of the data, and that everything works again (closing/close.ts).

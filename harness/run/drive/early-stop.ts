@@ -1,9 +1,6 @@
 /**
  * Stops the clients when a violation is found while the run is still under way, because more operations would only cost
  * time. No more operations begin then, and the operations in flight still complete. Only the first violation counts.
- *
- * Violations come from the checkers that follow the history, from invariants, from the leaders' terms, and from
- * crashes of nodes. live-run.ts owns the `EarlyStopper`, and its clients obey `signal`.
  */
 import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
 import { EXITED, RESTARTED } from '../../history/external/background.ts';
@@ -31,7 +28,7 @@ export interface EarlyStopOptions {
 export class EarlyStopper {
   /** The violation that has stopped the clients, if any. */
   violation: EarlyStop | undefined;
-  /** When a crashed instance of an application was last restarted. */
+  /** When a crashed instance of an application was last restarted; -Infinity before the first restart. */
   restartedNs = -Infinity;
   readonly #request: DriveRequest;
   readonly #options: EarlyStopOptions;
@@ -39,10 +36,9 @@ export class EarlyStopper {
   readonly #crashedTooOften = new AbortController();
   /** The history's entries about crashes. They are collected only with `--keep-going`. */
   readonly #crashes: Operation[] = [];
-  /** The entries of the nemesis. They are collected only with `--fail-fast`. */
-  readonly #events: Operation[] = [];
+  /** Collected only with `--fail-fast`. */
+  readonly #nemesisEntries: Operation[] = [];
   #restarts = 0;
-  /** The index of the latest entry of the history. */
   #lastIndex = 0;
 
   constructor(request: DriveRequest, options: EarlyStopOptions) {
@@ -78,11 +74,11 @@ export class EarlyStopper {
   }
 
   #checkTerms(entry: Operation): void {
-    this.#events.push(entry);
-    const conflict = isTermEntry(entry) && findTermConflict(entry, this.#events.filter(isTermEntry));
+    this.#nemesisEntries.push(entry);
+    const conflict = isTermEntry(entry) && findTermConflict(entry, this.#nemesisEntries.filter(isTermEntry));
     if (!conflict) return;
     const hasClaim = this.#request.target.claims.some(({ checker }) => checker === LEADER_TERMS);
-    if (!hasClaim && findExcuse(conflict, this.#events) !== undefined) return;
+    if (!hasClaim && findExcuse(conflict, this.#nemesisEntries) !== undefined) return;
     const { earlier, later } = conflict;
     const why = `${later.node} leads term ${later.value.term}, after ${earlier.node} led term ${earlier.value.term}`;
     this.#stopAtFailure(LEADER_TERMS, entry.index, why);

@@ -1,8 +1,6 @@
 /**
  * Asks the nemesis (faults/nemesis.ts) to inject and heal faults, one request at a time, and records each request and
- * its outcome in the history. Those entries are the record from which repro/recorded-scenario.ts makes a new script.
- *
- * The *victims* of a fault are the nodes that it takes away from the rest of the cluster.
+ * its outcome in the history. repro/run/recorded-scenario.ts makes a new schedule from those entries.
  */
 import { type JsonObject, defined } from '../../base/json.ts';
 import { oneAtATime } from '../../base/settle.ts';
@@ -32,7 +30,7 @@ export interface FaultsOptions {
   readonly record: (entry: Omit<Operation, 'index'>, isRecorded: boolean) => void;
 }
 
-/** Follows the faults. The healing waits for `beforeHealing`. */
+/** The healing of a fault waits for `beforeHealing`. */
 export interface FaultListener {
   onInjected?(fault: Required<ActiveFault>): void;
   beforeHealing?(fault: Required<ActiveFault>): Promise<void> | void;
@@ -44,20 +42,21 @@ export class Faults {
   readonly listeners = new Set<FaultListener>();
   readonly #options: FaultsOptions;
   readonly #enqueue = oneAtATime();
-  #actedNs = -1;
+  /** When the latest request ended. */
+  #actedNs = -Infinity;
 
   constructor(options: FaultsOptions) {
     this.#options = options;
   }
 
   /**
-   * @param aim called when it is the fault's turn; returns undefined if the fault is no longer wanted
+   * @param aim called when all earlier requests have ended; returns undefined if the fault is no longer wanted
    * @param onInjected called when the fault has taken effect, or has been skipped
    */
   inject(aim: () => ScriptedFault | undefined, onInjected: () => void): Promise<void> {
     const { nemesis, listLeading } = this.#options;
     return this.#enqueue(async () => {
-      await this.#awaitOwnInstant();
+      await this.#awaitDistinctTime();
       const scripted = aim();
       if (scripted === undefined) return;
       const active: ActiveFault = { scripted, leading: listLeading() };
@@ -65,17 +64,13 @@ export class Faults {
       const { kind, parameters } = scripted.plan;
       // A trigger is JSON. The cast is needed only because its type lets optional fields be undefined.
       const trigger = scripted.trigger as JsonObject | undefined;
-      await this.#request(
-        'start',
-        scripted,
-        { kind, parameters, ...defined({ trigger }), ...scripted.details },
-        () =>
-          nemesis.start(scripted, (logged) => {
-            active.logged = logged;
-            for (const listener of this.listeners) listener.onInjected?.({ ...active, logged });
-            onInjected();
-          }),
-      );
+      const details = { kind, parameters, ...defined({ trigger }), ...scripted.details };
+      const notify = (logged: LoggedFault): void => {
+        active.logged = logged;
+        for (const listener of this.listeners) listener.onInjected?.({ ...active, logged });
+        onInjected();
+      };
+      await this.#request('start', scripted, details, () => nemesis.start(scripted, notify));
     }).finally(onInjected);
   }
 
@@ -89,7 +84,7 @@ export class Faults {
       const { scripted, logged } = active;
       if (logged)
         for (const listener of this.listeners) await listener.beforeHealing?.({ ...active, logged });
-      await this.#awaitOwnInstant();
+      await this.#awaitDistinctTime();
       await this.#request('stop', scripted, details, async () => {
         this.active.delete(id);
         const outcome = await nemesis.stop(scripted);
@@ -120,7 +115,7 @@ export class Faults {
   }
 
   /** Each request gets a time of its own, so that a list of the recorded times repeats the requests in their order. */
-  async #awaitOwnInstant(): Promise<void> {
+  async #awaitDistinctTime(): Promise<void> {
     const { time } = this.#options;
     if (time.now() <= this.#actedNs) await time.sleep(INSTANT_MS);
   }

@@ -1,7 +1,4 @@
-/**
- * Finds the client that a run uses. A *client* is the code that performs one operation of the workload against the
- * system. The workload, the target and the target's variant may each define one.
- */
+/** Finds the client that a run uses. The workload, the target and the target's variant may each define one. */
 import { type ClientFactory, plainClient } from '../../client/client.ts';
 import { findFunctions } from '../../external/clients/client.ts';
 import type { ClientCode } from '../checks/evidence/client-hints.ts';
@@ -11,7 +8,7 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import type { DriveRequest } from './request.ts';
 
-/** The client to use. The variant's client overrides the target's, which overrides the workload's. */
+/** The variant's client overrides the target's, which overrides the workload's. */
 export function findClient(target: Target, workload: Workload, variant = ''): ClientFactory {
   return target.variants?.[variant]?.client ?? target.client ?? workload.client ?? plainClient;
 }

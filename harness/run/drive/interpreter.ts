@@ -59,17 +59,21 @@ export async function interpret(work: Generator, options: InterpreterOptions): P
         void performed.catch((error: unknown) => state.errors.push(error)).then(onEnded);
         continue;
       }
+      // Nothing can begin now: wait until the step is due or, if the generator is pending, until an operation ends.
       wake = new Bell();
-      if (typeof step === 'object') await time.sleep((timeOf(step) - time.now()) / NANOS_PER_MS, wake);
+      const isTimed = typeof step === 'object';
+      const isExhausted = step === undefined;
+      if (isTimed) await time.sleep((timeOf(step) - time.now()) / NANOS_PER_MS, wake);
       else if (state.inFlight > 0)
         await new Promise<void>((resolve) => wake.addEventListener('abort', resolve));
-      else if (step === undefined) break;
+      else if (isExhausted) break;
       else
         throw new HarnessError(
           "the workload's generator would wait forever: it is pending while no operation is running. Make it " +
             'return an operation, or end',
         );
-      if (++waits % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
+      waits++;
+      if (waits % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
     }
   } finally {
     signal.removeEventListener('abort', stop);

@@ -1,5 +1,5 @@
 /**
- * The state of a run that is under way, which all phases share. drive.ts creates one `LiveRun` for each run. It holds:
+ * The state of a run that is under way, which all phases share. It holds:
  *
  * - the run's parts, such as the clients, the nemesis and the record of service;
  * - the only way into the history, `record`, which hands each entry to every part that follows the history;
@@ -52,7 +52,6 @@ interface WaitOptions {
 export class LiveRun {
   readonly request: DriveRequest;
   readonly cluster: Cluster;
-  /** The traits of this kind of system: node program, server or application. */
   readonly kind: Kind;
   readonly isSimulated: boolean;
   /** The test's clock: it starts when the clients do. */
@@ -106,8 +105,7 @@ export class LiveRun {
   watchedInvariants: readonly string[] | undefined;
 
   readonly #stop = new AbortController();
-  /** The tests of the conditions that are being awaited. */
-  readonly #awaited = new Set<() => void>();
+  readonly #conditionTests = new Set<() => void>();
   /** The numbers of client operations that have ended with `ok`, and with any other outcome. */
   #succeeded = 0;
   #failed = 0;
@@ -220,7 +218,7 @@ export class LiveRun {
     this.leaders.add(operation);
     this.request.follower?.add(operation);
     this.earlyStopper.add(operation);
-    if (operation.type !== 'invoke') for (const test of this.#awaited) test();
+    if (operation.type !== 'invoke') for (const test of this.#conditionTests) test();
     return operation;
   }
 
@@ -259,19 +257,20 @@ export class LiveRun {
     });
   }
 
-  /** Waits for the condition, and returns whether it has come before the limit and before the end. */
+  /** Waits until the condition holds, the limit passes, or `ended` aborts. Returns whether the condition was met. */
   async until(holds: () => boolean, ended: Interruption, options: WaitOptions = {}): Promise<boolean> {
     const { limitMs = Infinity, pollMs = 1000, isSteady, poll } = options;
     const { time } = this;
     const sinceNs = time.now();
-    const [met, over] = [new Bell(), new Bell()];
+    const met = new Bell();
+    const over = new Bell();
     const stop = (): void => over.ring();
     const test = (): void => {
       if (!over.aborted && holds()) met.ring();
     };
     met.addEventListener('abort', stop);
     ended.addEventListener('abort', stop);
-    this.#awaited.add(test);
+    this.#conditionTests.add(test);
     while (!over.aborted && !ended.aborted) {
       poll?.();
       test();
@@ -280,9 +279,9 @@ export class LiveRun {
       const gapMs = isSteady ? pollMs : Math.max(pollMs, waitedMs / POLL_GAP_DIVISOR);
       await time.sleep(Math.min(gapMs, limitMs - waitedMs), over);
     }
-    this.#awaited.delete(test);
+    this.#conditionTests.delete(test);
     ended.removeEventListener('abort', stop);
-    // What follows gets a time of its own, so that a list of the recorded times keeps it after its cause.
+    // The next event gets a later time than its cause, so that a replay from the recorded times keeps their order.
     await time.sleep(INSTANT_MS);
     return met.aborted;
   }
@@ -323,7 +322,7 @@ export class LiveRun {
     if (!restartsOnExit && !hadFaultThatAllowsExit) this.earlyStopper.onExit(node);
   }
 
-  /** Ends the test, with the clients' work and everything that watches it. */
+  /** Stops the clients and everything that watches them. */
   abort(): void {
     this.#stop.abort();
   }

@@ -1,7 +1,6 @@
 /**
- * A *load* sends the clients' operations of the main phase. steady-load.ts runs a generator. In a run in steps, the
- * harness may choose each operation itself: a few if operations are costly (sparse-load.ts), and else as many as it can
- * (burst-load.ts). The script's conditions tell the load what happens, and a load omits the methods that it ignores.
+ * The contract of a load. steady-load.ts runs the workload's generator, and the loads in harness/steps/run choose each
+ * operation themselves. The script's conditions call these methods, and a load omits those that it does not need.
  */
 import type { Random } from '../../base/random.ts';
 import type { Interruption } from '../../base/time.ts';
@@ -23,13 +22,13 @@ export interface ServiceWait {
 }
 
 export interface Load {
-  /** Begins the work. A load that can run out of operations returns a promise of that. */
+  /** Starts the clients. If the load can run out of operations, the promise resolves when it has. */
   run?(): Promise<void> | undefined;
   /** Tries each operation while no fault is active. */
   exercise(servingNode: NodeId): Promise<void>;
   /** Sends operations that show whether the system serves, until the wait has ended. */
   seekService(wait: ServiceWait): void;
-  /** Whether the success of this invocation shows that its node accepts updates. If absent, nothing marks updates. */
+  /** Whether the success of this invocation shows that its node accepts updates. Absent if the load cannot tell. */
   isPoll?(invoke: Operation): boolean;
   /** Called when the wait has ended with a success, or a step goes on without a wait. */
   beginWork?(): void;

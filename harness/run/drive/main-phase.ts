@@ -1,6 +1,6 @@
 /**
- * The main phase of a run (drive.ts): the clients work while the loop plays the run's script, and then go on until the
- * system has recovered. This file gives the loop its load, and awaits the script's conditions on the system.
+ * The main phase of a run: the clients work while the loop plays the run's script, and then go on until the system has
+ * recovered. This file gives the loop its load, and awaits the script's conditions on the system.
  */
 import { type Json, isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
@@ -29,6 +29,7 @@ import { followSides } from './sides.ts';
 const EXTENSION_FACTOR_MAX = 2;
 /** The length of an overtime, as a share of the time limit. A verdict needs service for a smaller share than this. */
 const OVERTIME_SHARE = 0.5;
+/** The main phase ends at a multiple of this time. */
 const ALIGNMENT_NS = 10_000;
 /** A first response within this time does not delay the script of an application that starts cold. */
 const COLD_START_GRACE_MS = 500;
@@ -61,7 +62,7 @@ export class MainPhase implements Director {
     const stop = (): void => this.#stopped.ring();
     this.#stopped.addEventListener('abort', () => clock.ended.ring());
     for (const signal of [run.clientsStopped, run.earlyStopper.tooManyCrashes]) whenAborted(signal, stop);
-    // The nemesis may still be busy, but a list of the recorded operations ends at the time limit.
+    // Without a wait for recovery, the clients stop with the script, even if the nemesis is still busy.
     clock.ended.addEventListener('abort', () => {
       if (!this.#recovery.canWait) stop();
     });
@@ -80,17 +81,18 @@ export class MainPhase implements Director {
     if (work !== undefined) run.spawn(work.then(() => allHealed).then(stop));
     const stalls = this.#healStalls();
     run.spawn(stalls);
-    await this.#loop.play(
-      steps ? compileSteps(schedule, steps, run.pacing) : compileSchedule(schedule, run.isSimulated),
-      this,
-    );
-    const endMs = steps || mainPhaseTimeUp?.aborted ? run.time.now() / NANOS_PER_MS : this.#findEndMs();
+    const script = steps
+      ? compileSteps(schedule, steps, run.pacing)
+      : compileSchedule(schedule, run.isSimulated);
+    await this.#loop.play(script, this);
+    const endsAtTimeLimit = steps === undefined && !mainPhaseTimeUp?.aborted;
+    const endMs = endsAtTimeLimit ? this.#findEndMs() : run.time.now() / NANOS_PER_MS;
     await stalls;
     await this.#awaitLastRecovery(endMs);
     stop();
     run.clients.impatience?.end();
     await run.threads.awaitIdle();
-    // A list of this run's operations ends an instant earlier, and its closing phase must begin at the same time.
+    // A replay from the recorded operations gets here an instant earlier. Rounding up starts both closing phases alike.
     await run.time.sleep((ALIGNMENT_NS - (run.time.now() % ALIGNMENT_NS)) / NANOS_PER_MS);
     run.hasGivenUp ||= run.earlyStopper.tooManyCrashes.aborted;
     if (steps !== undefined) this.#chooseAuditRemoval();
@@ -122,17 +124,19 @@ export class MainPhase implements Director {
     if (aim?.at === 'victim')
       return { ...plan, parameters: renameNodes(plan.parameters, cluster.nodes, this.#steps.lineup) };
     if (aim === undefined || plan.kind !== 'leader' || leaders.hasSeenLeader) return plan;
+    // The fault is aimed at the leader, but no node has been seen to lead, so another member takes its place.
     const members = ledger.members();
     const node = members[aim.standIn % members.length];
     const part = request.nemesis.find(({ family }) => family.name === plan.family);
     return part?.family.plan(node, members, createRandom(node)) ?? plan;
   }
 
-  /** The script's clock skips all lost time, but a run makes up for only some of it. */
+  /** The time limit on the script's clock. Lost time beyond `toleratedMs` prolongs the run, up to a maximum. */
   #findLimitOnClockMs(): number {
     const { timeLimitMs, toleratedMs = 0, recoveryLimitMs = 0 } = this.#run.request.plan;
     const extensionMaxMs = Math.max(EXTENSION_FACTOR_MAX * timeLimitMs, recoveryLimitMs);
-    return timeLimitMs - this.#lostMs + Math.min(Math.max(0, this.#lostMs - toleratedMs), extensionMaxMs);
+    const extensionMs = Math.min(Math.max(0, this.#lostMs - toleratedMs), extensionMaxMs);
+    return timeLimitMs - this.#lostMs + extensionMs;
   }
 
   /** When the time for faults ends on the test's clock, as far as that is known now. */
@@ -164,13 +168,13 @@ export class MainPhase implements Director {
     while (await run.until(hasStalled, clock.ended)) {
       const behindNs = clock.behindNs;
       await this.#loop.suspend(async () => {
-        // The time of the stall is made up for too, and gives the system a rest before the next fault.
-        const makeUp = (): number => {
+        // The clock is also set back by the stall's own length, which gives the system a rest before the next fault.
+        const extendRun = (): number => {
           clock.setBack(Math.round(Math.min(stallMs, clock.nowMs) * NANOS_PER_MS));
           this.#lostMs += (clock.behindNs - behindNs) / NANOS_PER_MS;
           return this.#findEndMs();
         };
-        await this.#awaitRecovery(makeUp, { isLast: false });
+        await this.#awaitRecovery(extendRun, { isLast: false });
       });
       if (!clock.ended.aborted && clock.nowMs < this.#findLimitOnClockMs())
         run.announce(
@@ -185,12 +189,13 @@ export class MainPhase implements Director {
     const { request, nemesis, time } = this.#run;
     const { timeLimitMs, overtimes = 0 } = request.plan;
     const recovery = this.#recovery;
-    const isThin = overtimes > 0 && recovery.isTooThin(scriptEndMs);
-    if (nemesis.records.length === 0 && recovery.listStalls().length === 0 && !isThin) return;
+    const needsOvertime = overtimes > 0 && recovery.needsMoreService(scriptEndMs);
+    if (nemesis.records.length === 0 && recovery.listStalls().length === 0 && !needsOvertime) return;
     this.#load.keepTrying?.();
     for (let left = overtimes, endMs = scriptEndMs; !this.#stopped.aborted && recovery.canWait; left--) {
       await this.#awaitRecovery(() => endMs, { isLast: true });
-      if (left === 0 || request.mainPhaseTimeUp?.aborted === true || !recovery.isTooThin(endMs)) return;
+      if (left === 0 || request.mainPhaseTimeUp?.aborted === true || !recovery.needsMoreService(endMs))
+        return;
       await time.sleep(OVERTIME_SHARE * timeLimitMs, this.#stopped);
       endMs = time.now() / NANOS_PER_MS;
     }
@@ -214,8 +219,8 @@ export class MainPhase implements Director {
   }
 
   /**
-   * The audit can take a minority away once more. Only that removal can fail a system that does not fail over. But
-   * after as many failovers with bursts as there are nodes, it would show nothing new.
+   * Only the audit's removal can fail a system that does not fail over, so a missed failover asks for one. If bursts of
+   * operations have already tested as many failovers as there are nodes, a removal would show nothing new.
    */
   #chooseAuditRemoval(): void {
     const run = this.#run;

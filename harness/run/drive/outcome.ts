@@ -1,7 +1,4 @@
-/**
- * Collects the outcome of a run from its parts: the nemesis, the cluster, the clients and the early stop. drive.ts
- * calls `concludeRun` after the last phase, and also at the moment when a run is cut short.
- */
+/** Collects the outcome of a run from its parts, after the last phase or at the moment when the run is cut short. */
 import { defined } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
 import { hasLeadsFunction } from '../kind.ts';

@@ -1,7 +1,4 @@
-/**
- * The input and the output of `drive` (drive.ts), which takes a running cluster through one test: the request, the
- * observer that shows progress to the user, and the outcome. The many callers and parts of `drive` share these types.
- */
+/** The input and the output of `drive` (drive.ts): the request, the observer that shows progress, and the outcome. */
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import type { ExchangeSink } from '../../external/exchanges/watch.ts';
@@ -24,7 +21,6 @@ export interface LiveCounts {
   readonly succeeded: number;
   /** The number of client operations that have failed, or whose outcome is unknown. */
   readonly failed: number;
-  /** Descriptions of the active faults. */
   readonly faults: readonly string[];
 }
 
@@ -86,7 +82,6 @@ export interface DriveOutcome {
   readonly startedMs: number;
   /** The names of the target's `invariants`. Present only if they were tested. */
   readonly watched?: readonly string[];
-  /** The record of each fault that the nemesis has injected. */
   readonly faults: readonly FaultRecord[];
   /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
   readonly leaders?: RunResults['leaders'];

@@ -2,8 +2,7 @@
  * Keeps clients on both sides of a fault. Without it, all clients gather at the leader, and hang there as soon as the
  * leader is cut off or paused. The new leader then gets no request, and the failover is not tested.
  *
- * The *victims* are the nodes that a fault takes away from the rest of the cluster. Each client thread has a role that
- * says how it treats the victims:
+ * Each client thread has a role that says how it treats the victims of a fault:
  *
  * - `leaves`: abandons its request to a victim, and works with the other nodes.
  * - `rests`: sends nothing to a victim until the other nodes have taken over. It can then ask the victim for stale
@@ -18,9 +17,7 @@ import type { ClientWorker } from '../../client/worker.ts';
 import { findVictims } from './faults.ts';
 import type { LiveRun } from './live-run.ts';
 
-/**
- * Thread `n` has the role `n % 4`. Workloads give neighbouring threads the same key, so each key gets several roles.
- */
+/** Thread `n` has the role `n % 4`. Workloads give neighbouring threads the same key, so a key gets several roles. */
 const ROLES = ['leaves', 'rests', 'leaves', 'stays'] as const;
 
 function hasRole(thread: number, role: (typeof ROLES)[number]): boolean {
@@ -37,7 +34,8 @@ export function followSides({ kind, faults, clients, leaders }: LiveRun): void {
       const { sides, effect } = record;
       // Clients leave a dead node by themselves, because it refuses their connections.
       const holdsRunningNodes = scripted.end.at(0)?.for === 'takeover' && effect?.stops !== true;
-      if ((sides !== undefined && effect?.flaps !== true) || effect?.by === 'pause' || holdsRunningNodes)
+      const isLastingPartition = sides !== undefined && effect?.flaps !== true;
+      if (isLastingPartition || effect?.by === 'pause' || holdsRunningNodes)
         victimsById.set(scripted.id, findVictims(record, leaders.listLeading()));
       split();
     },

@@ -1,7 +1,4 @@
-/**
- * The load (load.ts) that runs the workload's own generator at the plan's rate, or a fixed list of operations. If the
- * plan has *habits*, which are unusual behaviours of the clients that a search picks at random, they apply here too.
- */
+/** The load that runs the workload's own generator, at the plan's rate and with its habits, or a list of operations. */
 import { restoreSecrets } from '../../base/secrets/operations.ts';
 import { type Interruption, NANOS_PER_SECOND } from '../../base/time.ts';
 import type { Generator } from '../../generator/generator.ts';
@@ -18,8 +15,8 @@ const EXERCISE_MS = 400;
 /** The plan's rate suits a failover of this length. A slower system gets a lower rate, so its steps cost no more. */
 const PLANNED_FAILOVER_MS = 500;
 /**
- * Stale reads show only briefly after a failover. So this many operations then begin at a multiple of the plan's rate.
- * They are few, because each simulated operation costs CPU time.
+ * Stale reads show only briefly after a failover, so the clients then *rush*: this many operations begin at a multiple
+ * of the plan's rate. They are few, because each simulated operation costs CPU time.
  */
 const RUSH = { operations: 16, speed: 5 };
 
@@ -27,7 +24,7 @@ export class SteadyLoad implements Load {
   readonly #run: LiveRun;
   readonly #stopped: Interruption;
   /** The latest wait, which may have ended, and whether it has had the rush after its first success. */
-  #latest: { readonly wait: ServiceWait; hasRushed: boolean } | undefined;
+  #latestWait: { readonly wait: ServiceWait; hasRushed: boolean } | undefined;
   #rushLeft = 0;
 
   constructor(run: LiveRun, stopped: Interruption) {
@@ -38,13 +35,13 @@ export class SteadyLoad implements Load {
   run(): Promise<void> {
     const { operations } = this.#run.request;
     const work = operations ? createScriptedGenerator(restoreSecrets(operations)) : this.#createWork();
-    // No event tells a generator that waits for a resting client that the rest is over, so it is asked each second.
+    // No event tells the generator that a resting client (sides.ts) may work again, so it is asked each second.
     const polled = withDeadline(work, ({ time }) => time + NANOS_PER_SECOND);
     return this.#run.interpret(polled, {
       signal: this.#stopped,
       observe: ({ type }) => {
         if (type === 'invoke') this.#rushLeft--;
-        else if (this.#latest?.hasRushed === false && this.#latest.wait.served.total.successes > 0)
+        else if (this.#latestWait?.hasRushed === false && this.#latestWait.wait.served.total.successes > 0)
           this.#rush();
       },
     });
@@ -55,13 +52,13 @@ export class SteadyLoad implements Load {
   }
 
   seekService(wait: ServiceWait): void {
-    this.#latest = { wait, hasRushed: false };
-    // The resting clients return then.
+    this.#latestWait = { wait, hasRushed: false };
+    // The resting clients go back to the victims when the wait ends, and may get stale data there.
     wait.ended.addEventListener('abort', () => this.#rush());
   }
 
   #rush(): void {
-    if (this.#latest !== undefined) this.#latest.hasRushed = true;
+    if (this.#latestWait !== undefined) this.#latestWait.hasRushed = true;
     this.#rushLeft = RUSH.operations;
   }
 
@@ -82,15 +79,15 @@ export class SteadyLoad implements Load {
     const generator = habits === undefined ? paced : withHabits(habits, paced);
     if (kind.routing.takesSides !== true) return generator;
     const findVictims = (): ServiceWait['victims'] | undefined =>
-      this.#latest?.wait.ended.aborted === false ? this.#latest.wait.victims : undefined;
+      this.#latestWait?.wait.ended.aborted === false ? this.#latestWait.wait.victims : undefined;
     return withRestingClients(generator, clients.workers, findVictims);
   }
 
   /** The factor for the time between two operations. */
   #findSlowdown(): number {
     const { isSimulated, request } = this.#run;
-    if (!isSimulated || this.#latest === undefined) return 1;
+    if (!isSimulated || this.#latestWait === undefined) return 1;
     if (this.#rushLeft > 0) return 1 / RUSH.speed;
-    return request.plan.steps === undefined ? 1 : this.#latest.wait.failoverMs / PLANNED_FAILOVER_MS;
+    return request.plan.steps === undefined ? 1 : this.#latestWait.wait.failoverMs / PLANNED_FAILOVER_MS;
   }
 }

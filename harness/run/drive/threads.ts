@@ -44,7 +44,7 @@ export class Threads {
   readonly workers: Workers;
   readonly #options: ThreadsOptions;
   readonly #inFlight = new Set<Promise<unknown>>();
-  /** The writing of the current batch of invocations, and of completions. */
+  /** The pending write of each batch. */
   readonly #writes: { invocations?: Promise<void> | undefined; completions?: Promise<void> | undefined } = {};
 
   constructor(options: ThreadsOptions) {
@@ -105,6 +105,7 @@ export class Threads {
     return completion;
   }
 
+  /** Joins the pending write of this batch, or starts one. The batch takes entries until `collect` has resolved. */
   #write(batch: 'invocations' | 'completions', collect: () => Promise<void>): Promise<void> {
     return (this.#writes[batch] ??= collect().then(() => {
       this.#writes[batch] = undefined;

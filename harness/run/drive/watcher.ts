@@ -1,7 +1,4 @@
-/**
- * Chooses the *watcher* of a run, which tests the target's invariants beside the clients, and stops the clients at a
- * violation. drive.ts creates one watcher for each run, and calls it between the phases.
- */
+/** Chooses the *watcher* of a run, which tests the target's invariants and stops the clients at a violation. */
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { BackgroundWork } from '../application/background.ts';
 import type { ProgramTarget } from '../target/target.ts';

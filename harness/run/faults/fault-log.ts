@@ -1,8 +1,6 @@
 /**
- * Keeps the record of each fault that the nemesis (nemesis.ts) injects. The verdict and the reports read these records.
- * A record is created before the injection, and each later event in the fault's life is one method of `LoggedFault`.
- *
- * A *probe* checks from the nodes' side that a fault has its effect. The fault is then in one of three states:
+ * Keeps the record of each fault that the nemesis injects, for the verdict and the reports. A record is created before
+ * the injection, and each later event is one method of `LoggedFault`. After its probe, a fault has one of three states:
  *
  * - *Confirmed*: a probe has seen the effect.
  * - *Masked*: no node could notice the fault, as with a cut between two dead nodes, or between nodes that never

@@ -1,11 +1,10 @@
 /**
- * Infers the leader of a system that has no `leads` function, from the clients' outcomes. leader-watch.ts gets
- * the results through callbacks.
+ * Infers the leader of a system that has no `leads` function, from the clients' outcomes.
  *
  * The leader is the node that acknowledges an operation while all other nodes refuse it. For example, if every node
  * serves `read`, but only n2 accepts `write`, then `write` needs a leader, and the node that accepts a `write` leads.
- * Each kind of operation is judged alone, because its name does not tell
- * whether it writes. A system whose nodes forward requests to the leader looks like a system without a leader.
+ * Each kind of operation is judged alone, because its name does not tell whether it writes. A system whose nodes
+ * forward requests to the leader looks like a system without a leader.
  */
 import { sum } from '../../base/collections.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
@@ -78,7 +77,7 @@ export class InferredLeader {
     const otherNodes = this.#nodes.filter((node) => node !== server);
     // Clients soon leave a node that refuses them, so its refusals of all operations count together.
     const keepsRefusing = (node: NodeId): boolean =>
-      sum(this.#listActivities().map((one) => countRefusals(one, node))) >= REFUSALS_MIN;
+      sum(this.#listActivities().map((anyActivity) => countRefusals(anyActivity, node))) >= REFUSALS_MIN;
     return (
       otherNodes.length > 0 &&
       otherNodes.every((node) => countRefusals(activity, node) > 0 && keepsRefusing(node))
@@ -90,8 +89,9 @@ export class InferredLeader {
   }
 }
 
+/** The number of nodes at which the operation has succeeded. */
 const countServers = ({ nodes }: Activity): number =>
-  sum([...nodes.values()].map(({ successes }) => Math.sign(successes)));
+  [...nodes.values()].filter(({ successes }) => successes > 0).length;
 
 /** The refusals since the node's latest success. During a fault, any node may refuse, so those do not count. */
 function countRefusals({ nodes }: Activity, node: NodeId): number {

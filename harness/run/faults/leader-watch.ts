@@ -1,7 +1,7 @@
 /**
- * Follows which node leads during a run, so that faults can wait for a failover, and a report can say how
- * many failovers there were. drive/live-run.ts feeds it the history. If the nodes can report their roles, the watch
- * asks them in *surveys*. Otherwise the clients' outcomes show the leader (inferred-leader.ts).
+ * Follows which node leads during a run, so that faults can wait for a failover, and a report can count the failovers.
+ * If the nodes can report their roles, the watch asks them in *surveys*. Otherwise the clients' outcomes show the
+ * leader (inferred-leader.ts).
  *
  * A deposed leader may believe for a long time that it still leads. So a node counts as a new leader only at the moment
  * when it begins to lead, and not each time it says that it leads. An *epoch* is a leader's term number, or 0 if the
@@ -23,9 +23,7 @@ import type { Leadership } from '../../store/results.ts';
 import { InferredLeader } from './inferred-leader.ts';
 import { TermWatch, type TermWatchOptions } from './term-watch.ts';
 
-/**
- * The time between two surveys. A `peek` at a simulated node is cheap, and a `request` costs as much as an operation.
- */
+/** The time between two surveys. A `peek` at a simulated node is cheap, and a request costs as much as an operation. */
 const SURVEY_MS = { peek: 100, request: 250 };
 /** Once a node has said that it leads, slower nodes get this long to claim the leadership with a higher epoch. */
 const SLOW_RESPONSE_MS = 500;
@@ -35,9 +33,7 @@ const NO_EPOCH = 0;
 
 export interface LeaderWatchOptions extends TermWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
-  /**
-   * `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: nothing is watched.
-   */
+  /** `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: no watch. */
   readonly source: 'roles' | 'outcomes' | 'none';
   /** How long a node may take to report its role. */
   readonly timeoutMs: number;
@@ -103,9 +99,7 @@ export class LeaderWatch {
     return !this.hasSeenLeader && this.#inferred?.isUndecided !== true;
   }
 
-  /**
-   * The nodes that lead as far as is known, the newest leader first. With `sinceNs`, only leaders from that time on.
-   */
+  /** The nodes that lead as far as is known, the newest first. With `sinceNs`, only those that began to lead since. */
   listLeading(sinceNs = -Infinity): NodeId[] {
     return [...this.#leading].flatMap(([node, role]) => (role.sinceNs >= sinceNs ? node : [])).reverse();
   }
@@ -122,13 +116,15 @@ export class LeaderWatch {
     this.#inferred?.add(entry);
     if (this.#terms?.add(entry) === true && entry.node !== undefined) this.#request(entry.node);
     const { ledger, entriesPerSurvey } = this.#options;
-    const isCheap = ledger.cluster.peek !== undefined || ++this.#entriesSinceSurvey >= entriesPerSurvey;
-    // A success at the known leader suggests that this node still leads.
+    this.#entriesSinceSurvey++;
+    const isAffordable = ledger.cluster.peek !== undefined || this.#entriesSinceSurvey >= entriesPerSurvey;
+    const isDue = isAffordable && entry.time - this.#surveyedNs >= this.#surveyIntervalNs;
+    // After the nemesis has acted, a success at another node than the known leader may point to a new leader.
     const suggestsChange =
       this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0);
-    if (entry.process === 'nemesis' || suggestsChange) this.#mayHaveChanged = !suggestsChange;
-    const isDue = isCheap && entry.time - this.#surveyedNs >= this.#surveyIntervalNs;
-    // Steps cut a leader off as soon as it is elected, so no success may ever point to it, or to its term.
+    if (suggestsChange) this.#mayHaveChanged = false;
+    else if (entry.process === 'nemesis') this.#mayHaveChanged = true;
+    // A step may cut a leader off before it has served anything. Only a survey at that fault can record its term.
     const isFaultOutcome = isNemesisAction(entry) && typeof entry.value === 'string';
     const mayMissTerm = isFaultOutcome && this.#terms?.hasSeenTerm === true;
     if (suggestsChange || isDue || mayMissTerm) this.survey();

@@ -1,13 +1,11 @@
 /**
- * The nemesis injects and heals faults, one at a time, when drive/faults.ts asks for it. A *family* is a fault type,
- * such as `partition`, whose code is in the folder nemesis/. Each fault goes through these phases, and fault-log.ts
- * records their results:
+ * The nemesis injects and heals faults, one at a time. Each fault goes through these phases, and fault-log.ts records
+ * their results:
  *
  * 1. Aim: the family picks the nodes. A fault that cannot apply now is *skipped*, and gets no record.
  * 2. Inject: the family does the damage.
- * 3. Confirm: a *probe* checks from the nodes' side that the fault has its effect. The nemesis waits for the probe, or
- *    with `probesAside` lets it run in the background. An *armed* fault, such as a crash point, takes effect at a time
- *    that the nodes choose, so it is confirmed only before it is healed.
+ * 3. Confirm: a probe checks that the fault has its effect. With `probesAside`, the probe runs in the background. An
+ *    *armed* fault, such as a crash point, takes effect when the nodes choose, and is confirmed before it is healed.
  * 4. Heal: the family ends the fault, and a probe checks that the effect is gone.
  */
 import { defined, type Json } from '../../base/json.ts';
@@ -45,7 +43,6 @@ export interface NemesisOutcome {
   readonly error?: Json;
 }
 
-/** The part of a family that the nemesis uses. */
 export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
   Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers'>>;
 
@@ -107,7 +104,6 @@ export class Nemesis {
     this.#log = new FaultLog(options.onRecordChanged);
   }
 
-  /** Every fault that was injected, in order. */
   get records(): readonly FaultRecord[] {
     return this.#log.records;
   }
@@ -122,7 +118,7 @@ export class Nemesis {
     return this.#failures;
   }
 
-  /** The description of each active fault. The list is empty if no fault is active. */
+  /** The description of each active fault. */
   get inForce(): string[] {
     return [...this.#active.values()].map(({ fault }) => fault.description);
   }
@@ -251,7 +247,6 @@ export class Nemesis {
     return this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#killsNodes(earlier));
   }
 
-  /** Adds the fault to the log and to the active faults. */
   #activate({ id, plan, trigger }: PlannedFault, family: KnownFamily, fault: Fault): ActiveFault {
     const { description, nodes, effect, errors, sides } = fault;
     const optionalFields = defined({
@@ -302,7 +297,7 @@ export class Nemesis {
       if (probedId !== id) running.hadOtherOperations = true;
   }
 
-  /** Heals the fault, and confirms its end. A fault that is still unconfirmed first gets a last chance to show. */
+  /** Heals the fault, and confirms its end. A fault that is still unconfirmed is probed once more before that. */
   async #stop(id: number): Promise<NemesisOutcome> {
     const { time } = this.#options;
     const active = this.#active.get(id);

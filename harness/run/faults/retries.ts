@@ -1,8 +1,4 @@
-/**
- * Probes and heals a fault, each with a second try, for the nemesis (nemesis.ts). A *probe* checks from the nodes' side
- * that a fault has its effect, or that the effect has ended. A *masked* result means that no node could notice the
- * fault, so a second try would show nothing more.
- */
+/** Probes and heals a fault, each with a second try. A masked result gets none: no node could notice that fault. */
 import { messageOf } from '../../base/errors.ts';
 import type { Confirmation, Fault } from '../../cluster/fault.ts';
 

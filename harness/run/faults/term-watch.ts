@@ -1,9 +1,9 @@
 /**
- * Turns the nodes' responses to `leads` into the history's entries about terms (history/terms.ts). leader-watch.ts
- * asks the nodes, and asks again where this watch needs that.
+ * Turns the nodes' responses to `leads` into the history's entries about terms (history/terms.ts). A term gets one
+ * entry when it is confirmed, and another when its leader has acknowledged a write, which proves that it really led.
  *
  * A server may read its role and its term one after the other, so one response can pair the role of one term with the
- * number of another. Terms only rise between two reads, so two responses in a row with the same term are right.
+ * number of another. Terms only rise, so a term is *confirmed* by a second response in a row with the same number.
  */
 import { defined } from '../../base/json.ts';
 import type { Time } from '../../base/time.ts';
@@ -13,7 +13,7 @@ import { isRead } from '../../history/reads.ts';
 import type { LeaderTerm } from '../../history/terms.ts';
 import type { NodeId } from '../../node/program.ts';
 
-/** Any other operation may be served from a node's own copy, even if it is not a read by its name, such as `poll`. */
+/** Only these operations prove that a node leads. A node may serve any other from its own copy, such as `poll`. */
 // prettier-ignore
 const WRITE_FUNCTIONS = new Set([
   'write', 'cas', 'put', 'set', 'add', 'append', 'update', 'upsert', 'create', 'increment', 'txn', 'transfer',
@@ -23,11 +23,15 @@ const WRITE_FUNCTIONS = new Set([
 /** The responses in a row in which a node has said that it leads one term. */
 interface Tenure {
   readonly value: LeaderTerm;
-  /** A node that goes from one term straight to the next may have stepped down, and not yet have changed its role. */
+  /**
+   * Whether only a write can confirm the term. That holds if the node went straight from one term to the next: it may
+   * have stepped down, and not yet have changed its role.
+   */
   readonly needsWrite: boolean;
   isRecorded: boolean;
-  /** A write that begins from this time on is worth an entry. Infinity if none is. */
-  wantsWriteFromNs: number;
+  /** A write that begins from this time on gets an entry. Undefined if the history needs no further write. */
+  wantsWriteFromNs: number | undefined;
+  /** An acknowledged write that gets its entry when the node's next response shows the same term. */
   write?: { readonly invoke: Operation; readonly acknowledgedNs: number } | undefined;
 }
 
@@ -49,10 +53,8 @@ export interface TermWatchOptions {
 
 export class TermWatch {
   readonly #options: TermWatchOptions;
-  /** Each node's latest response. */
-  readonly #responses = new Map<NodeId, RoleResponse>();
-  /** The open writes. */
-  readonly #invocations = new Map<ProcessId, Operation>();
+  readonly #latestResponses = new Map<NodeId, RoleResponse>();
+  readonly #openWrites = new Map<ProcessId, Operation>();
   #hasSeenTerm = false;
 
   constructor(options: TermWatchOptions) {
@@ -65,7 +67,7 @@ export class TermWatch {
 
   /** Whether the node's next response can give an entry. */
   needsResponse(node: NodeId): boolean {
-    const tenure = this.#responses.get(node)?.tenure;
+    const tenure = this.#latestResponses.get(node)?.tenure;
     if (tenure === undefined) return false;
     return tenure.write !== undefined || !(tenure.isRecorded || tenure.needsWrite);
   }
@@ -75,24 +77,26 @@ export class TermWatch {
     const { process, type, f, node, value } = entry;
     if (!this.#hasSeenTerm || !WRITE_FUNCTIONS.has(f)) return false;
     if (type === 'invoke') {
-      if (!isRead(entry)) this.#invocations.set(process, entry);
+      if (!isRead(entry)) this.#openWrites.set(process, entry);
       return false;
     }
-    const invoke = this.#invocations.get(process);
-    this.#invocations.delete(process);
+    const invoke = this.#openWrites.get(process);
+    this.#openWrites.delete(process);
+    // A compare-and-set that returns false has written nothing.
     if (invoke === undefined || type !== 'ok' || value === false || node === undefined) return false;
-    const tenure = this.#responses.get(node)?.tenure;
-    if (tenure === undefined || invoke.time < tenure.wantsWriteFromNs) return false;
+    const tenure = this.#latestResponses.get(node)?.tenure;
+    if (tenure?.wantsWriteFromNs === undefined || invoke.time < tenure.wantsWriteFromNs) return false;
     if (this.#options.wasRerouted(invoke)) return false;
     tenure.write ??= { invoke, acknowledgedNs: this.#options.time.now() };
     return true;
   }
 
   addResponse(node: NodeId, { epoch: term, group }: RoleProbe, askedNs: number): void {
-    const previous = this.#responses.get(node);
+    const previous = this.#latestResponses.get(node);
     // The node may have handled two overlapping requests in either order.
     if (previous !== undefined && askedNs < previous.respondedNs) return;
     const respondedNs = this.#options.time.now();
+    // Only a node that leads a term reports a group.
     let tenure = group === undefined ? undefined : previous?.tenure;
     if (tenure?.value.term === term) this.#confirm(node, tenure, askedNs);
     else if (group !== undefined) {
@@ -100,21 +104,22 @@ export class TermWatch {
       tenure = { value, needsWrite: tenure !== undefined, isRecorded: false, wantsWriteFromNs: respondedNs };
       this.#hasSeenTerm = true;
     }
-    this.#responses.set(node, { askedNs, respondedNs, tenure });
+    this.#latestResponses.set(node, { askedNs, respondedNs, tenure });
   }
 
   #confirm(node: NodeId, tenure: Tenure, askedNs: number): void {
     const { time: clock, recordTerm } = this.#options;
     const { write, isRecorded } = tenure;
-    const rivals = [...this.#responses.values()].flatMap(({ tenure: other }) =>
+    const rivals = [...this.#latestResponses.values()].flatMap(({ tenure: other }) =>
       other !== tenure && other?.value.group === tenure.value.group ? other : [],
     );
     const value: LeaderTerm = { ...tenure.value, ...(rivals.length > 0 && { hasRival: true }) };
+    // The write belongs to this term only if the node was asked after it had acknowledged the write.
     if (write !== undefined && write.acknowledgedNs <= askedNs) {
       const { index, time } = write.invoke;
       tenure.write = undefined;
       // Another leader may have appeared since the write began, and then a later write is still wanted.
-      if (time >= tenure.wantsWriteFromNs) tenure.wantsWriteFromNs = Infinity;
+      if (time >= (tenure.wantsWriteFromNs ?? Infinity)) tenure.wantsWriteFromNs = undefined;
       recordTerm(node, { ...value, write: { index, time } });
     } else if (isRecorded || tenure.needsWrite) return;
     else recordTerm(node, value);

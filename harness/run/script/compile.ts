@@ -1,7 +1,6 @@
 /**
- * Compiles the faults of a scenario to a script (script.ts). They are a *schedule*, in which each fault has its planned
- * times, whether they come from a schedule file, from `--nemesis` or from the record of an earlier run. In a run *in
- * steps*, the faults with the same `start` form one step, and the times give only their order.
+ * Compiles a schedule to a script (script.ts). `compileSchedule` keeps the planned times. In `compileSteps`, the faults
+ * with the same `start` form one step (harness/steps/README.md), and the times give only their order.
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { StepSettings } from '../../steps/settings.ts';
@@ -20,7 +19,7 @@ export function compileSchedule(schedule: readonly ScheduledFault[], probesAside
   const latestByFamily = new Map<string, ScheduledFault>();
   const faults = timed.map((fault, index): ScriptedFault => {
     const { id, plan, until, standIn, keepsLength } = fault;
-    const start = [...timed.slice(Math.max(0, index - 1), index).map(injected), at(fault.start)];
+    const start = index === 0 ? [at(fault.start)] : [injected(timed[index - 1]), at(fault.start)];
     // A slow injection or probe delays a healing, and two minorities that then overlap may add up to a majority.
     const previous = probesAside ? latestByFamily.get(plan.family) : timed[index - 1];
     if (previous && previous.end < fault.start && !previous.until) start.push(healed(previous));
@@ -50,7 +49,7 @@ function compileTriggered({ id, plan, start, end, trigger }: ScheduledFault): Sc
   return [{ id, plan, trigger, start: conditions, end: [{ for: 'delay', ms: end - start }] }];
 }
 
-/** The share of the steps whose fault meets an update. */
+/** The share of the steps in which the clients send updates just before the fault. */
 const UPDATE_SHARE = 0.6;
 /** The share of those updates that get a head start, and its length. The fault then hits during the replication. */
 const HEAD_START = { share: 0.5, ms: { low: 0.1, high: 16 } };
@@ -81,24 +80,23 @@ export function compileSteps(
 ): Script {
   const settings = { ...given, ...pacing.steps };
   const hasAttacks = schedule.some(({ keepsLength }) => !keepsLength);
-  const ends = new Map<ScheduledFault, Condition[]>();
-  const starts = new Map<ScheduledFault, Condition[]>();
-  const exercise: Condition[] = [{ for: 'service' }, { for: 'exercise' }];
-  let sincePreviousStep = exercise;
+  const endConditions = new Map<ScheduledFault, Condition[]>();
+  const startConditions = new Map<ScheduledFault, Condition[]>();
+  let sincePreviousStep: Condition[] = [{ for: 'service' }, { for: 'exercise' }];
   let lasting: ScheduledFault[] = [];
+  // The order of the random draws in this loop decides what a seed gives.
   for (const [index, step] of groupSteps(schedule).entries()) {
     const [first] = step;
     const seed = `${settings.seed}/${first.start % (settings.periodMs ?? Infinity)}`;
     const random = createRandom(seed);
     const allInjected = injected(step[step.length - 1]);
-    const { attacks = [], timed = [] } = Object.groupBy(step, (one) =>
-      one.keepsLength ? 'timed' : 'attacks',
-    );
+    const attacks = step.filter(({ keepsLength }) => !keepsLength);
+    const timed = step.filter(({ keepsLength }) => keepsLength);
     const expired = lasting.filter(({ end }) => end <= first.start);
     lasting = [...attacks, ...lasting.filter(({ end }) => end > first.start)];
     const isAttack = lasting.length > 0;
-    // A restart of all nodes hits hardest while the previous victim is behind. In other timed steps, a missing node
-    // would hide the effect.
+    // A timed step waits for the previous victim, whose absence would hide the step's effect. The exception is an
+    // instant restart of all nodes, which does most damage while that victim is behind.
     const needsAllNodes =
       !isAttack && step.some(({ start, end, keepsNodes }) => keepsNodes === true || end > start);
     const leadMs = random.chance(HEAD_START.share) ? logBetween(random, HEAD_START.ms) : 0;
@@ -106,15 +104,20 @@ export function compileSteps(
     const isRequired = index < (settings.stepsMin ?? 0);
     const rejoin = drawRejoin(expired, settings, random.fork('rejoin'));
     const turn: Condition = { for: 'turn', seed, isRequired, needsAllNodes, updateLeadMs, rejoin };
-    starts.set(first, [...sincePreviousStep, turn]);
-    for (const [before, fault] of step.slice(1).entries()) starts.set(fault, [injected(step[before])]);
+    startConditions.set(first, [...sincePreviousStep, turn]);
+    for (const [before, fault] of step.slice(1).entries())
+      startConditions.set(fault, [injected(step[before])]);
 
     const overlap = random.chance(settings.overlapShare) ? logBetween(random, OVERLAP_FAILOVERS) : 0;
-    for (const fault of expired) ends.set(fault, [allInjected, { for: 'delay', ms: 0, failovers: overlap }]);
+    for (const fault of expired)
+      endConditions.set(fault, [allInjected, { for: 'delay', ms: 0, failovers: overlap }]);
     for (const fault of timed) {
       const ms = fault.end - fault.start;
       const isOutage = needsAllNodes && fault.keepsNodes !== true && ms > 0;
-      ends.set(fault, [allInjected, { for: 'delay', ms, failovers: isOutage ? STEP_DOWN_FAILOVERS : 0 }]);
+      endConditions.set(fault, [
+        allInjected,
+        { for: 'delay', ms, failovers: isOutage ? STEP_DOWN_FAILOVERS : 0 },
+      ]);
     }
 
     const work: Condition = {
@@ -133,21 +136,22 @@ export function compileSteps(
       ...(overlap > 0 ? [] : expired),
       ...timed.filter(({ start, end }) => end === start),
     ];
+    const timedHealed = timed.map(healed);
+    const serving: Condition = { for: 'service' };
     const ready: Condition = { for: 'all-nodes-ready' };
-    const awaitTimed = (...conditions: Condition[]): Condition[] => [...timed.map(healed), ...conditions];
-    // If the step has stopped the service, the clients should be at work as soon as it returns.
-    if (!isAttack && first.keepsNodes !== true)
-      sincePreviousStep = awaitTimed({ for: 'service' }, work, ready);
-    else if (!isAttack) sincePreviousStep = awaitTimed(ready, { for: 'service' }, work);
-    // The first poll for an update is best sent just when restarted nodes listen. A failover is timed from its fault.
-    else if (pacing.takeover === 'update')
-      sincePreviousStep = [allInjected, ...healedAtOnce.map(healed), survival, work];
-    else sincePreviousStep = [allInjected, survival, ...healedAtOnce.map(healed), work];
+    if (isAttack) {
+      // The first poll for an update is best sent when restarted nodes listen. A failover is timed from its fault.
+      const restarted = healedAtOnce.map(healed);
+      const waits = pacing.takeover === 'update' ? [...restarted, survival] : [survival, ...restarted];
+      sincePreviousStep = [allInjected, ...waits, work];
+    } else if (first.keepsNodes === true) sincePreviousStep = [...timedHealed, ready, serving, work];
+    // This step may have stopped the service, and the clients should be at work as soon as it returns.
+    else sincePreviousStep = [...timedHealed, serving, work, ready];
   }
-  const faults = [...starts].map(([fault, start]): ScriptedFault => {
+  const faults = [...startConditions].map(([fault, start]): ScriptedFault => {
     const { id, plan, keepsNodes, keepsLength } = fault;
     const aim = keepsNodes === true ? undefined : ({ at: 'victim' } as const);
-    return { id, plan, aim, start, end: ends.get(fault) ?? [at(Infinity)], stopsClock: keepsLength };
+    return { id, plan, aim, start, end: endConditions.get(fault) ?? [at(Infinity)], stopsClock: keepsLength };
   });
   return { faults, end: sincePreviousStep };
 }

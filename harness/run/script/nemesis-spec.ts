@@ -1,13 +1,9 @@
 /**
- * Parses and validates `--nemesis`, for the planner (harness/plan). The option lists fault types, called *families*,
- * each with the *kinds* to pick from. For example, `partition,kill:majority,packets:loss@leader+corrupt` means any
+ * Parses and validates `--nemesis`. For example, `partition,kill:majority,packets:loss@leader+corrupt` means any
  * partition, kills of a majority, packet loss at the leader, and corrupt packets.
  *
- * Each kind needs certain *abilities* of the runtime, such as cutting links. A family that does not exist, that the
- * runtime does not support, or that the target does not allow is refused with a UsageError before anything starts. The
- * parameter `where` of the functions is the start of that error's message, such as `--nemesis kill`.
- *
- * The last two functions tell the planner what the runtime must prepare for the parsed faults.
+ * A fault that does not exist, or that the runtime or the target does not support, is refused with a UsageError before
+ * anything starts. The parameter `where` is the start of that error's message, such as `--nemesis kill`.
  */
 import type { Ability } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -53,7 +49,7 @@ export interface FaultEnvironment {
   readonly hasLeader?: boolean;
 }
 
-/** Finds the family with this name. If there is none, throws a UsageError that lists the known names. */
+/** Throws a UsageError that lists the known names if there is no such family. */
 export function findFamily(
   where: string,
   name: string,

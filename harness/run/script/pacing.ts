@@ -20,13 +20,13 @@ export interface Pacing {
   readonly readyLimitMs: number;
   /** A step heals all faults after this many steps in a row without a takeover. */
   readonly missesMax: number;
-  /** A takeover that is in doubt gets `margin` times this quantile of the failovers so far, and at least `minMs`. */
+  /** A wait that may see no failover lasts `margin` times this quantile of the failovers so far, or `minMs`. */
   readonly learnedLimit: { readonly quantile: number; readonly margin: number; readonly minMs: number };
-  /** It also gets this many times the usual length of a failover, because an election may need several tries. */
+  /** Such a wait also lasts this many times the usual length of a failover: an election may need several tries. */
   readonly limitFailovers: LogRange;
   /** The time between two polls of the nodes, for their roles or their fail points. */
   readonly pollMs: number;
-  /** How often sparse clients poll during one failover. More polls notice a new leader sooner, but cost more. */
+  /** How often a sparse load polls during one failover. More polls notice a new leader sooner, but cost more. */
   readonly pollsPerFailover: number;
   /** In one wait, a node gets at most this many extra polls, each after a sync, and with such a delay. */
   readonly syncPolls: { readonly max: number; readonly delayMs: LogRange };
@@ -95,5 +95,7 @@ const REAL: Pacing = {
   countingMs: 10_000,
 };
 
-export const findPacing = ({ simulates, isOpaque }: Pick<Runtime, 'simulates' | 'isOpaque'>): Pacing =>
-  simulates ? (isOpaque ? EMULATED : SIMULATED) : REAL;
+export function findPacing({ simulates, isOpaque }: Pick<Runtime, 'simulates' | 'isOpaque'>): Pacing {
+  if (!simulates) return REAL;
+  return isOpaque ? EMULATED : SIMULATED;
+}

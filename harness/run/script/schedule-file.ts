@@ -3,7 +3,7 @@
  * place of random faults. Each run also writes one, faults.json, with the faults that really happened in it.
  *
  * Users edit these files by hand, so everything is validated here, before a cluster starts, and each error names the
- * file and the field. A fault's *family* is its type, such as `kill`, and its *kind* is a variant, such as `leader`.
+ * file and the field.
  */
 import { z } from 'zod';
 import type { FaultFamily } from '../../cluster/fault.ts';

@@ -1,13 +1,10 @@
 /**
- * Makes the fault *schedule* of a run: which fault begins and ends when. The planner (harness/plan) and the strategies
- * of searches call this file before the run, and compile.ts makes a script of the result. So the same seed gives the
- * same faults at the same offsets on a machine of any speed. A user may give the faults instead, and the seed then
- * decides only what the user has left open. The last two functions list the steps and the families of a schedule.
+ * Makes the schedule of a run before the run begins, so that one seed gives the same faults at the same offsets on a
+ * machine of any speed. A user may give the faults instead, and the seed then decides only what the user has left open.
  *
- * A *family* is a fault type, such as `kill`, and a *kind* is one of its variants, such as `kill:leader`. Each family
- * has its own random stream. Faults of different families overlap, and faults of one family do not. Kinds are dealt
- * like cards from a shuffled deck: with independent choices, a run of half a minute often has no restart of all nodes
- * at once, and a Raft that forgets its votes passes.
+ * Each family has its own random stream. Faults of different families overlap, and faults of one family do not. Kinds
+ * are dealt like cards from a shuffled deck: with independent choices, a run of half a minute often has no restart of
+ * all nodes at once, and a Raft that forgets its votes passes.
  */
 import { splitKind, type FaultFamily, type FaultPlan } from '../../cluster/fault.ts';
 import { isJsonObject, defined, type Json } from '../../base/json.ts';
@@ -99,6 +96,7 @@ export function createTestSchedule(
   if (faults !== undefined) return buildSchedule(faults, families, nodes, random, limitMs);
   const drawn = generate(nemesis, nodes, random, { startMs, limitMs, intervalMs });
   const lengthMs = limitMs - startMs;
+  // A required family without an early fault is planned again, at an interval that gives it one.
   const early = drawn.filter(({ start }) => start < startMs + EARLY_SHARE * lengthMs);
   const missing = required.filter(({ family }) => early.every((fault) => fault.plan.family !== family.name));
   const kept = drawn.filter((fault) => missing.every(({ family }) => family.name !== fault.plan.family));
@@ -254,10 +252,7 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
   };
 }
 
-/**
- * A *run in steps* injects a few faults, waits until some node serves, and repeats that. Returns the
- * faults of each step, in order. The faults of one step have the same `start`.
- */
+/** The faults of each step, in order. The faults of one step have the same `start`. */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
   return [...Map.groupBy(schedule, ({ start }) => start).values()].sort(([a], [b]) => a.start - b.start);
 }

@@ -19,7 +19,7 @@ export interface ScriptedFault {
   /** A number that is unique within the run. */
   readonly id: number;
   readonly plan: FaultPlan;
-  /** The event among the conditions of its start that reports name. */
+  /** The trigger among the conditions of `start`. Reports name it. */
   readonly trigger?: Trigger | undefined;
   /** Absent if the plan itself says which nodes to hit. */
   readonly aim?: Aim | undefined;
@@ -78,7 +78,7 @@ export type StepCondition =
   | Survival
   | Work;
 
-/** A step may begin, and has chosen its victim. If the time is up, the script ends instead. */
+/** Holds when the next step may begin, and has chosen its victim. If the time is up, the script ends instead. */
 export interface Turn {
   readonly for: 'turn';
   readonly seed: string;
@@ -102,11 +102,11 @@ export interface Rejoin {
   readonly isVictim: boolean;
 }
 
-/** The other nodes have taken over from a step's victims. If they keep failing to, all faults are healed. */
+/** Holds when the other nodes have taken over from a step's victims. After several misses, all faults are healed. */
 export interface Survival {
   readonly for: 'survival';
   readonly seed: string;
-  /** Undefined if the step only restarts nodes, while the victim of an earlier step stays away. */
+  /** The step's attack. Undefined if the step only restarts nodes, while the victim of an earlier step stays away. */
   readonly mainId: number | undefined;
   /** The faults that last until a later step. */
   readonly ids: readonly number[];
@@ -116,21 +116,21 @@ export interface Survival {
   readonly syncsMax: number;
 }
 
-/** The clients have worked for a while, as with `delay`. */
+/** Holds when the clients have worked for a while. `ms` and `failovers` give the time, as in the condition `delay`. */
 export interface Work {
   readonly for: 'work';
   readonly ms: number;
   readonly failovers: number;
   readonly series?: Series | undefined;
-  /** Whether they work until the victim needs a snapshot, and then visit it. */
+  /** Whether the clients write until the victim needs a snapshot to catch up, and then send their requests to it. */
   readonly leavesVictimBehind?: boolean;
 }
 
 /** The clients write until a node does something new to its files, such as a snapshot. The next step hits that node. */
 export interface Series {
-  /** What the nodes do during this many first writes does not count. So many writes leave the victim behind. */
+  /** New activity during this many first writes is ignored. These writes make the victim lag behind. */
   readonly writesMin: number;
-  /** The writes go on for this long, so that they meet that work. */
+  /** The writes go on for this long after the new activity has begun, so that they overlap with it. */
   readonly tailMs: number;
   /** The time from the last write to the next step. */
   readonly restMs: number;

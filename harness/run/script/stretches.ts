@@ -9,8 +9,7 @@
  * 3. After a quiet time, one long fault, such as an outage of a database.
  *
  * Connections come first, because slow restarts would use up their time. The wait for recovery follows the last
- * stretch, so no kill can hide the consequences of an outage. Applications whose instances are *devices*, such as
- * phones that sync, have longer rounds in another order. All times are in milliseconds since the start of the test.
+ * stretch, so no kill can hide the consequences of an outage. Devices have longer rounds in another order.
  */
 import type { Random } from '../../base/random.ts';
 import { type FaultFamily, type FaultPlan, requiredAbilities } from '../../cluster/fault.ts';
@@ -48,15 +47,18 @@ const NODE_RHYTHM: Rhythm = { gap: [0.15, 0.4], length: [0.1, 0.7], noGapShare: 
 
 type FaultClass = 'long' | 'ofNodes' | 'ofConnections';
 
-/** How a run is divided into rounds and stretches. */
 interface Layout {
   readonly countRounds: (lengthMs: number) => number;
   /** The stretches before the long fault. Those that have faults share the time equally. */
   readonly order: readonly Exclude<FaultClass, 'long'>[];
   /** The time before a long fault in which instances restart and workers catch up, so it meets a system at rest. */
   readonly quietMs: number;
-  /** The length of the long fault, from its family's range. With 0, the round has none. */
-  readonly pickLongMs: (range: readonly [number, number], roundMs: number, random: Random) => number;
+  /** The length of the long fault, from its family's range. Undefined if the round is too short for one. */
+  readonly pickLongMs: (
+    range: readonly [number, number],
+    roundMs: number,
+    random: Random,
+  ) => number | undefined;
 }
 
 const INSTANCES: Layout = {
@@ -65,7 +67,7 @@ const INSTANCES: Layout = {
   quietMs: 2500,
   pickLongMs([minMs, maxMs], roundMs, random) {
     const availableMs = roundMs - REST_OF_ROUND_MS_MIN;
-    return availableMs < minMs ? 0 : random.between(minMs, Math.min(maxMs, availableMs));
+    return availableMs < minMs ? undefined : random.between(minMs, Math.min(maxMs, availableMs));
   },
 };
 
@@ -113,8 +115,8 @@ function generateRounds(
     if (select('long').length === 0) return [];
     const plan = dealLong();
     const range = parts.find(({ family }) => family.name === plan.family)?.family.lastsMs;
-    const lastsMs = range && Math.round(layout.pickLongMs(range, end - start, random));
-    return lastsMs ? [{ start: end - lastsMs, end, plan }] : [];
+    const lastsMs = Math.round((range && layout.pickLongMs(range, end - start, random)) ?? 0);
+    return lastsMs > 0 ? [{ start: end - lastsMs, end, plan }] : [];
   };
   const rounds = divide({ start: startMs, end: limitMs }, Math.max(1, layout.countRounds(limitMs - startMs)));
   const faults = rounds.flatMap((round) => {
@@ -123,18 +125,12 @@ function generateRounds(
     // A fault that waits for a commit can outlast its slot, and the next faults would then be healed at once. In the
     // last round they keep their length instead. Earlier, that would delay later rounds or a device's time offline.
     const keepsLength = layout === INSTANCES && round.end === limitMs;
-    const stretches = divide({ start: round.start, end }, order.length).flatMap((span, index) =>
-      order[index] === 'ofNodes'
-        ? repeatFaults(
-            dealOfNodes,
-            NODE_RHYTHM,
-            { startMs: span.start, limitMs: span.end, intervalMs },
-            random,
-          )
-        : connectionDecks
-            .flatMap((deck) => placeConnectionFaults(deck, span, intervalMs, random))
-            .map((fault) => (keepsLength ? { ...fault, keepsLength } : fault)),
-    );
+    const stretches = divide({ start: round.start, end }, order.length).flatMap((span, index) => {
+      const spanTimes = { startMs: span.start, limitMs: span.end, intervalMs };
+      if (order[index] === 'ofNodes') return repeatFaults(dealOfNodes, NODE_RHYTHM, spanTimes, random);
+      const placed = connectionDecks.flatMap((deck) => placeConnectionFaults(deck, span, intervalMs, random));
+      return keepsLength ? placed.map((fault) => ({ ...fault, keepsLength })) : placed;
+    });
     return [...stretches, ...long];
   });
   return numberFaults(faults);

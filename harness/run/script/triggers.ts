@@ -1,7 +1,6 @@
 /**
- * *Triggers* are events that start a fault in place of a time: a number of client operations has ended, the leader has
- * changed, or a node program has passed a named *fail point* in its code. Users write them in schedule files.
- * drive/loop/triggers.ts waits for them during a run. A fault's `until` is the event at which it ends.
+ * A *trigger* is an event that starts a fault in place of a time, and `until` is an event that ends one. Users write
+ * both in schedule files. drive/loop/triggers.ts waits for triggers during a run.
  */
 import { z } from 'zod';
 

@@ -1,12 +1,7 @@
 /**
- * Checks that the names in a target refer to things that exist: operations, checkers and fault types. Users' files run
- * without a type check, and a misspelt name would otherwise go unnoticed. For example, a claim that names the checker
- * `linearisable` would never be tested. Each function throws a UsageError that names the field and suggests the
- * spelling.
- *
- * The checks are separate, because each can run only when its list of names is known:
- * `assertAllowedErrorsNameOperations` when the target is loaded, and the others when a command has its standard
- * checkers, its faults or its workload.
+ * Checks that the names in a target refer to operations, checkers and fault types that exist. Users' files run without
+ * a type check, so a claim that names the checker `linearisable` would otherwise just never be tested. The checks are
+ * separate functions, because each can run only when a command has loaded its list of names.
  */
 import { fileURLToPath } from 'node:url';
 import { UsageError, didYouMean } from '../../base/errors.ts';

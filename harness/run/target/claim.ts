@@ -1,10 +1,4 @@
-/**
- * A claim is a guarantee that a target (the system under test) states, such as "linearizable under partitions and
- * kills". It names the checker that tests it, and may list *needs*: events without which a run has not tested it. For
- * example, a claim about moving shards needs a run in which a shard has moved.
- *
- * Users write these types in their targets. checks/claims.ts gives each claim its verdict.
- */
+/** The types with which users state their target's claims. checks/claims.ts gives each claim its verdict. */
 import type { CheckContext } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import type { CheckResult, FaultRecord } from '../../store/results.ts';

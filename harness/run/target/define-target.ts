@@ -1,9 +1,6 @@
 /**
- * `defineTarget`, with which users write a target (target.ts). It accepts a node program, which has a `nodeModule`, or
- * an external system, which has a `system`.
- *
- * Most of this file is the type of its parameter, which lets the compiler check the target against its own workloads.
- * That type is an intersection of three parts:
+ * `defineTarget`, with which users write a target (target.ts). Most of this file is the type of its parameter, which
+ * lets the compiler check the target against its own workloads. That type is an intersection of three parts:
  *
  * - `FieldsWithNames` infers the workloads and checkers, and checks the names of checkers and faults (names.ts). For
  *   example, it rejects a claim with `checker: 'linearisable'`.

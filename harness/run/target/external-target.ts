@@ -1,6 +1,5 @@
 /**
- * The target of an *external system* (a server or an application that was not written for splitbrain) as users write
- * it, and `completeExternal`, which turns that into the form that all other code sees. `defineTarget` calls it.
+ * The target of an external system as users write it, and `completeExternal`, which gives it the form of a `Target`.
  *
  * Most of the work is to give the target and each of its variants a `ClientFactory`. Users may write a client as one
  * function per operation. They may also write no client, if a role of their application has a `start` function: each

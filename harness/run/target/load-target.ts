@@ -1,12 +1,7 @@
 /**
- * Loads a target (target.ts) from the module that exports it, and validates it. Users write targets, and their files
- * run without a type check. So every check here throws a UsageError that names the wrong field and the remedy.
- *
- * `loadTarget` checks the target's structure (target-fields.ts, target-schema.ts). The functions at the end check that
- * a valid target has what a command needs, such as a node program or the chosen workload.
- *
- * A target is always loaded by URL, because checkers and searches work in other processes, which must load the target
- * again. A URL can be sent to another process, and a function cannot.
+ * Loads a target from the module that exports it, and validates it. Users' files run without a type check, so every
+ * check throws a UsageError that names the wrong field and the remedy. A target is always loaded by URL, because
+ * checkers and searches load it again in other processes.
  */
 import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -42,7 +37,7 @@ export async function loadTarget(url: string): Promise<Target> {
   try {
     return await importTarget(url);
   } finally {
-    // Only now, because the target's modules may set variables, as dotenv does.
+    // The secrets are learned after the import, because the target's modules may set variables, as dotenv does.
     learnVariables(process.env);
     for (const directory of new Set([process.cwd(), dirname(pathOf(url))])) learnEnvFiles(directory);
   }

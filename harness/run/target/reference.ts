@@ -1,8 +1,4 @@
-/**
- * A *reference* is how a command or a stored run names its target: by a registered name such as `raft`, or by the path
- * of the user's module, such as `./shop.ts`. This file tells the two apart, and turns a reference into the URL that
- * load-target.ts loads.
- */
+/** A *reference* names a target: by a registered name such as `raft`, or by a path such as `./shop.ts`. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -23,8 +19,7 @@ export function isPath(reference: string): boolean {
  * @param registered the URLs of the built-in targets, by name
  */
 export function resolveTargetModule(reference: string, registered: Readonly<Record<string, string>>): string {
-  const registeredUrl = Object.hasOwn(registered, reference) ? registered[reference] : undefined;
-  if (registeredUrl !== undefined) return registeredUrl;
+  if (Object.hasOwn(registered, reference)) return registered[reference];
   if (!isPath(reference)) {
     const names = Object.keys(registered);
     throw new UsageError(

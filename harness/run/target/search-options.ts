@@ -36,7 +36,6 @@ const rangeShape = z.union(
   'expected { least, most } with non-negative integers, or { oneOf: [...] }',
 );
 
-/** The schema of `searchOptions`. */
 export const optionRangesShape = z.record(z.string(), rangeShape);
 
 /** Merges the target's ranges with each workload's ranges. If both name an option, the workload's range wins. */

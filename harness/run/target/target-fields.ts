@@ -28,15 +28,9 @@ const WORKLOAD_FIELDS = listFields<Workload & Record<'with', unknown>>()(
   'mayFail', 'repeatable', 'background', 'searchOptions', 'checkers', 'client', 'with',
 );
 const SIGNATURE_FIELDS = listFields<Signature>()('does', 'value', 'returns');
+// prettier-ignore
 const CHECKER_FIELDS = listFields<Checker & Record<'with' | 'ignoring', unknown>>()(
-  'name',
-  'applies',
-  'check',
-  'prefixClosed',
-  'needsNoFinal',
-  'online',
-  'with',
-  'ignoring',
+  'name', 'applies', 'check', 'prefixClosed', 'needsNoFinal', 'online', 'with', 'ignoring',
 );
 const CLAIM_FIELDS = listFields<Claim>()('property', 'checker', 'under', 'needs', 'violatedBy');
 const NEED_FIELDS = listFields<Need>()('unmet', 'remedy', 'isMet');

@@ -56,12 +56,7 @@ export const programTargetShape = z.object({
   invariants: z.record(z.string(), FUNCTION).optional(),
   allowedErrors: z.union([SHARE, z.record(z.string(), SHARE)], EXPECTED_SHARE).optional(),
   unrecorded: z.array(z.string()).optional(),
-  membership: z
-    .object({
-      view: FUNCTION,
-      request: FUNCTION,
-    })
-    .optional(),
+  membership: z.object({ view: FUNCTION, request: FUNCTION }).optional(),
   claims: z.array(CLAIM),
 });
 

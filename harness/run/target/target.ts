@@ -1,12 +1,6 @@
 /**
- * The contract of a target: the system under test, with its client, workloads (workload.ts), claims (claim.ts) and
- * variants. A target describes one of two things:
- *
- * - a *node program*, which is written against splitbrain's `NodeContext`, and is named by `nodeModule`;
- * - an *external system*, which is an unchanged server or application, and is described by `system`.
- *
- * Users write a target with `defineTarget` (define-target.ts), and docs/guides/node-programs.md describes each part.
- * The comments on `DefinedTarget` are the users' reference.
+ * The contract of a target. It describes a node program, by `nodeModule`, or an external system, by `system`. Users
+ * write a target with `defineTarget` (define-target.ts), and the comments on `DefinedTarget` are their reference.
  */
 import type { JsonObject } from '../../base/json.ts';
 import type { ClientFactory } from '../../client/client.ts';
@@ -128,7 +122,6 @@ export interface DefinedTarget {
   readonly ignore?: readonly string[];
 }
 
-/** The fields that node programs and external systems have in common. */
 export type CommonField =
   | 'name'
   | 'nodesMin'
@@ -139,7 +132,6 @@ export type CommonField =
   | 'checkers'
   | 'allowedErrors';
 
-/** The target of a node program. */
 export interface ProgramTarget extends DefinedTarget {
   readonly system?: never;
 }

@@ -1,9 +1,6 @@
 /**
- * The contract of a workload: the operations that clients perform, such as reads and writes of registers, together with
- * the checkers that judge the recorded history. A workload names no system, so one workload can test many targets. Each
- * target's client maps the operations to its own system.
- *
- * The built-in workloads are in targets/workloads. Users write theirs with `defineWorkload` (define-workload.ts).
+ * The contract of a workload. A workload names no system, so one workload can test many targets: each target's client
+ * maps the operations to its own system. The built-in workloads are in targets/workloads.
  */
 import type { Json } from '../../base/json.ts';
 import type { ClientFactory } from '../../client/client.ts';

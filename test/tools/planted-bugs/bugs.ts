@@ -30,8 +30,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'audit-asks-no-node': {
     file: 'harness/run/drive/closing/demands.ts',
-    correct: '(one) => nodes.length > 1 &&',
-    wrong: '(one) => nodes.length > 9 &&',
+    correct: '(activity) => nodes.length > 1 &&',
+    wrong: '(activity) => nodes.length > 9 &&',
   },
   'audit-owes-no-failover': {
     file: 'harness/run/drive/closing/necessity.ts',

@@ -1,7 +1,5 @@
 /**
  * Turns an application's database statements into *accesses*. An access is one statement's read or write of one table.
- * writes.ts finds races among the accesses, culprits.ts blames some of them for a violated invariant, and sources.ts
- * uses them for shrinking.
  *
  * The log has only statements, and not the rows that they touched. So an access has two sets of values by column, which
  * come from the statement's text (databases/statements/decode.ts). For `UPDATE stock SET n = 0 WHERE id = 7`:

@@ -1,6 +1,5 @@
 /**
- * Finds the client operation behind each statement that an application's instance has sent to a database. The other
- * files in this folder use the result to show which requests caused a violation.
+ * Finds the client operation behind each statement that an application's instance has sent to a database.
  *
  * Instances that run on Node.js are traced, so their statements already name the operation (external/origins). For
  * other programs, only the proxy in front of the database has seen the statements, and it sees connections and not
@@ -37,7 +36,7 @@ export interface AttributedStatement extends Omit<SavedStatement, 'operation'> {
 
 type MutableStatement = { -readonly [Field in keyof AttributedStatement]: AttributedStatement[Field] };
 
-/** A call (an operation's invocation and completion) that an instance is working on, and that may get statements. */
+/** A call that an instance is working on, and that may get statements. */
 interface Candidate {
   readonly call: Call;
   /** The call's key and arguments, as text. */
@@ -171,7 +170,7 @@ function isAtWork({ invoke, completion }: Call, timeNs: number): boolean {
   return timeNs <= completion.time + (completion.type === 'info' ? LATE_WORK_NS : CLOCK_SLACK_NS);
 }
 
-/** Returns a key that identifies the statement's connection among the connections to all databases. */
+/** Identifies the statement's connection among the connections to all databases. */
 export function connectionKey({ to, connection }: Pick<SavedStatement, 'to' | 'connection'>): string {
   return `${to} ${connection}`;
 }

@@ -1,15 +1,10 @@
 /**
- * Looks for signs that a violation was caused by the user's client, and not by the server under test. The client has
- * one function per operation, and checkers believe what those functions report. A `write` that ignores a status 500
- * and reports a success looks just like a server that has lost the write.
+ * Looks for signs that the user's client has caused a violation. Checkers believe what the client's functions report,
+ * so a `write` that ignores a status 500 looks just like a server that has lost the write. The rules in
+ * outcome-rules.ts and data-rules.ts compare what a function has reported with its exchanges.
  *
- * So a run also records each operation's *exchanges*: the requests that it sent, with their responses. After the
- * checks, run.ts calls `addClientHints`. It picks the operations that may have caused a problem, and applies rules
- * that compare what a function reported with its exchanges (outcome-rules.ts, data-rules.ts).
- *
- * A sign proves nothing, because splitbrain does not know the server's API. So the verdict stands, and the problem only
- * gets a hint with the facts. A hint still sends the user to the wrong code if the client is correct. So a rule is
- * silent where the record shows how a correct client would have done the same.
+ * A sign proves nothing, because splitbrain does not know the server's API, so the verdict stands and the problem only
+ * gets a hint. A wrong hint misleads the user, so no rule fires if a correct client could have done the same.
  */
 import { atFunction } from '../../../base/mistake.ts';
 import type { Signatures } from '../../../client/signature.ts';
@@ -72,6 +67,7 @@ export function addClientHints(
   });
 }
 
+/** Removes the mark of a final read from the entry's value. */
 function unmark(entry: Operation): Operation {
   return { ...entry, value: withoutFinalMark(entry.value) };
 }
@@ -83,8 +79,8 @@ interface Sign {
 }
 
 /**
- * Returns the first sign that a rule finds. It looks at the problem's *culprit* (the call whose result is wrong) and
- * the other calls that the problem names, and then at earlier writes to the culprit's key.
+ * Returns the first sign that a rule finds. It looks at the problem's culprit and the other calls that the problem
+ * names, and then at earlier writes to the culprit's key.
  */
 function findSign(context: RuleContext): Sign | undefined {
   const { problem, calls } = context;

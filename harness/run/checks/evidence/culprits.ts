@@ -1,16 +1,15 @@
 /**
  * Finds the writes that have broken an application's invariant, such as "no stock is negative". The input is the
  * *offending row* that the invariant's query returned, such as `{ item: 7, stock: -1 }`, and the accesses (accesses.ts)
- * to the tables that the invariant reads. invariant-statements.ts shows the result in the report.
+ * to the tables that the invariant reads.
  *
- * The *suspects* are the writes that mention the row's values, or else all writes since the invariant last held
- * (suspects.ts). Most suspects are innocent, so the blame goes to those that something sets apart (writes.ts). The
- * first of these that applies decides:
+ * Most suspects (suspects.ts) have done no harm, so the blame goes to those with a sign of trouble (writes.ts). The
+ * first of these signs that applies decides:
  *
  * 1. a race that has lost an update;
  * 2. any other race, unless the suspects do not mention the row and 3 applies;
  * 3. a request that was interrupted;
- * 4. nothing: the last suspect has made the offending row.
+ * 4. no sign: the last suspect has made the offending row.
  *
  * Only the saved statements are read, so this works for every database and does not disturb the run. A log of changed
  * rows would be exact, but would need triggers, which change both the schema and the timing.

@@ -1,10 +1,7 @@
 /**
- * The rules for client hints (client-hints.ts) that find wrong *data*: the client's function has left its key or its
- * argument out of the request, or has not returned what the server responded. The *culprit* is the call whose result
- * the checker has found wrong, and a call's *exchanges* are its requests with their responses.
- *
- * A single call rarely shows such a bug, so most rules compare it with the other calls of the run. Each rule's comment
- * describes the bug that the rule looks for.
+ * The rules for client hints that find wrong data: the client's function has left its key or its argument out of the
+ * request, or has not returned what the server responded. A single call rarely shows such a bug, so most rules compare
+ * it with the other calls of the run. Each rule's comment describes the bug that the rule looks for.
  */
 import { tryParseJson } from '../../../base/attempt.ts';
 import { type Json, canonical, equal, isJsonObject, listScalars } from '../../../base/json.ts';
@@ -55,7 +52,9 @@ function findDroppedValue(call: RecordedCall, context: RuleContext): string | un
   // With an argument, as in `cas` or `contains`, the result is not the stored value.
   if (!hasIndex(call, problem.culprit) || invoke.value !== null || response === undefined) return undefined;
   // The function has had to choose, among the responses of several replicas or the values of several keys.
-  const isForSeveralKeys = listTwins(call, context).some((twin) => !haveSameKey(twin.invoke, invoke));
+  const isForSeveralKeys = listCallsWithSameRequest(call, context).some(
+    (other) => !haveSameKey(other.invoke, invoke),
+  );
   if (exchanges.filter(isAccepted).length > 1 || isForSeveralKeys) return undefined;
   // The expected value is the argument of the write that the culprit has missed, or else what the problem states.
   const missedValue = calls.find((otherCall) => hasIndex(otherCall, problem.missed))?.invoke.value;
@@ -70,7 +69,7 @@ function findDroppedValue(call: RecordedCall, context: RuleContext): string | un
   return `returned ${show(completion.value)}, but the response has ${expected}. Return the value from the response.`;
 }
 
-/** Returns the fields in which all calls of a function send their argument. In one call, the key may equal it. */
+/** The fields in which all calls of a function send their argument. One call is not enough: its key may equal that. */
 function findValueFields(calls: readonly RecordedCall[]): Set<string> {
   const writes = calls.filter(({ invoke, exchanges }) => isWrite(invoke) && exchanges.some(isAccepted));
   const writesByFunction = Map.groupBy(writes, ({ invoke }) => invoke.f).values();
@@ -92,27 +91,28 @@ function findUnsentInput(call: RecordedCall, context: RuleContext): string | und
   const { invoke } = call;
   const request = findOnlyRequest(call);
   if (request === undefined || hasCustomHeader(request)) return undefined;
-  const twins = listTwins(call, context);
+  const sameRequestCalls = listCallsWithSameRequest(call, context);
   const sent = `sent the same request, ${describeRequest(request)} ${request.body ?? ''}`.trimEnd();
-  const twinOnOtherKey = twins.find((twin) => !haveSameKey(twin.invoke, invoke));
+  const callOnOtherKey = sameRequestCalls.find((other) => !haveSameKey(other.invoke, invoke));
   // A correct read may fetch all data, and look for its key or its argument in the response.
   const picksKeyFromResponse =
-    !isWrite(invoke) && (twins.some(hasKeyInResponse) || haveDifferentResultsForOneResponse(twins));
-  const sendsId = (twin: RecordedCall): boolean => sendsIdFromServer(twin, request, context);
-  if (twinOnOtherKey !== undefined && !picksKeyFromResponse && ![call, twinOnOtherKey].some(sendsId)) {
-    const keys = `${showKey(invoke.key ?? null)} and ${showKey(twinOnOtherKey.invoke.key ?? null)}`;
+    !isWrite(invoke) &&
+    (sameRequestCalls.some(hasKeyInResponse) || haveDifferentResultsForOneResponse(sameRequestCalls));
+  const sendsId = (other: RecordedCall): boolean => sendsIdFromServer(other, request, context);
+  if (callOnOtherKey !== undefined && !picksKeyFromResponse && ![call, callOnOtherKey].some(sendsId)) {
+    const keys = `${showKey(invoke.key ?? null)} and ${showKey(callOnOtherKey.invoke.key ?? null)}`;
     return `${sent}, for the keys ${keys}. Put the key into the request.`;
   }
   if (!isWrite(invoke) || !isMeantForServer(invoke.value, request)) return undefined;
-  const otherValue = twins
-    .map((twin) => twin.invoke.value)
+  const otherValue = sameRequestCalls
+    .map((other) => other.invoke.value)
     .find((value) => isMeantForServer(value, request) && !equal(value, invoke.value));
   if (otherValue === undefined) return undefined;
   return `${sent}, for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
 }
 
-/** Returns the calls of the same function whose only request is exactly that of `call`. They include `call`. */
-function listTwins(call: RecordedCall, context: RuleContext): RecordedCall[] {
+/** The calls of the same function whose only request is exactly that of `call`, including `call`. */
+function listCallsWithSameRequest(call: RecordedCall, context: RuleContext): RecordedCall[] {
   const request = findOnlyRequest(call);
   if (request === undefined) return [];
   return listCallsOfFunction(call, context).filter((otherCall) => {

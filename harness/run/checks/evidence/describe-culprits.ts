@@ -1,14 +1,11 @@
 /**
  * Puts into words which writes culprits.ts blames for a violated invariant, and how certain that is. For example: "The
- * violation's values were written to stock by the operations shown. They raced. One has overwritten a value that it had
- * not read."
- *
- * A write's *sender* is a client's request, or the background work on one connection (accesses.ts).
+ * violation's values were written to stock by the operations shown. They raced."
  */
 import { formatList, plural } from '../../../base/words.ts';
 import type { Access } from './accesses.ts';
 
-/** The report's table has a column for each sender (a request, or a worker's connection). More columns do not fit. */
+/** The report's table has a column for each sender. More columns do not fit. */
 const SENDERS_MAX = 6;
 
 export interface Culprits {

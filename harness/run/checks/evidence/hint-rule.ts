@@ -1,9 +1,4 @@
-/**
- * What a rule for client hints is (client-hints.ts), and the questions that several rules ask about a call.
- *
- * A *call* is one operation of the user's client, such as `write 5` on a key. Its *exchanges* are the requests that the
- * client's function sent for it, with their responses. A rule compares those with what the function has reported.
- */
+/** The contract of a rule for client hints (client-hints.ts), and the tests on a call that several rules share. */
 import { equal } from '../../../base/json.ts';
 import type { Signatures } from '../../../client/signature.ts';
 import type { Problem } from '../../../history/checker.ts';
@@ -57,7 +52,6 @@ export function isHttp({ traffic }: Exchange): boolean {
   return traffic === undefined;
 }
 
-/** Whether the request is an HTTP request that got a status of success. */
 export function isAccepted({ status }: Exchange): boolean {
   return status !== undefined && status < 300;
 }

@@ -1,10 +1,7 @@
 /**
- * The rules for client hints (client-hints.ts) that find a wrong *outcome*: the client's function has reported a
- * success or a refusal that its exchanges (requests and responses) do not support, or its write was not a single atomic
- * step.
- *
- * A completion has the type `ok` for a success, and `fail` for a *refusal*, which promises that nothing has happened.
- * Each rule's comment describes the bug that the rule looks for.
+ * The rules for client hints that find a wrong outcome: the client's function has reported a success (`ok`) or a
+ * refusal (`fail`) that its exchanges do not support, or its write was not atomic. Each rule's comment describes the
+ * bug that the rule looks for.
  */
 import { tryParseJson } from '../../../base/attempt.ts';
 import { type Json, equal, isJsonObject, listScalars } from '../../../base/json.ts';
@@ -141,7 +138,8 @@ function findIgnoredField(call: RecordedCall, context: RuleContext): string | un
     .filter((otherCall) => otherCall.completion.type === 'ok')
     .flatMap(listSuccessFields)
     .some(({ name, saysSuccess }) => name === field.name && !saysSuccess);
-  if (reportedSuccess ? mayFindWorkDone(call) : !isEverFalse) return undefined;
+  const mayBeCorrect = reportedSuccess ? mayFindWorkDone(call) : !isEverFalse;
+  if (mayBeCorrect) return undefined;
   const reported = reportedSuccess ? 'reported a success' : 'returned false';
   return `${reported}, but the response has "${field.name}": ${field.saysSuccess}. Return what the response says.`;
 }
@@ -189,7 +187,7 @@ function findFalseRefusal(call: RecordedCall, context: RuleContext): string | un
   if (call.completion.type !== 'fail' || isRead(call.invoke)) return undefined;
   const last = call.exchanges.findLast(({ isSent }) => isSent);
   if (last === undefined || !isUncertainWrite(last)) return undefined;
-  // A transaction has no effect without its commit, which is the write with which the function's successes end.
+  // A transaction has no effect without its commit, which is the last write in each successful call of the function.
   const successes = sampleCalls(call, context).filter(({ completion }) => completion.type === 'ok');
   const steps = successes.map(({ exchanges }) => exchanges.filter(mayHaveWritten).map(nameRequest));
   const isBeforeCommit =

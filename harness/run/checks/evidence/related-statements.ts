@@ -1,9 +1,7 @@
 /**
- * Chooses the database statements that belong in a problem's table (statements.ts), apart from blamed writes.
- *
- * A statement that one of the problem's operations has sent always belongs there. *Background work*, such as a queue
- * worker's, belongs to no operation. Its transactions are shown if they mention the problem's values, and so are writes
- * to HTTP services. An HTTP write comes with its earlier copies, because a retry is often the bug.
+ * Chooses the *background work* for a problem's table of statements, such as a queue worker's, which belongs to no
+ * operation. Its transactions are shown if they mention the problem's values, and so are writes to HTTP services. An
+ * HTTP write comes with its earlier copies, because a retry is often the bug.
  */
 import { findReading } from '../../../databases/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';

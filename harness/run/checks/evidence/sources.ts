@@ -3,8 +3,6 @@
  * uses this to guess a small failing run. For example, if "pay order 7" is a culprit, the run also needs the "create
  * order" that inserted row 7. The history cannot show that link, because ids travel through a client's `state`, cookies
  * and the database. The database statements (accesses.ts) do show it.
- *
- * A request is identified by the history index of its invocation.
  */
 import { type Access, countColumns, isWrite, listColumnValues, mayOverlap } from './accesses.ts';
 

@@ -1,10 +1,7 @@
 /**
  * Adds database statements to the problems that checkers have found in a run of an application. Checkers see only the
- * history of client operations. A proxy has saved every statement in the run's directory, so after the checks, run.ts
- * calls `addStatements` to give each problem a table (table.ts) of the statements that its operations sent.
- *
- * The table also has related background work (related-statements.ts). For a violated invariant, the operations must be
- * found first (invariant-statements.ts). Shrinking reads the same statements through `readAccesses`.
+ * history, but a proxy has saved every statement in the run's directory. Each problem gets a table (table.ts) of the
+ * statements that its operations sent, with the related background work (related-statements.ts).
  */
 import { createReadStream, existsSync } from 'node:fs';
 import { join } from 'node:path';

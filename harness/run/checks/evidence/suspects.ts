@@ -1,10 +1,7 @@
 /**
- * Selects the *suspects* for a violated invariant (culprits.ts): the writes that may have made the *offending row*,
- * which is the row that the invariant's query returned. For `{ item: 7, stock: -1 }`, `UPDATE stock … WHERE item = 7`
- * is a suspect, and `UPDATE stock … WHERE item = 8` is not.
- *
- * The log does not say which rows a statement has changed, so the selection goes by the values in a statement's text.
- * Its `picks` are the values that identify its rows, and its `sets` are the values that it writes (accesses.ts).
+ * Selects the *suspects* for a violated invariant: the writes that may have made the row which its query returned. The
+ * log does not say which rows a statement has changed, so the values in its text decide. For `{ item: 7, stock: -1 }`,
+ * `UPDATE stock … WHERE item = 7` is a suspect, and `UPDATE stock … WHERE item = 8` is not.
  */
 import { ownField } from '../../../base/json.ts';
 import { listCallInputs, listCallResults, measureMentions } from './mentions.ts';

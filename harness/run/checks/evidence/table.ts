@@ -1,7 +1,6 @@
 /**
- * Lays out an application's database statements as a table for a report (statements.ts chooses them). Each request or
- * instance has a column, and each statement has a row, in the order in which the databases received them. So a reader
- * sees how two requests interleaved:
+ * Lays out an application's database statements as a table that shows how requests interleaved. Each request or
+ * instance has a column, and each statement has a row, in the order in which the databases received them:
  *
  *     time    buy 7 on app-1     buy 7 on app-2
  *     10 ms   SELECT … → 1
@@ -21,7 +20,7 @@ const OUTCOME_LENGTH_MAX = 70;
 
 /** Builds the table for an application that failed to start. There are no requests, so each instance has a column. */
 export function tabulateStart(statements: readonly AttributedStatement[]): TableFigure {
-  // Repetitions go first, so that a retry loop does not push out the race before it. Then the middle is cut out.
+  // Repetitions are dropped first, so that a retry loop does not push out the race before it. Then the middle is cut.
   const distinct = statements.length <= ROWS_MAX ? statements : withoutRepetitions(statements);
   const shown = distinct.toSpliced(ROWS_MAX / 2, Math.max(0, distinct.length - ROWS_MAX));
   const instances = listInstances(shown);
@@ -77,7 +76,6 @@ export function tabulateCalls(
   };
 }
 
-/** Returns the names of the instances that have sent these statements, sorted. */
 function listInstances(statements: readonly AttributedStatement[]): string[] {
   return [...new Set(statements.map(({ from }) => from))].sort();
 }

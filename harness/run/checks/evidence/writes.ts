@@ -1,7 +1,5 @@
 /**
- * Finds what has gone wrong with an application's writes: races, lost updates and interrupted work. culprits.ts uses
- * these signs to explain a violated invariant. The input is *accesses* (accesses.ts): one statement's read or write of
- * one table, with its *sender*, which is a client's request or the background work on one connection.
+ * Finds what has gone wrong with an application's writes: races, lost updates and interrupted work.
  *
  * Two writes have raced if one of them rests on a read that the other has made stale. For example, requests A and B
  * both read a stock of 1, A sets it to 0, and then B sets it to 0. B's write is *late*, and B's read has *missed* A's

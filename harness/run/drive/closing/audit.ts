@@ -1,7 +1,7 @@
 /**
- * The *audit* ends the closing phase. It checks that everything that worked before the faults works again, for each
- * operation, node and key. One success of each operation would not show that, because the healthy nodes and keys hide a
- * stuck replica or shard. The audit has four parts:
+ * The audit checks that everything that worked before the faults works again, for each operation, node and key. One
+ * success of each operation would not show that, because the healthy nodes and keys hide a stuck replica or shard.
+ * The audit has four parts:
  *
  * 1. It retries the workload's final operations on each written key that they have not read (final.ts).
  * 2. It repeats the final reads at the nodes that served such reads before (demands.ts).
@@ -40,7 +40,7 @@ export class Audit {
   /** Each minority that the audit has removed, and without which the other nodes have served. */
   #servedWithout: AuditResult['servedWithout'] = [];
 
-  /** Call before the final operations, which go to chosen nodes, and so say nothing about who normally serves. */
+  /** Call before the final operations. They go to chosen nodes, and would distort the record of which nodes serve. */
   constructor(run: LiveRun, plan: AuditPlan, final: FinalOperations) {
     this.#run = run;
     this.#plan = plan;
@@ -62,8 +62,8 @@ export class Audit {
     run.request.observer.phase('checking that every node and every key serves again', 'routine');
     const beganNs = run.time.now();
     await this.#final.readBack(limitMs, this.#nodes);
-    let damage =
-      limitMs === 0 ? NO_DAMAGE : describeUnread(run, this.#final.listUnread(), this.#nodes, beganNs + 1);
+    let damage = NO_DAMAGE;
+    if (limitMs !== 0) damage = describeUnread(run, this.#final.listUnread(), this.#nodes, beganNs + 1);
     if (damage.outages.length === 0 && repeatsOperations) damage = await this.#repeatOperations();
     const hadRemoval = run.nemesis.records.length > faultsBefore;
     const result = this.#describeResult(damage);
@@ -96,16 +96,14 @@ export class Audit {
     };
   }
 
-  /** Parts 2 to 4 of the audit. Returns what the first part finds that finds anything. */
+  /** Performs parts 2 to 4 of the audit, and stops at the first part that finds an outage. */
   async #repeatOperations(): Promise<Damage> {
     const run = this.#run;
     const { limitMs, sample } = this.#plan;
     const random = createRandom(run.request.plan.seed).fork('audit');
     const unproven = this.#demands.listUnproven(sample, random);
-    const damage = await this.#demand(
-      unproven.filter(({ isFinalRead }) => isFinalRead),
-      { isRecorded: true },
-    );
+    const finalReads = unproven.filter(({ isFinalRead }) => isFinalRead);
+    const damage = await this.#checkDemands(finalReads, { isRecorded: true });
     if (damage.outages.length > 0) return damage;
 
     // A removal takes one or two failovers, which a search cannot afford if even the main phase ran out of time.
@@ -119,36 +117,34 @@ export class Audit {
       this.#servedWithout = minorities;
       if (outage !== undefined) {
         const { outages, untried } = describeUnmet(run, outage.unmet);
-        return { outages: outages.map((one) => ({ ...one, away: outage.away })), untried };
+        return { outages: outages.map((unmet) => ({ ...unmet, away: outage.away })), untried };
       }
     }
     // If removed nodes have not come back, the healing has reported that already. A repeated write could start a
     // background job, and the history would show that job, but not the write.
     if (!run.isHealthy || run.request.workload.background !== undefined) return NO_DAMAGE;
-    return this.#demand(
-      unproven.filter(({ isFinalRead }) => !isFinalRead),
-      { isRecorded: false },
-    );
+    const otherDemands = unproven.filter(({ isFinalRead }) => !isFinalRead);
+    return this.#checkDemands(otherDemands, { isRecorded: false });
   }
 
-  /** The demands are only a sample, and a round ends after a few failures. So after an outage, each key gets a try. */
-  async #demand(demands: readonly Demand[], { isRecorded }: { isRecorded: boolean }): Promise<Damage> {
+  /** The demands are only a sample. If one stays unmet, its operation is tried on all keys, to count the stuck keys. */
+  async #checkDemands(demands: readonly Demand[], { isRecorded }: { isRecorded: boolean }): Promise<Damage> {
     const run = this.#run;
     const options = { nodes: this.#nodes, isRecorded };
     const unmet = await this.#retries.retry(demands, { ...options, limitMs: this.#plan.limitMs });
     const failed = new Map(unmet.entries().filter(([, failure]) => failure !== undefined));
     if (failed.size === 0) return NO_DAMAGE;
-    const alike = this.#demands
-      .listAlike([...failed.keys()])
+    const onOtherKeys = this.#demands
+      .listOnOtherKeys([...failed.keys()])
       .filter(({ isFinalRead = false }) => isFinalRead === isRecorded);
     const deadlineNs = run.time.now() + run.pacing.countingMs * NANOS_PER_MS;
-    const others = await this.#retries.retry(alike, {
+    const unmetOnOtherKeys = await this.#retries.retry(onOtherKeys, {
       ...options,
       limitMs: 0,
       isExhaustive: true,
       deadlineNs,
     });
-    const { outages, untried } = describeUnmet(run, new Map([...failed, ...others]));
+    const { outages, untried } = describeUnmet(run, new Map([...failed, ...unmetOnOtherKeys]));
     // A key has no demand if the operation has never succeeded on it, but it may be stuck as well.
     return { outages, untried: [...untried, ...this.#demands.listFailingKeys([...failed.keys()])] };
   }
@@ -167,9 +163,8 @@ export class Audit {
       const { before = 0, after = 0 } = service.nodes.get(node) ?? {};
       const led = leaderships?.some((leadership) => leadership.node === node);
       const isFollower = leaderships !== undefined && node !== lastLeader;
-      const readBack = new Set(finalReads.flatMap(([id, tally]) => (tally.nodes.get(node)?.served ? id : [])))
-        .size;
-      return { node, before, after, ...defined({ led }), isFollower, readBack };
+      const servedKeys = finalReads.filter(([, tally]) => tally.nodes.get(node)?.served).map(([id]) => id);
+      return { node, before, after, ...defined({ led }), isFollower, readBack: new Set(servedKeys).size };
     });
   }
 }

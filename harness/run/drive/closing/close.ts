@@ -1,7 +1,4 @@
-/**
- * The *closing phase* of a run, which begins when the system has recovered from its script (../main-phase.ts). It heals
- * the cluster, tests progress, reads each key at each node, and audits the recovery.
- */
+/** The closing phase heals the cluster, tests progress, reads each key at each node, and audits the recovery. */
 import { plural } from '../../../base/words.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Watcher } from '../watcher.ts';
@@ -26,7 +23,7 @@ export async function close(run: LiveRun, watcher: Watcher): Promise<void> {
   if (mayContinue()) await testProgress(run);
   if (mayContinue()) await watcher.drain?.(run.clientsStopped);
 
-  // A user's checker may take all that follows the last entry of the nemesis for the final operations.
+  // A user's checker may look for the final operations after the nemesis's last entry, and a term is such an entry.
   run.leaders.stopRecordingTerms();
   run.activity = 'it made its final operations and checks of the data';
   if (mayContinue() && hasFinal) await readDevices(run);
@@ -49,6 +46,7 @@ async function readEveryReplica(run: LiveRun, final: FinalOperations): Promise<v
   for (const node of nodes) {
     const missing = [...final.reads.values()].flatMap(({ invoke, nodes: servers }): Demand[] => {
       const activity = run.service.findActivity(invoke);
+      // If a client did not say which node served the read, it may have been this node.
       const isMissing = activity !== undefined && !servers.has(node) && !servers.has(undefined);
       return isMissing ? [{ activity, tally: activity, invoke, node, isFinalRead: true }] : [];
     });

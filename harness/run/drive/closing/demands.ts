@@ -1,14 +1,12 @@
 /**
- * Chooses the operations that the audit (audit.ts) repeats after the faults, from the record of
- * service. A *demand* is an operation of the run that must succeed once more: at a given
- * node if every node serves that operation, and otherwise at any node.
+ * Chooses the demands of the audit from the record of service. The audit knows no workload, so it can only repeat the
+ * run's own invocations, and what it may expect depends on the invocation:
  *
- * The audit knows no workload, so it repeats the run's own invocations. Only two kinds must succeed a second time: the
- * *final reads*, with which the workload reads each key at the end, and the successful operations that the workload
- * calls `repeatable`. Any other invocation is demanded only if the clients' own attempts have kept failing, and it only
- * has to stop failing in that way. For example, a second `release` of a lock may be refused, but must not keep timing
- * out. A copy of a workload with another generator may have values that work only once, so the repeats of its inherited
- * `repeatable` operations are *tentative*: any response meets them, unless it says that the system is unavailable.
+ * - A final read, or a successful operation that the workload calls `repeatable`, must succeed again.
+ * - Any other invocation is repeated only if the clients' attempts kept failing, and must only stop failing in that
+ *   way. For example, a second `release` of a lock may be refused, but must not keep timing out.
+ * - A copy of a workload with another generator inherits `repeatable`, but its values may work only once. Its repeats
+ *   are *tentative*: any response will do, unless it says that the system is unavailable.
  */
 import type { Random } from '../../../base/random.ts';
 import { describeErrorKind, isRefused, isUnavailable } from '../../../history/errors.ts';
@@ -38,11 +36,9 @@ const SYMPTOM_FAILURES_MIN = { errorAfterSuccess: 3, otherwise: 10 };
 const SUSPECT_FAILURES_MIN = { atOneNode: 1, atAnyNode: 3 };
 
 export interface Demand {
-  /** The record of this kind of operation. */
   readonly activity: Activity;
   /** The outcomes so far, on the demand's key, at its node, or both. */
   readonly tally: Tally;
-  /** The operation to repeat. */
   readonly invoke: Operation;
   /** Undefined if any node may serve the operation. */
   readonly node: NodeId | undefined;
@@ -52,9 +48,7 @@ export interface Demand {
   readonly isTentative?: boolean;
   /** The kind of failure that the clients kept getting. If it is present, any other outcome meets the demand. */
   readonly symptom?: string;
-  /**
-   * An invocation that has succeeded. The audit alternates it with `invoke`, which may fail only because of its value.
-   */
+  /** An invocation that has succeeded. It alternates with `invoke`, which may fail only because of its value. */
   readonly successfulInvoke?: Operation | undefined;
   /** The reads that the same client sends first. A client may refuse to update a key whose version it has not seen. */
   readonly firstReads?: readonly Operation[];
@@ -79,8 +73,7 @@ export class Demands {
   readonly #final: FinalOperations;
   /** The members that serve clients. */
   readonly #nodes: readonly NodeId[];
-  /** The operations that every node serves. */
-  readonly #servedByAll: readonly Activity[];
+  readonly #servedByAllNodes: readonly Activity[];
   /** The operations, by their `f`, that must succeed again if they have succeeded once. */
   readonly #repeatable: readonly string[];
 
@@ -90,8 +83,8 @@ export class Demands {
     this.#nodes = nodes;
     // Without elections, a node never hands its work to another node.
     const hasFixedRoles = run.request.target.hasNoElections === true || run.instances !== undefined;
-    this.#servedByAll = run.service.activities.filter(
-      (one) => nodes.length > 1 && (hasFixedRoles || one.areNodesEqual),
+    this.#servedByAllNodes = run.service.activities.filter(
+      (activity) => nodes.length > 1 && (hasFixedRoles || activity.areNodesEqual),
     );
     this.#repeatable = listRepeatable(run.request.workload);
   }
@@ -99,7 +92,7 @@ export class Demands {
   /** The final reads that have succeeded, as demands that any node may serve. */
   listFinalReads(): Demand[] {
     return this.#run.service.activities
-      .flatMap((one) => this.#listOnKeys(one))
+      .flatMap((activity) => this.#listOnKeys(activity))
       .filter(({ isFinalRead }) => isFinalRead);
   }
 
@@ -114,38 +107,48 @@ export class Demands {
   }
 
   /** The same operations at the same nodes, on all other keys. */
-  listAlike(demands: readonly Demand[]): Demand[] {
+  listOnOtherKeys(demands: readonly Demand[]): Demand[] {
     const known = new Set(demands.map(({ tally }) => tally));
-    return listScopesLike(demands)
+    return listSiblingScopes(demands)
       .flatMap((scope) => this.#createDemand(scope) ?? [])
       .filter(({ tally }) => !known.has(tally));
   }
 
   /** The keys on which the clients' latest attempt at these operations has failed, although no fault was active. */
   listFailingKeys(demands: readonly Demand[]): KeyTally['key'][] {
-    return listScopesLike(demands).flatMap(({ key, tally }) =>
+    return listSiblingScopes(demands).flatMap(({ key, tally }) =>
       tally?.failing?.faultFreeCount ? [key?.key] : [],
     );
   }
 
-  /** The demands for what keeps failing or has not succeeded since the faults: all required ones, and a sample. */
+  /** Demands for the operations that keep failing or have not succeeded since the faults. Optional ones are sampled. */
   listUnproven(sample: number, random: Random): Demand[] {
     const { service, nemesis } = this.#run;
     const healedNs = nemesis.records.reduce((latest, { start, end = start }) => Math.max(latest, end), 0);
     const groups: Record<Priority, Demand[]> = { required: [], failedKey: [], key: [], keyAtNode: [] };
-    for (const activity of service.activities.filter(({ served }) => served !== undefined))
-      for (const node of [undefined, ...(this.#servedByAll.includes(activity) ? this.#nodes : [])]) {
-        const wholeNode = node === undefined ? [] : [{ activity, node, tally: activity.nodes.get(node) }];
-        for (const scope of [...wholeNode, ...listKeyScopes(activity, node)]) {
-          const demand = this.#createDemand(scope);
-          const priority = demand && findPriority(scope, demand.tally, healedNs);
-          if (demand !== undefined && priority !== undefined) groups[priority].push(demand);
-        }
-      }
+    const scopes = service.activities
+      .filter(({ served }) => served !== undefined)
+      .flatMap((activity) => this.#listScopes(activity));
+    for (const scope of scopes) {
+      const demand = this.#createDemand(scope);
+      if (demand === undefined) continue;
+      const priority = findPriority(scope, demand.tally, healedNs);
+      if (priority !== undefined) groups[priority].push(demand);
+    }
     const optional = [groups.failedKey, groups.key, groups.keyAtNode].flatMap((group) =>
       random.shuffle(group),
     );
     return [...groups.required, ...optional.slice(0, sample)];
+  }
+
+  /** Each key at any node and, if every node serves the operation, each node as a whole and each key at that node. */
+  #listScopes(activity: Activity): Scope[] {
+    const nodes = this.#servedByAllNodes.includes(activity) ? this.#nodes : [];
+    const atSingleNodes = nodes.flatMap((node) => [
+      { activity, node, tally: activity.nodes.get(node) },
+      ...listKeyScopes(activity, node),
+    ]);
+    return [...listKeyScopes(activity, undefined), ...atSingleNodes];
   }
 
   #listOnKeys(activity: Activity): Demand[] {
@@ -167,8 +170,9 @@ export class Demands {
     if (served !== undefined && this.#repeatable.includes(activity.f)) return { ...scope, invoke: served };
     if (failing !== undefined && this.#suggestsDamage(activity, failing, served)) {
       const { invoke, completion } = failing.latest;
-      // A read cannot help an update that the system did not take, and would only double the wait for each timeout.
-      const firstReads = activity.isRead || isUnavailable(completion) ? [] : this.#listFinalReadsOf(invoke);
+      // If the system was unavailable, a read before the update cannot help, and would add a second timeout.
+      const firstReads =
+        activity.isRead || isUnavailable(completion) ? [] : this.#listFinalReadsOfKey(invoke);
       return {
         ...scope,
         invoke,
@@ -182,7 +186,7 @@ export class Demands {
     return isTentative ? { ...scope, invoke: served, isTentative } : undefined;
   }
 
-  #listFinalReadsOf({ key }: Operation): Operation[] {
+  #listFinalReadsOfKey({ key }: Operation): Operation[] {
     const reads = this.#final.served.activities.filter(({ isRead }) => isRead);
     return reads.flatMap(({ keys }) => keys.get(toKeyId(key))?.served ?? []);
   }
@@ -209,7 +213,7 @@ function listKeyScopes(activity: Activity, node: NodeId | undefined): Scope[] {
 }
 
 /** The scopes of the same operations at the same nodes, one for each key. */
-function listScopesLike(demands: readonly Demand[]): Scope[] {
+function listSiblingScopes(demands: readonly Demand[]): Scope[] {
   const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
   return [...byScope.values()].flatMap(([{ activity, node }]) => listKeyScopes(activity, node));
 }

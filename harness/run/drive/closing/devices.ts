@@ -1,5 +1,5 @@
 /**
- * The final reads of an application whose instances are *devices*, such as phones that sync their data.
+ * The final reads of an application whose instances are devices, such as phones that sync their data.
  *
  * Most devices reconnect within a second, but some take minutes. So the run reads all devices again and again until the
  * workload says that they have *settled*: no device lacks an edit. It then waits some more, because a device that
@@ -18,7 +18,6 @@ import { findFinalTimeoutMs } from './final.ts';
 const WATCH_MS = { simulated: 100_000, real: 30_000 };
 /** The pause between two rounds of reads. It doubles, because each read adds a device's whole state to the history. */
 const PAUSE_MS = { first: 250, max: 20_000 };
-/** A read is tried up to this many times, with this gap, until it succeeds. */
 const RETRY = { times: 3, gapMs: 1000 };
 
 export async function readDevices(run: LiveRun): Promise<void> {

@@ -1,7 +1,6 @@
 /**
- * The *final operations* of a run come from the workload's `finalGenerator`. After all faults are healed, they read
- * every key that was used, so that the checkers can see lost writes. A key that they miss could hide such a write, so
- * the audit (audit.ts) runs them again on each *unread* key that has an acknowledged write.
+ * Performs the workload's `finalGenerator` after all faults are healed. Its operations read every key that was used, so
+ * that the checkers can see lost writes. A missed key could hide such a write, so the audit retries each *unread* key.
  */
 import { type Json, canonical } from '../../../base/json.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
@@ -24,7 +23,7 @@ const TIMEOUTS_PER_PHASE = 3;
  * many failures in a row, each further failure pauses all threads for `pauseNs`.
  */
 const BACK_OFF = { failures: 100, pauseNs: 50 * NANOS_PER_MS };
-/** The pause between two tries of the unread keys. It is also how long one try lasts if other keys are waiting. */
+/** The pause between two tries of the unread keys, and the length of one try if there are more keys than clients. */
 const RETRY_MS = 2000;
 
 export interface UnreadKey {
@@ -52,7 +51,7 @@ export class FinalOperations {
   readonly #unread = new Map<string, UnreadKey>();
   /** Whether the time limit, and not the workload, has ended the latest final operations. */
   #wasOutOfTime = false;
-  /** If no final operation has had a key, a single operation may have read all keys. */
+  /** Whether a final operation has had a key. If none has, a single operation may have read all keys. */
   #hasKeys = false;
 
   constructor(run: LiveRun) {
@@ -80,21 +79,20 @@ export class FinalOperations {
    */
   listUnread(): UnreadKey[] {
     const { service } = this.#run;
-    return [...this.#unread].flatMap(([id, unread]) => {
-      const { key, failure } = unread;
-      if (!this.written.has(id)) return [];
-      if (failure === undefined)
-        return this.#wasOutOfTime && this.#hasKeys && key !== undefined ? unread : [];
+    const isUnread = ({ key, failure }: UnreadKey): boolean => {
+      if (failure === undefined) return this.#wasOutOfTime && this.#hasKeys && key !== undefined;
       // A read may be refused normally before the key's first write, but afterwards that means that the data is gone.
-      return service.isServed(failure) || (!isRead(failure) && service.isNormalRefusal(failure))
-        ? []
-        : unread;
-    });
+      const isRightlyRefused = !isRead(failure) && service.isNormalRefusal(failure);
+      return !service.isServed(failure) && !isRightlyRefused;
+    };
+    return [...this.#unread].flatMap(([id, unread]) =>
+      this.written.has(id) && isUnread(unread) ? unread : [],
+    );
   }
 
   /**
-   * Retries the unread keys until the limit, at all nodes. Clients can hang on a few keys, so the keys take turns, and
-   * the retries go on for a while longer if some have not had theirs.
+   * Retries the unread keys until the limit, at all nodes. Clients can hang on a few keys, so the keys that were tried
+   * longest ago come first. If some key has had no retry at all, the limit is extended by `countingMs`.
    */
   async readBack(limitMs: number, nodes: readonly NodeId[]): Promise<void> {
     const { time, clientsStopped, pacing, request } = this.#run;
@@ -103,8 +101,9 @@ export class FinalOperations {
     while (limitMs > 0 && !clientsStopped.aborted) {
       const unread = this.listUnread().sort((a, b) => findTriedNs(a) - findTriedNs(b));
       const leftMs = limitMs - (time.now() - begunNs) / NANOS_PER_MS;
-      if (unread.length === 0 || leftMs <= (findTriedNs(unread[0]) < begunNs ? -pacing.countingMs : 0))
-        return;
+      if (unread.length === 0) return;
+      const hasUntriedKey = findTriedNs(unread[0]) < begunNs;
+      if (leftMs + (hasUntriedKey ? pacing.countingMs : 0) <= 0) return;
       const takesTurns = unread.length > request.plan.concurrency || leftMs <= 0;
       await this.#read(unread, takesTurns ? RETRY_MS : leftMs, nodes);
       if (!this.#wasOutOfTime && this.listUnread().length > 0) await time.sleep(RETRY_MS, clientsStopped);
@@ -127,6 +126,7 @@ export class FinalOperations {
     if (rotation === undefined) observer.phase('running final operations on the healed cluster', 'routine');
 
     const timeoutMs = findFinalTimeoutMs(run);
+    const timeoutNs = Math.round((timeoutMs ?? plan.operationTimeoutMs) * NANOS_PER_MS);
     const invocations = new Map<number, Operation>();
     let deadlineNs = run.time.now() + Math.round(limitMs * NANOS_PER_MS);
     let pausedUntilNs = 0;
@@ -139,17 +139,16 @@ export class FinalOperations {
       if (type === 'ok') {
         this.#addRead(invocations.get(thread) ?? entry, entry.node);
         // A long run has more keys than any fixed time allows for, so each newly read key grants one more timeout.
-        if (this.#unread.delete(id) && key !== undefined)
-          deadlineNs = Math.max(
-            deadlineNs,
-            time + Math.round((timeoutMs ?? plan.operationTimeoutMs) * NANOS_PER_MS),
-          );
+        const wasUnread = this.#unread.delete(id);
+        if (wasUnread && key !== undefined) deadlineNs = Math.max(deadlineNs, time + timeoutNs);
       } else if (this.#unread.has(id)) this.#unread.set(id, { key, failure: entry });
       failuresInARow = run.service.isServed(entry) ? 0 : failuresInARow + 1;
       if (failuresInARow > BACK_OFF.failures) pausedUntilNs = time + BACK_OFF.pauseNs;
-      // Some clients never move by themselves.
-      if (failuresInARow > 0 && rotation !== undefined)
-        run.clients.workers[thread].pin(rotation[(rotation.indexOf(node ?? '') + 1) % rotation.length]);
+      // Some clients never change their node after a failure.
+      if (failuresInARow > 0 && rotation !== undefined) {
+        const position = node === undefined ? -1 : rotation.indexOf(node);
+        run.clients.workers[thread].pin(rotation[(position + 1) % rotation.length]);
+      }
     };
     const withBackOff = intercept(final, (inner, context) =>
       context.time < pausedUntilNs ? { until: pausedUntilNs } : inner.next(context),

@@ -47,10 +47,10 @@ export interface Removal {
 }
 
 /**
- * Plays a script of one removal (removal.ts), which lasts until `sendDemands` has ended. Returns its result, or
+ * Injects a removal (removal.ts), calls `sendDemands`, and heals the removal. Returns the result of `sendDemands`, or
  * undefined if the clients were stopped first.
  *
- * @param details for the history's entry; without them, the removal gets none
+ * @param details fields for the removal's entry in the history; without them, the removal gets no entry
  */
 export async function whileRemoved<Result>(
   run: LiveRun,

@@ -81,7 +81,7 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Remo
     hasLeader ? nodes.length - 1 : 1,
   );
   const family = chooseRemovalFamily(run, random);
-  // Such faults may have done lasting damage to their minority, so the cluster cannot lose any other node.
+  // Faults that always hit the same nodes may have damaged those for good, so the cluster cannot lose any other node.
   const hasDamagedMinority = run.request.schedule.some(sparesSameNodes);
   if (minoritySize < 1 || family === undefined || hasDamagedMinority) return INCONCLUSIVE;
 
@@ -143,15 +143,16 @@ function measureAbsenceNs({ nemesis }: LiveRun, node: NodeId): number {
   return sum(hits.map(({ start, end = start }) => end - start));
 }
 
+/** Removes the first minority and, if the necessary node has not won the election, then a minority with the winner. */
 async function removeMinorities(plan: RemovalPlan): Promise<RemovalOutcome> {
   const { run, family, removalOrder, minoritySize, hasLeader, reads, writes, retries } = plan;
-  const remove = async (
+  const testWithout = async (
     away: readonly NodeId[],
     test: (id: number) => Promise<RemovalOutcome>,
   ): Promise<RemovalOutcome> => {
     run.request.observer.phase(`checking that old keys are served without ${formatList(away)}`, 'routine');
-    const alone = run.ledger.members().filter((node) => !away.includes(node));
-    const removal = planRemoval(family.name, away, alone);
+    const remaining = run.ledger.members().filter((node) => !away.includes(node));
+    const removal = planRemoval(family.name, away, remaining);
     const outcome = await whileRemoved(run, removal, async ({ id, isConfirmed }) =>
       isConfirmed ? test(id) : undefined,
     );
@@ -160,7 +161,7 @@ async function removeMinorities(plan: RemovalPlan): Promise<RemovalOutcome> {
   const away = removalOrder.slice(0, minoritySize);
   const staying = removalOrder.slice(minoritySize);
   const begunNs = run.time.now();
-  const result = await remove(away, async (firstId) => {
+  const result = await testWithout(away, async (firstId) => {
     const outcome = await checkService(plan, reads, away);
     if (outcome.minorities.length === 0) return outcome;
     // The second removal's reads join the history, and would return the values of writes that the history lacks.
@@ -172,7 +173,7 @@ async function removeMinorities(plan: RemovalPlan): Promise<RemovalOutcome> {
     const nextAway = [successor, ...staying.filter((node) => node !== successor)].slice(0, minoritySize);
     // Two removals overlap, except for kills: some systems lose their data if a majority is dead at once.
     if (family.name === 'kill') await run.faults.heal(firstId);
-    const second = await remove(nextAway, async () => {
+    const second = await testWithout(nextAway, async () => {
       await run.faults.heal(firstId);
       return checkBriefly(plan, reads, nextAway, minWaitMs);
     });

@@ -1,7 +1,4 @@
-/**
- * Describes the outages that the audit (audit.ts) finds, for its entry in the history. An *outage* is an operation that
- * has kept failing until the recovery limit, although no fault of the script was active.
- */
+/** Describes the outages that the audit finds, for its entry in the history. */
 import { defined } from '../../../base/json.ts';
 import { describeErrorMessage, errorText } from '../../../history/errors.ts';
 import type { Operation } from '../../../history/operation.ts';
@@ -27,12 +24,12 @@ export function describeUnmet({ service }: LiveRun, unmet: Unmet): Damage {
   const untried: UnreadKey['key'][] = [];
   for (const [{ activity, tally, node, invoke }, failure] of unmet) {
     const atNode = node === undefined ? undefined : activity.nodes.get(node);
-    // A node that has served no key since the faults is out as a whole. Its keys would only blur when that began.
-    const isWholeNode = atNode?.served !== undefined && atNode.served.time < service.faults.healedNs;
-    if (failure === undefined) untried.push(...(isWholeNode ? [] : [invoke.key]));
-    else if (!isWholeNode)
-      outages.set(tally, { ...describeFailure(failure, tally), ...defined({ node, key: invoke.key }) });
-    else outages.set(atNode, { ...describeFailure(failure, atNode), ...defined({ node }) });
+    // If a node has served no key since the faults, it gets one outage in place of an outage for each key.
+    if (atNode?.served !== undefined && atNode.served.time < service.faults.healedNs) {
+      if (failure !== undefined)
+        outages.set(atNode, { ...describeFailure(failure, atNode), ...defined({ node }) });
+    } else if (failure === undefined) untried.push(invoke.key);
+    else outages.set(tally, { ...describeFailure(failure, tally), ...defined({ node, key: invoke.key }) });
   }
   return { outages: [...outages.values()], untried };
 }
@@ -49,8 +46,9 @@ export function describeUnread(
     if (failure === undefined || activity === undefined || failure.time < sinceNs) return [];
     const tally = activity.keys.get(toKeyId(key));
     // The error at the node that should serve says more than a follower's refusal, unless it predates the retries.
-    const atServingNode = tally?.nodes.get(findServingNode(run, activity, nodes) ?? '')?.failing?.latest
-      .completion;
+    const servingNode = findServingNode(run, activity, nodes);
+    const nodeTally = servingNode === undefined ? undefined : tally?.nodes.get(servingNode);
+    const atServingNode = nodeTally?.failing?.latest.completion;
     const quoted = atServingNode !== undefined && atServingNode.time >= sinceNs ? atServingNode : failure;
     return [{ ...describeFailure(quoted, tally), ...defined({ key }), isUnread: true }];
   });
@@ -61,23 +59,26 @@ export function describeUnread(
 }
 
 /**
- * Dates the outages of each node, and those of all nodes, by the latest success on any of their keys. The clients have
- * left the other keys long before, so those would blame an earlier fault. The outages that began first come first.
+ * Adds to each outage when its node last served, and when a fault then hit that node. The latest success on any of the
+ * node's failing keys counts: clients move on from key to key, so an older key's last success would blame an earlier
+ * fault. The result is sorted by the first failure.
  */
 export function dateOutages({ nemesis }: LiveRun, outages: readonly Outage[]): Outage[] {
-  const dated = [...Map.groupBy(outages, ({ node }) => node).values()].flatMap((alike) => {
-    const servedNs = alike.reduce((latest, outage) => Math.max(latest, outage.servedNs ?? 0), 0);
-    return alike.map((outage): Outage => {
+  const dated = [...Map.groupBy(outages, ({ node }) => node).values()].flatMap((nodeOutages) => {
+    const servedNs = nodeOutages.reduce((latest, outage) => Math.max(latest, outage.servedNs ?? 0), 0);
+    return nodeOutages.map((outage): Outage => {
       const { node, failedNs } = outage;
       const hit = nemesis.records.findLast(
         (fault) =>
           fault.start <= failedNs &&
           (fault.end ?? Infinity) >= servedNs &&
-          findVictims(fault, []).includes(node ?? ''),
+          node !== undefined &&
+          findVictims(fault, []).includes(node),
       );
       return { ...outage, ...(servedNs > 0 && { servedNs }), ...defined({ hitNs: hit?.start }) };
     });
   });
+  // A key that was failing while its node still served other keys comes last.
   const rank = ({ servedNs = 0, failedNs }: Outage): number =>
     failedNs < servedNs ? Number.MAX_VALUE : failedNs;
   return dated.sort((a, b) => rank(a) - rank(b));

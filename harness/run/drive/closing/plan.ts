@@ -1,10 +1,6 @@
 /**
- * Decides how much the closing phase of a run does. Its *audit* (audit.ts) ends a run by repeating
- * operations that worked before the faults. In some runs, it also makes a *removal*: it takes a minority of the nodes
- * away, to test the other nodes.
- *
- * Both cost time. A search has many runs, so each run does only a part. The planner (plan/plan.ts) stores the decision
- * in the run's plan, and shrinking tries the run without its removal.
+ * Decides how much the closing phase of a run does. The audit and its removal cost time, and a search has many runs, so
+ * each run does only a part. The decision is stored in the run's plan, so that shrinking can drop the removal.
  */
 import { createRandom } from '../../../base/random.ts';
 import { PROGRESS } from '../../../history/progress.ts';
@@ -28,7 +24,6 @@ export function defaultRecoveryMs(operationTimeoutMs: number): number {
   return Math.max(60_000, 2 * operationTimeoutMs);
 }
 
-/** Whether this target claims progress, and the workload can prove it. */
 export function canProveProgress(target: Target, workload: Workload): boolean {
   const claimed = target.claims.some(({ checker }) => checker === PROGRESS);
   return claimed && workload.progressGenerator !== undefined;
@@ -56,14 +51,11 @@ export function planAudit(run: AuditContext): AuditPlan {
   };
 }
 
-/**
- * Whether this run's seed picks it for a removal. The audit may still skip a removal that the system does not allow.
- */
+/** Whether this run's seed picks it for a removal. The audit may still skip one that the system does not allow. */
 export function plansRemoval({ audit, seed }: Pick<RunFields, 'audit' | 'seed'>): boolean {
   return audit !== undefined && createRandom(seed).fork('audit-removal').next() < audit.removalShare;
 }
 
-/** The same run, with an audit that makes no removal. */
 export function withoutRemoval<Run extends Pick<RunFields, 'audit'>>(run: Run): Run {
   return run.audit === undefined ? run : { ...run, audit: { ...run.audit, removalShare: 0 } };
 }

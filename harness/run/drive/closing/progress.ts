@@ -64,7 +64,7 @@ export async function testProgress(run: LiveRun): Promise<void> {
   await heal(run);
 }
 
-/** With these, the checker describes the nodes if they made no progress. A node that does not respond has null. */
+/** The checker quotes these statuses if the nodes made no progress. A node that does not respond has null. */
 async function fetchStatuses({ cluster, request }: LiveRun): Promise<Record<NodeId, Json>> {
   const fetchStatus = async (node: NodeId): Promise<[NodeId, Json]> => {
     const reply = await cluster.call(node, '_/status', {}, STATUS_TIMEOUT_MS);

@@ -1,8 +1,5 @@
 /**
- * A *removal* takes a minority of a healthy cluster away, to test that the other nodes work without it. The closing
- * phase does that, after the other faults are healed.
- *
- * An ordinary fault type, or *family*, such as `partition` or `pause`, does the work. But the removal is wrapped in a
+ * Plans removals. An ordinary family, such as `partition` or `pause`, takes the nodes away. The removal wraps it in a
  * family of its own, `progress`, so that its record can be told from the faults of the schedule.
  */
 import type { Fault, FaultFamily, FaultPlan } from '../../../cluster/fault.ts';

@@ -1,7 +1,6 @@
 /**
- * Sends demands (demands.ts) to the nodes, and retries those that fail. The retries come in *rounds*: each round
- * *visits* every node, and tries each open demand once that the node may serve. A visit gives up as soon as failures
- * outnumber successes, as they do at a follower.
+ * Sends demands to the nodes, and retries those that fail. Each *round* goes from node to node, and tries each
+ * unmet demand that the node may serve. It leaves a node as soon as failures outnumber successes, as at a follower.
  *
  * Only final reads join the history. A repeated write has the value of an earlier write, and checkers would take it for
  * a duplicate. So the audit repeats writes last, and does not record them.
@@ -17,7 +16,7 @@ import { findFinalTimeoutMs } from './final.ts';
 
 /** Only this many client threads send demands, because each of them opens a connection to each node. */
 const THREADS_MAX = 8;
-/** A visit to a real node ends after `max` failures that each took at least `minNs`. More could cost minutes. */
+/** A round leaves a real node after `max` failures that each took at least `minNs`. More could cost minutes. */
 const SLOW_FAILURES = { max: 4, minNs: NANOS_PER_SECOND };
 /** The pause after a round without progress. It starts at `first`, and doubles up to `max`. */
 const PAUSE_MS = { first: 50, max: 2000 };
@@ -28,7 +27,6 @@ const PAUSE_MS = { first: 50, max: 2000 };
 const LOG_GAP_MS = 2;
 
 export interface RetryOptions {
-  /** The nodes to send the demands to. */
   readonly nodes: readonly NodeId[];
   /** How long the retries go on while no demand is met. With 0, there is one round. */
   readonly limitMs: number;
@@ -36,7 +34,7 @@ export interface RetryOptions {
   readonly isRecorded: boolean;
   /** Whether the first success ends the retries. One served key shows that a failover has happened. */
   readonly needsOnlyOne?: boolean;
-  /** Whether a visit tries all its demands, however many fail. */
+  /** Whether each node gets all its demands, however many fail. */
   readonly isExhaustive?: boolean;
   /** No attempt begins after this time of the test's clock, even if demands are still being met. */
   readonly deadlineNs?: number;
@@ -61,9 +59,9 @@ export class Retries {
   async retry(demands: readonly Demand[], options: RetryOptions): Promise<Unmet> {
     const { time, clientsStopped, request } = this.#run;
     const { limitMs, deadlineNs = Infinity } = options;
-    const open: Unmet = new Map(demands.map((demand) => [demand, undefined]));
-    const mayStayOpen = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
-    const isDone = (): boolean => open.size <= mayStayOpen || clientsStopped.aborted;
+    const unmet: Unmet = new Map(demands.map((demand) => [demand, undefined]));
+    const mayStayUnmet = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
+    const isDone = (): boolean => unmet.size <= mayStayUnmet || clientsStopped.aborted;
     const mustStop = (): boolean => isDone() || time.now() > deadlineNs;
     if (!isDone() && !options.isRecorded && this.firstUnrecordedNs === undefined) {
       await time.sleep(LOG_GAP_MS);
@@ -74,20 +72,18 @@ export class Retries {
     let lastProgressNs = time.now();
     let pauseMs = PAUSE_MS.first;
     while (!isDone()) {
-      const [{ activity }] = open.keys();
-      const openBefore = open.size;
+      const [{ activity }] = unmet.keys();
+      const unmetBefore = unmet.size;
       const isLastRound = time.now() - lastProgressNs >= limitMs * NANOS_PER_MS;
       const servingNode = findServingNode(this.#run, activity, options.nodes);
       this.#rounds++;
-      for (const demand of open.keys()) open.set(demand, undefined);
-      for (const node of options.nodes.toSorted(
-        (a, b) => Number(b === servingNode) - Number(a === servingNode),
-      ))
-        await this.#visit(node, open, options, mustStop);
+      for (const demand of unmet.keys()) unmet.set(demand, undefined);
+      const nodes = options.nodes.toSorted((a, b) => Number(b === servingNode) - Number(a === servingNode));
+      for (const node of nodes) await this.#tryAtNode(node, unmet, options, mustStop);
 
       if (isDone()) break;
-      const hasProgress = open.size < openBefore && limitMs > 0;
-      if (mustStop() || (isLastRound && !hasProgress)) return open;
+      const hasProgress = unmet.size < unmetBefore && limitMs > 0;
+      if (mustStop() || (isLastRound && !hasProgress)) return unmet;
       if (hasProgress) {
         lastProgressNs = time.now();
         pauseMs = PAUSE_MS.first;
@@ -102,10 +98,16 @@ export class Retries {
     return new Map();
   }
 
-  async #visit(node: NodeId, open: Unmet, options: RetryOptions, mustStop: () => boolean): Promise<void> {
+  async #tryAtNode(
+    node: NodeId,
+    unmet: Unmet,
+    options: RetryOptions,
+    mustStop: () => boolean,
+  ): Promise<void> {
     const run = this.#run;
     const { isRecorded, nodes, isExhaustive = false } = options;
-    const queue = [...open.keys()].filter((demand) => (demand.node ?? node) === node).values();
+    // All threads take their demands from this one iterator.
+    const queue = [...unmet.keys()].filter((demand) => (demand.node ?? node) === node).values();
     const outcomes = { successes: 0, failures: 0, slowFailures: 0 };
     const isHopeless = (): boolean =>
       outcomes.failures > outcomes.successes ||
@@ -122,26 +124,32 @@ export class Retries {
         const sentNs = run.time.now();
         this.attempts++;
         const completion = await run.threads.perform(thread, invoke, { node, timeoutMs, isRecorded });
-        // If no node is known to be the one that should serve, any node may be.
+        // If nothing shows which node should serve, this node counts as that node.
         const isAtServingNode =
           (demand.node ?? findServingNode(run, demand.activity, nodes) ?? node) === node;
-        // A demand with a symptom only has to stop failing in that way. A follower's refusal does not show that.
-        const hasLostSymptom =
-          demand.symptom !== undefined && describeErrorKind(completion) !== demand.symptom;
-        const hasResponded = demand.isTentative === true && !isUnavailable(completion);
-        if (run.service.isServed(completion) || (isAtServingNode && (hasLostSymptom || hasResponded))) {
+        // A follower's refusal does not show that a symptom has gone.
+        if (
+          run.service.isServed(completion) ||
+          (isAtServingNode && isAcceptableFailure(demand, completion))
+        ) {
           outcomes.successes++;
-          open.delete(demand);
+          unmet.delete(demand);
           continue;
         }
         outcomes.failures++;
         if (completion.time - sentNs >= SLOW_FAILURES.minNs) outcomes.slowFailures++;
-        if (isAtServingNode || open.get(demand) === undefined) open.set(demand, completion);
+        if (isAtServingNode || unmet.get(demand) === undefined) unmet.set(demand, completion);
       }
     };
     const threads = [...run.clients.workers.keys()].slice(0, isExhaustive ? Infinity : THREADS_MAX);
     await Promise.all(threads.map(send));
   }
+}
+
+/** Whether the demand is met although its operation has not succeeded. */
+function isAcceptableFailure({ symptom, isTentative }: Demand, completion: Operation): boolean {
+  const hasLostSymptom = symptom !== undefined && describeErrorKind(completion) !== symptom;
+  return hasLostSymptom || (isTentative === true && !isUnavailable(completion));
 }
 
 /** Which of `nodes` should serve this kind of operation: the leader, or else the node that served it last. */

@@ -1,6 +1,6 @@
 /**
- * Finds moments inside the nodes at which a step's fault hits hardest (steps.ts). The harness knows no protocol and no
- * storage engine, so it goes by what the nodes do to their files. Only the simulator and a guest report that.
+ * Finds the moments at which a step's fault is most likely to do damage, such as an election or a snapshot. The harness
+ * knows no protocol and no storage engine, so it watches the nodes' files. Only the simulator and a guest report those.
  */
 import type { Random } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
@@ -14,9 +14,12 @@ import type { Load } from '../load.ts';
  * `max` writes, or after `limitMs`, so that a system with slow writes does not spend its whole run on one step.
  */
 const WRITES = { baseline: 3, max: 300, limitMs: 10_000 };
-const WITNESS_CHANCE = 0.75;
-/** A series that leaves a node behind spreads over this many keys. */
+/** After a node has died at a crash point, the chance that the next step attacks one of its peers. */
+const ATTACK_PEER_CHANCE = 0.75;
+/** A series that should make the victim lag behind the other nodes writes to this many keys. */
 const LAG_KEYS = 12;
+/** A file operation counts as routine if the baseline has it this often. A checkpoint may fall there once by chance. */
+const ROUTINE_COUNT_MIN = 2;
 
 interface WatchedWait {
   readonly victims: readonly NodeId[];
@@ -47,23 +50,25 @@ export function watchFailover({ cluster, ledger }: LiveRun, load: Load, wait: Wa
   cluster.watchActivity?.(({ node, what }) => {
     if (what === 'died') {
       watch.deadNode = node;
-      // Only the nodes that got the dead node's last message know what it has forgotten, so mostly attack such a node.
-      // Otherwise keep the dead node away, so that the others must finish what it has begun.
-      const witnesses = ledger.members().filter((member) => member !== node && !victims.includes(member));
-      watch.busyNode = witnesses.length > 0 && random.chance(WITNESS_CHANCE) ? random.pick(witnesses) : node;
+      // Only the peers that got the dead node's last message know what it has forgotten, so mostly attack one of them.
+      // Otherwise keep the dead node away, so that its peers must finish what it has begun.
+      const peers = ledger.members().filter((member) => member !== node && !victims.includes(member));
+      watch.busyNode = peers.length > 0 && random.chance(ATTACK_PEER_CHANCE) ? random.pick(peers) : node;
       ended.ring();
     }
     if (what !== 'synced' || victims.includes(node)) return;
     load.noteSync?.(node);
-    if (node === synced.at(-1) || synced.push(node) < syncsMax) return;
+    if (node === synced.at(-1)) return;
+    synced.push(node);
+    if (synced.length < syncsMax) return;
     watch.busyNode = node;
     ended.ring();
   });
   return watch;
 }
 
-/** Whether a load's series of writes have led to anything new. If the first that ran to its end has not, none will. */
-const isFruitful = new WeakMap<Load, boolean>();
+/** Whether a load's writes have ever caused new activity. If a whole series has not, later series skip the attempt. */
+const causesNewActivity = new WeakMap<Load, boolean>();
 
 /**
  * Writes at the serving node until some node does something new to its files, such as a compaction or a snapshot, and
@@ -78,20 +83,19 @@ export async function provokeNewActivity(
   if (load.addData === undefined) return undefined;
   const { writers, periodMs } = pacing.series;
   const keyCount = writesMin > 0 ? LAG_KEYS : writers;
-  const writesMax = writesMin + (isFruitful.get(load) === false ? 0 : WRITES.max);
+  const writesMax = writesMin + (causesNewActivity.get(load) === false ? 0 : WRITES.max);
   const baseline = new Map<string, number>();
   const findDeadline = (): number => time.now() + WRITES.limitMs * NANOS_PER_MS;
   let deadlineNs = findDeadline();
   let activeNode: NodeId | undefined;
-  let begun = 0;
+  let begunWrites = 0;
   let writes = 0;
   cluster.watchActivity?.(({ node, what, file }) => {
     const activity = `${node} ${what} ${file}`;
     const count = baseline.get(activity) ?? 0;
     if (writes < WRITES.baseline * writers) baseline.set(activity, count + 1);
-    // A checkpoint may happen to fall among the first writes, but only once.
-    else if (count < 2 && what !== 'died') {
-      isFruitful.set(load, true);
+    else if (count < ROUTINE_COUNT_MIN && what !== 'died') {
+      causesNewActivity.set(load, true);
       if (writes < writesMin || activeNode !== undefined) return;
       activeNode = node;
       deadlineNs = time.now() + tailMs * NANOS_PER_MS;
@@ -99,10 +103,10 @@ export async function provokeNewActivity(
   });
   /** Returns false if a write has not succeeded. */
   const write = async (): Promise<boolean> => {
-    while (time.now() < deadlineNs && begun < writesMax) {
-      if (begun === writesMin) deadlineNs = findDeadline();
+    while (time.now() < deadlineNs && begunWrites < writesMax) {
+      if (begunWrites === writesMin) deadlineNs = findDeadline();
       const period = periodMs > 0 ? time.sleep(periodMs) : undefined;
-      if ((await load.addData?.(servingNode, begun++ % keyCount)) !== true) return false;
+      if ((await load.addData?.(servingNode, begunWrites++ % keyCount)) !== true) return false;
       writes++;
       await period;
     }
@@ -110,7 +114,7 @@ export async function provokeNewActivity(
   };
   const outcomes = await Promise.all(Array.from({ length: writers }, write));
   cluster.watchActivity?.(undefined);
-  if (outcomes.includes(true)) isFruitful.getOrInsert(load, false);
+  if (outcomes.includes(true)) causesNewActivity.getOrInsert(load, false);
   return activeNode;
 }
 
@@ -123,12 +127,13 @@ export async function awaitCatchingUp(
 ): Promise<void> {
   if (cluster.watchActivity === undefined) return time.sleep(ms);
   const seen = new Bell();
-  let left = changes;
+  let changesSeen = 0;
   cluster.watchActivity(({ node }) => {
     if (!nodes.includes(node)) return;
-    // A node that has missed little changes its files only once or twice.
-    if (left === changes) void time.sleep(ms, seen).then(() => seen.ring());
-    if (--left === 0) seen.ring();
+    changesSeen++;
+    // A node that has missed little changes its files only once or twice, so the wait ends `ms` after the first change.
+    if (changesSeen === 1) void time.sleep(ms, seen).then(() => seen.ring());
+    if (changesSeen === changes) seen.ring();
   });
   await time.sleep(limitMs, seen);
   cluster.watchActivity(undefined);

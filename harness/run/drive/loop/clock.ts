@@ -9,6 +9,7 @@ export class ScriptClock {
   /** Rings when the script has ended, which also ends all sleeps. */
   readonly ended = new Bell();
   readonly #time: Time;
+  /** The number of calls of `stopDuring` that are under way. */
   #stops = 0;
   #stoppedSinceNs = 0;
   #behindNs = 0;

@@ -13,8 +13,9 @@ const FAILOVER_MS_MIN = 500;
 const MEDIAN = 0.5;
 
 export class Failovers {
-  /** The numbers of waits that have reached their limit, and of those in which the system served without a victim. */
+  /** The number of waits that have reached their limit. */
   misses = 0;
+  /** The number of waits in which the system served without the fault's victims. */
   survivals = 0;
   readonly #pacing: Pacing;
   /** In ascending order. */
@@ -42,7 +43,7 @@ export class Failovers {
     this.#hasMissedFullLimit ||= limitMs === FAILOVER_LIMIT_MS;
   }
 
-  /** The time that the failovers so far suggest, with at least `failovers` times their usual length. */
+  /** A limit for the next failover, from the lengths so far. It is at least `failovers` times the usual length. */
   findLearnedMs(failovers: number): number {
     const { quantile, margin, minMs } = this.#pacing.learnedLimit;
     return Math.max(minMs, margin * this.#findQuantile(quantile), failovers * this.usualMs);
@@ -50,7 +51,7 @@ export class Failovers {
 
   /**
    * A failover that is likely gets the full limit, because the failover after a partition may take much longer than the
-   * failover after a kill. One such wait in vain is enough to show that none comes.
+   * failover after a kill. Once that limit has passed without a failover, later waits get a shorter limit.
    */
   chooseLimitMs(wait: { isLikely: boolean; isPlausible: boolean; failovers: number }): number {
     if (wait.isLikely && !this.#hasMissedFullLimit) return FAILOVER_LIMIT_MS;

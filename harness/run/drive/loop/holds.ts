@@ -1,6 +1,6 @@
 /**
- * The waits around a fault of the leader: before it, until there is a leader to attack, and after it, until the other
- * nodes have taken over. The fault is *held* during the second wait, which means that it stays active.
+ * The waits around a held fault: before it, until there is a leader to attack, and after its injection, until the other
+ * nodes have taken over.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
 import { Bell, type Interruption, NANOS_PER_MS, whenAborted } from '../../../base/time.ts';
@@ -18,7 +18,7 @@ import { TakeoverWatch } from './takeover.ts';
  * after `limitAfterMissMs` if a failover has not come, because the system may then never have a leader again.
  */
 const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000, limitAfterMissMs: 3000 };
-/** The default limit of a failover that is in doubt, as a multiple of the usual length of a failover. */
+/** The default limit of a wait that may see no failover, as a multiple of the usual length of a failover. */
 const LIMIT_FAILOVERS = 5;
 /** The time between two polls of simulated node programs, whose roles can be read without a request. */
 const PEEK_MS = 3;
@@ -31,7 +31,7 @@ export interface HoldRequest {
   /** Default: a limit that suits the failovers so far, and is at least `limitFailovers` times their usual length. */
   readonly limitMs?: number;
   readonly limitFailovers?: number;
-  /** Whether the wait goes on while a failover may be under way that nothing shows. */
+  /** Whether the wait goes on although the system serves, because an unseen failover may still be under way. */
   readonly isPatient?: boolean;
   readonly firstAsked?: NodeId | undefined;
   readonly random?: Random;
@@ -86,7 +86,6 @@ export class Holds {
     });
   }
 
-  /** Holds an active fault of the schedule. */
   async holdFault(id: number, event: Takeover): Promise<void> {
     const fault = this.#run.faults.active.get(id);
     if (fault?.logged === undefined) return;
@@ -142,7 +141,7 @@ export class Holds {
       victims,
       isObserved,
     });
-    // Without a known leader, a partition may have been kept for longer than its failover took.
+    // Without a known leader, the wait for a partition may have lasted longer than its failover, so it is no sample.
     if (isObserved && (leader !== undefined || logged.record.family !== 'partition'))
       failovers.addFailover(waitedMs);
     if (isReached) failovers.survivals++;

@@ -20,7 +20,7 @@ export class Loop {
   readonly #run: LiveRun;
   /** The moments at which each fault has been injected and healed, or has been skipped. */
   readonly #moments = new Map<string, PromiseWithResolvers<undefined>>();
-  /** Present while no fault may begin. */
+  /** Present while no fault may begin. Never rejects. */
   #suspension: Promise<unknown> | undefined;
 
   constructor(run: LiveRun) {

@@ -19,9 +19,11 @@ import type { LiveRun } from '../live-run.ts';
  * only looks damaged, because the full limit would then mostly be wasted.
  */
 const SHORT_WAIT_SHARE = 0.25;
-/** An operation *mostly ends in errors* if it has this many errors in the run, and no more successes than errors. */
+/**
+ * An operation looks damaged if it has at least `MANY_ERRORS` errors in the run, and no more successes than errors. It
+ * is healthy again when it has succeeded `min` times since the healing, and `perError` times for each new error.
+ */
 const MANY_ERRORS = 20;
-/** Such an operation is healthy again when it has succeeded `min` times since the healing, and `perError` per error. */
 const SUCCESSES_NEEDED = { min: 20, perError: 2 };
 
 export class Recovery {
@@ -29,8 +31,8 @@ export class Recovery {
   readonly #run: LiveRun;
   readonly #limitMs: number;
   /**
-   * Whether a short wait has passed. The run cannot pass with an operation that has never succeeded by then, but it
-   * goes on, because the other operations may still show a violation.
+   * Whether waits now ignore the operations that have never succeeded, which they do after a short wait. The run cannot
+   * pass with such an operation, but it goes on, because the other operations may still show a violation.
    */
   #ignoresUnserved = false;
 
@@ -46,8 +48,8 @@ export class Recovery {
     return this.#limitMs > 0 && this.#run.nemesis.failures.length === 0;
   }
 
-  /** Whether a run that ends at this time would get no verdict, and more time may change that. */
-  isTooThin(endMs: number): boolean {
+  /** Whether a run that ends at this time has served too little for a verdict, and more time may change that. */
+  needsMoreService(endMs: number): boolean {
     const { service, request } = this.#run;
     if (service.activities.some(({ calls, successes }) => calls > 0 && successes === 0))
       return !this.#ignoresUnserved;
@@ -59,7 +61,7 @@ export class Recovery {
     const { service } = this.#run;
     return listOpenStalls(service, this.stallMs).filter(({ activity }) =>
       activity === undefined
-        ? service.activities.some((one) => this.#isInUse(one))
+        ? service.activities.some((other) => this.#isInUse(other))
         : this.#isExpected(activity),
     );
   }
@@ -81,17 +83,17 @@ export class Recovery {
     await faults.healAll();
     if (!this.canWait) return undefined;
 
-    const healed = time.now();
+    const healedNs = time.now();
     using sinceHealing = service.openWindow();
-    const measureMs = (): number => (time.now() - healed) / NANOS_PER_MS;
-    const findLags = (): Lag[] => instances?.findLags(healed, time.now()) ?? [];
+    const measureMs = (): number => (time.now() - healedNs) / NANOS_PER_MS;
+    const findLags = (): Lag[] => instances?.findLags(healedNs, time.now()) ?? [];
     const outcome = { isRecovered: false };
     const isOver = (): boolean => {
       const isShortWaitOver = measureMs() >= SHORT_WAIT_SHARE * this.#limitMs;
       this.#ignoresUnserved ||= isShortWaitOver;
       outcome.isRecovered = this.#isServing(sinceHealing, measureMs()) && findLags().length === 0;
       if (outcome.isRecovered)
-        return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healed);
+        return !isLast || isShortWaitOver || !this.#needsMoreEvidence(sinceHealing, healedNs);
       return service.total.successes > 0 ? measureMs() >= this.#limitMs : isShortWaitOver;
     };
     while (!(await this.#run.until(isOver, ended, { limitMs: this.stallMs }))) {
@@ -101,22 +103,25 @@ export class Recovery {
       await ledger.settleMembers(0).catch(() => undefined);
       await instances?.delayOtherInstances(findLags(), time);
     }
-    if (outcome.isRecovered) return { healed };
-    if (earlyStopper.restartedNs >= healed) return undefined;
+    if (outcome.isRecovered) return { healed: healedNs };
+    if (earlyStopper.restartedNs >= healedNs) return undefined;
+    return { healed: healedNs, ...this.#describeFailedWait(sinceHealing, findLags()) };
+  }
 
-    const lags = findLags();
-    const stuck =
-      sinceHealing.total.successes > 0 ? this.listStalls().flatMap(({ activity }) => activity ?? []) : [];
-    const suspects = stuck.length > 0 ? stuck : service.activities;
-    // The system owes whatever worked before the faults, so the checker then accepts no refusal as an excuse.
-    const isOwed =
-      lags.length > 0
-        ? lags.some(({ f, node }) =>
-            service.activities.some((one) => one.f === f && this.#hasStopped(one, node)),
-          )
-        : suspects.some((activity) => this.#hasStopped(activity));
+  /** `isOwed` says that a failing operation worked before the faults, so the checker must not excuse its refusals. */
+  #describeFailedWait(sinceHealing: ServiceRecord, lags: Lag[]): Omit<Wait, 'limit' | 'healed'> {
+    const { activities } = this.#run.service;
+    const servesAnything = sinceHealing.total.successes > 0;
+    const stuck = servesAnything ? this.listStalls().flatMap(({ activity }) => activity ?? []) : [];
     const functions = [...new Set(stuck.map(({ f }) => f))];
-    return { healed, stuck: functions, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
+    if (lags.length > 0) {
+      const isOwed = lags.some(({ f, node }) =>
+        activities.some((activity) => activity.f === f && this.#hasStopped(activity, node)),
+      );
+      return { stuck: functions, lags, ...(isOwed && { isOwed }) };
+    }
+    const isOwed = (stuck.length > 0 ? stuck : activities).some((activity) => this.#hasStopped(activity));
+    return { stuck: functions, ...(isOwed && { isOwed }) };
   }
 
   #isServing(sinceHealing: ServiceRecord, waitedMs: number): boolean {
@@ -125,7 +130,7 @@ export class Recovery {
       return this.listStalls().every(({ activity }) => activity === undefined);
     // After the length of a stall, a lack of successes counts against the system only if clients try and fail.
     const areClientsFailing =
-      service.activities.some((one) => this.#isInUse(one)) && listOpenStalls(service, 0).length > 0;
+      service.activities.some((other) => this.#isInUse(other)) && listOpenStalls(service, 0).length > 0;
     return waitedMs >= this.stallMs && !areClientsFailing;
   }
 

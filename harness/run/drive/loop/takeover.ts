@@ -18,11 +18,11 @@ import type { Load } from '../load.ts';
 const COMMON_SHARE = 0.05;
 /** A key must keep failing for this long to show a failover. The clients also need this long to try their keys. */
 const INTERRUPTION_NS = 400 * NANOS_PER_MS;
-/** A failing key that has not been tried for this long is abandoned, and a request that is open for as long hangs. */
+/** A failing key counts as abandoned if no client has tried it for this long. A request this old counts as hanging. */
 const SILENCE_NS = 1500 * NANOS_PER_MS;
 /** The longest wait for some keys while other keys are served. Their shard may have no replica that could take over. */
 const KEYS_LIMIT_MS = 30_000;
-/** If nothing marks a load's updates, this many successes most likely include one. */
+/** If the load cannot tell which operations are updates, this many successes most likely include an update. */
 const SUCCESSES_WITH_UPDATE = 4;
 
 interface Awaited {
@@ -30,7 +30,7 @@ interface Awaited {
   readonly victims: readonly NodeId[];
   /** The victim that was leading. Without one, the system only has to serve. */
   readonly leader: NodeId | undefined;
-  /** How long the wait goes on, although the system serves, if a failover may be under way that nothing shows. */
+  /** The wait may last this long although the system serves, because an unseen failover may still be under way. */
   readonly patienceMs: number;
   readonly record: FaultRecord | undefined;
 }
@@ -55,14 +55,14 @@ export class TakeoverWatch implements Disposable {
     this.#victims = awaited.victims;
     this.#updateSuccesses = load.isPoll ? 1 : SUCCESSES_WITH_UPDATE;
     this.#watchesKeys = !run.leaders.hasSeenLeader || run.leaders.hasManyLeaders;
-    const counts = (invoke: Operation): boolean =>
+    const showsTakeover = (invoke: Operation): boolean =>
       awaited.event !== 'update' || (load.isPoll?.(invoke) ?? true);
     this.#sinceNs = run.time.now();
     const isAtVictim = ({ completion }: Call): boolean => this.#victims.includes(completion.node);
     this.#atVictims = run.service.openWindow(isAtVictim);
     this.served = run.service.openWindow((call) =>
       call.completion.type === 'ok'
-        ? !isAtVictim(call) && counts(call.invoke)
+        ? !isAtVictim(call) && showsTakeover(call.invoke)
         : this.#mustSucceed(call.completion),
     );
   }
@@ -92,7 +92,10 @@ export class TakeoverWatch implements Disposable {
 
   isOver(): boolean {
     const { event, leader, patienceMs, record } = this.#awaited;
-    if (event === 'update') return (this.isReached = this.served.total.successes >= this.#updateSuccesses);
+    if (event === 'update') {
+      this.isReached = this.served.total.successes >= this.#updateSuccesses;
+      return this.isReached;
+    }
     const needsService = leader === undefined || event === 'failover';
     const isServing =
       !needsService || (this.#servesCommonOperations && (!this.#watchesKeys || this.#servesAllKeys));
@@ -154,17 +157,19 @@ export class TakeoverWatch implements Disposable {
     return this.served.activities.values().flatMap(({ keys }) => keys.values());
   }
 
-  /** A node may always refuse the keys of other shards, so only its own keys and the victims' keys count. */
+  /**
+   * Whether the operation's node should serve its key now: that node or a victim has served the key before. A node may
+   * always refuse the keys of other shards.
+   */
   #mustSucceed({ f, key, node }: Operation): boolean {
     const { service } = this.#run;
     if (this.#victims.includes(node) || service.mayFail.includes(f)) return false;
     const isOwner = (server: NodeId): boolean => server === node || this.#victims.includes(server);
-    return service.activities.some(({ f: other, keys }) => {
-      const tally = service.mayFail.includes(other) ? undefined : keys.get(toKeyId(key));
-      if (!tally?.successes) return false;
-      return (
-        node === undefined || tally.nodes.entries().some(([server, { served }]) => served && isOwner(server))
-      );
+    return service.activities.some((activity) => {
+      const tally = activity.keys.get(toKeyId(key));
+      if (service.mayFail.includes(activity.f) || !tally?.successes) return false;
+      if (node === undefined) return true;
+      return tally.nodes.entries().some(([server, { served }]) => served && isOwner(server));
     });
   }
 }

@@ -39,6 +39,7 @@ export async function awaitTrigger(
   await run.until(hasHappened, ended, { pollMs, poll: () => leaders.survey(), isSteady: true });
 }
 
+/** Waits until the nodes have passed a fail point `nth` times. Each node reports a count of passes since its start. */
 async function awaitPoint(
   { cluster, leaders, time }: LiveRun,
   { point, node: wanted, nth }: { point: string; node?: string | undefined; nth: number },
@@ -48,7 +49,7 @@ async function awaitPoint(
   const { promise, resolve } = Promise.withResolvers<undefined>();
   let passes = 0;
   const watchNode = async (node: NodeId): Promise<void> => {
-    let known: number | undefined;
+    let previousCount: number | undefined;
     while (!ended.aborted && passes < nth) {
       if (wanted === 'leader') leaders.survey();
       const counts = await probePoints(cluster, node, POINTS_TIMEOUT_MS);
@@ -56,9 +57,9 @@ async function awaitPoint(
       const isWanted =
         wanted === undefined || node === (wanted === 'leader' ? leaders.listLeading().at(0) : wanted);
       // A count that has fallen means that the node has restarted.
-      if (isWanted && count !== undefined && known !== undefined)
-        passes += count < known ? count : count - known;
-      known = count ?? known;
+      if (isWanted && count !== undefined && previousCount !== undefined)
+        passes += count < previousCount ? count : count - previousCount;
+      previousCount = count ?? previousCount;
       if (passes < nth) await time.sleep(pollMs, ended);
     }
     resolve(undefined);

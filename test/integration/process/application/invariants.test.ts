@@ -154,7 +154,10 @@ describe('a look at an invariant', () => {
 
     for (const [name, replace] of Object.entries(REPLACEMENTS)) {
       it(`should not see a table as empty after ${name}`, async () => {
-        assert.partialDeepStrictEqual(await lookAcross(replace(5)), { outcome: 'held', doubt: undefined });
+        assert.partialDeepStrictEqual(await lookAcross(replace(5)), {
+          outcome: 'held',
+          unprovenViolation: undefined,
+        });
       });
 
       it(`should see a violation that comes with ${name}`, async () => {
@@ -176,7 +179,7 @@ describe('a look at an invariant', () => {
     it('should see one moment, though the data changes between any two reads', async () => {
       assert.partialDeepStrictEqual(await look(sumsUp(transfer), { times: 3 }), {
         outcome: 'held',
-        doubt: undefined,
+        unprovenViolation: undefined,
       });
     });
 
