@@ -24,18 +24,9 @@ import { type TestRequest, type StartedRun, CLIENTS_AND_NEMESIS } from './test-r
 import { planCluster, startFollower } from './setup.ts';
 
 /** What is known of a run when its cluster has stopped. */
-export interface Recording extends Pick<
+export interface Recording extends Omit<
   DriveOutcome,
-  | 'faults'
-  | 'problems'
-  | 'notes'
-  | 'passNotes'
-  | 'caveats'
-  | 'stopped'
-  | 'watched'
-  | 'misreports'
-  | 'leaders'
-  | 'repeats'
+  'startedMs' | 'keyPrefix' | 'actualSchedule' | 'lacks'
 > {
   /** Milliseconds since the epoch at time 0 of the history. Absent if the test never began. */
   readonly startedMs?: number;

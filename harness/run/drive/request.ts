@@ -2,8 +2,8 @@
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import type { ExchangeSink } from '../../external/exchanges/watch.ts';
-import type { Misreport, Problem } from '../../history/checker.ts';
-import type { EarlyStop, FaultRecord, RunResults, TestPlan } from '../../store/results.ts';
+import type { Problem } from '../../history/checker.ts';
+import type { RunResults, TestPlan } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../script/nemesis-spec.ts';
@@ -77,16 +77,12 @@ export interface DriveRequest extends RunSetup {
 }
 
 /** Everything that a test produces besides its history. */
-export interface DriveOutcome {
+type StoredFields = 'watched' | 'faults' | 'leaders' | 'repeats' | 'caveats' | 'misreports' | 'stopped';
+
+/** Everything that a run produces besides its history. */
+export interface DriveOutcome extends Pick<RunResults, StoredFields> {
   /** Milliseconds since the epoch at the start of the test's clock. */
   readonly startedMs: number;
-  /** The names of the target's `invariants`. Present only if they were tested. */
-  readonly watched?: readonly string[];
-  readonly faults: readonly FaultRecord[];
-  /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
-  readonly leaders?: RunResults['leaders'];
-  /** The operations that the audit has sent outside the history. */
-  readonly repeats?: RunResults['repeats'];
   /** The injected faults, with their actual times and nodes, as a schedule that can be given to another run. */
   readonly actualSchedule: readonly GivenFault[];
   /** The reasons why the harness could not run the test properly, such as an interruption. */
@@ -95,16 +91,10 @@ export interface DriveOutcome {
   readonly notes: readonly string[];
   /** Sentences for the user that are shown only if the run passes. */
   readonly passNotes?: readonly string[];
-  /** Sentences that say why the run cannot pass, and that may explain its failure. */
-  readonly caveats?: readonly string[];
-  /** Outcomes that a client reported although its recorded requests and responses contradict them. */
-  readonly misreports?: readonly Misreport[];
   /** The faults that could not be injected into this system, each with the reason. */
   readonly lacks?: Cluster['lacks'];
   /** The prefix of this run's keys in an external system. Empty if the keys have no prefix. */
   readonly keyPrefix: string;
-  /** The violation that stopped the run early, if any. */
-  readonly stopped?: EarlyStop;
 }
 
 /** The outcome of a run whose clients never began. */

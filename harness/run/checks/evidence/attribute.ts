@@ -163,8 +163,9 @@ function assignToCandidate(
 }
 
 /** Whether the call's instance may have been working on the call at this time. */
-function isAtWork({ invoke, completion }: Call, timeNs: number): boolean {
-  if (timeNs < invoke.time - CLOCK_SLACK_NS) return false;
+function isAtWork(call: Call, timeNs: number): boolean {
+  const { completion } = call;
+  if (!hasBegun(call, timeNs)) return false;
   if (completion === undefined) return true;
   // The type `info` means that the client got no definite response, for example after a timeout.
   return timeNs <= completion.time + (completion.type === 'info' ? LATE_WORK_NS : CLOCK_SLACK_NS);
