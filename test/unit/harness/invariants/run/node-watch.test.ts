@@ -65,7 +65,7 @@ describe('invariants over real nodes', () => {
     const mistakes = async (a) => (await watch(() => ({}), { a })).mistakes.join('\n');
     assert.match(
       await mistakes(({ n9 }) => n9.leads),
-      /^sample: invariants: "a": it threw .*invariants\.test\.ts:\d+/,
+      /^sample: invariants: "a": it threw .*node-watch\.test\.ts:\d+/,
     );
     assert.match(
       await mistakes(async () => true),
