@@ -92,7 +92,8 @@ export function hideInRunFiles(directory: string, except: readonly string[] = []
 /** Removes the data files that have one of the user's secrets. Returns a note if there were any. */
 export function removeSecretData(directory: string): string[] {
   const secrets = listConfiguredTexts().map((text) => Buffer.from(text));
-  const data = isDataWanted() ? [] : listFiles(directory).filter((name) => DATA_FILE.test(name));
+  if (secrets.length === 0 || isDataWanted()) return [];
+  const data = listFiles(directory).filter((name) => DATA_FILE.test(name));
   const removed = data.filter((name) => containsAny(join(directory, name), secrets));
   for (const name of removed) rmSync(join(directory, name));
   if (removed.length === 0) return [];
@@ -157,7 +158,7 @@ function replaceFile(path: string, fill: (write: (content: string | Buffer) => v
 }
 
 function containsAny(path: string, secrets: readonly Buffer[]): boolean {
-  const overlap = Math.max(0, ...secrets.map(({ length }) => length));
+  const overlap = Math.max(...secrets.map(({ length }) => length));
   // A secret may lie across two chunks, so the end of the text so far is searched together with each chunk's start.
   let tail: Buffer = Buffer.alloc(0);
   return readChunks(path).some((chunk) => {

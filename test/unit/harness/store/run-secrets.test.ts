@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -43,6 +44,26 @@ describe('the files of a run', () => {
     assert.match(hideInRunFiles(directory.path)[0], /^nodes\/n1\/data\/wal has a secret/);
     assert.deepEqual(readdirSync(at('nodes/n1/data')), ['state.json']);
     assert.equal(readFileSync(at('nodes/n1/data/state.json'), 'utf8'), '{"password":"of a test user"}');
+  });
+
+  it('should have their data searched only if the user has configured a secret', () => {
+    write('nodes/n1/data/wal', 'data');
+    // This process knows a secret already, so a new process counts how often it opens the file.
+    const program = `
+      import fs from 'node:fs';
+      import { syncBuiltinESMExports } from 'node:module';
+      import { mock } from 'node:test';
+      import { learnVariables } from '${import.meta.resolve('../../../../harness/base/secrets/variables.ts')}';
+      import { removeSecretData } from '${import.meta.resolve('../../../../harness/store/run-secrets.ts')}';
+      const open = mock.method(fs, 'openSync');
+      syncBuiltinESMExports();
+      for (const variables of [{}, { FILES_KEY: '${SECRET}' }]) {
+        learnVariables(variables);
+        removeSecretData(process.argv[1]);
+        console.log(String(open.mock.calls.filter((call) => call.arguments[0].endsWith('wal')).length));
+      }`;
+    const output = execFileSync(process.execPath, ['--input-type=module', '-e', program, directory.path]);
+    assert.equal(output.toString(), '0\n1\n');
   });
 
   it('should not include those that a link leads to', () => {
