@@ -32,10 +32,7 @@ export function relativeTargetPath(directory: string, target: string): string {
   return path.startsWith('../') ? path : `./${path}`;
 }
 
-/**
- * Returns the target as a printed command should name it. A file below the working directory gets a relative path,
- * which is valid in every checkout.
- */
+/** A file below the working directory gets a relative path, which is valid in every checkout. */
 export function formatTargetForCommand(target: string): string {
   const path = relativeTargetPath(process.cwd(), target);
   return path.startsWith('../') ? target : path;
@@ -64,16 +61,12 @@ export function locateReproTarget(target: string, reproDirectory: string): strin
   return candidates.find(existsSync) ?? recordedPath;
 }
 
-/** For `/a/b`, returns `/a/b`, `/a` and `/`. */
 function listDirectoryAndAncestors(directory: string): string[] {
   const parent = dirname(directory);
   return parent === directory ? [directory] : [directory, ...listDirectoryAndAncestors(parent)];
 }
 
-/**
- * Finds the target of a stored run, even from another working directory or in another checkout. Throws a UsageError if
- * the target's file is gone.
- */
+/** Finds the target of a stored run, even from another directory or checkout. Throws a UsageError if it is gone. */
 export function locateTarget({ target, cwd: originalCwd }: TestPlan, runDirectory: string): string {
   if (!isPath(target)) return target;
   const parentDirectory = dirname(realpathSync(runDirectory));

@@ -1,10 +1,6 @@
 /**
- * Checks that a cluster is healthy: every node responds to a probe, and messages travel on every link between two
- * nodes. A run checks this at its start, because a violation on a broken cluster says nothing about the target. It
- * checks again after the faults are healed, because a fault may have outlived its healing.
- *
- * No probe checks that a cluster starts empty, since no query fits every target. Runtimes give each run new disks, and
- * the process runtime refuses data directories that hold files.
+ * Checks that every node responds to a probe, and that every link delivers messages. A run checks this at its start,
+ * because a violation on a broken cluster says nothing about the target, and again after the faults are healed.
  */
 import { type Cluster, allLinks, linkName } from '../cluster/cluster.ts';
 import { probeHealth, silentLinks } from '../cluster/probe.ts';
@@ -14,9 +10,7 @@ import { NANOS_PER_MS } from '../base/time.ts';
 
 /** How long a node may take to respond to a probe. It is generous, because the machine may be busy. */
 const NODE_RESPONSE_LIMIT_MS = 5000;
-/** How long a link may take to deliver a probe's message before the link counts as silent. */
 const LINK_DELIVERY_LIMIT_MS = 5000;
-/** The pause before an unresponsive node is probed again after the faults. */
 const POLL_INTERVAL_MS = 1000;
 
 /** Throws a HarnessError that names the unresponsive nodes or the silent links of a cluster that has just started. */
@@ -45,7 +39,6 @@ export async function findHealthProblem(
     : findLinkProblem(cluster, nodes, probeTimeoutMs);
 }
 
-/** Why a cluster is not healthy after the faults. */
 export interface HealthProblem {
   readonly why: string;
   /** The nodes that do not respond. Empty if the problem is something else, such as a silent link. */
@@ -55,7 +48,6 @@ export interface HealthProblem {
 }
 
 export interface AfterHealingOptions {
-  /** False if the healing of some fault has failed. */
   readonly isHealed: boolean;
   /** How long a running node may take until it responds again. */
   readonly limitMs: number;

@@ -28,11 +28,7 @@ type NodeFieldsOfTestPlan = Pick<
   'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing'
 >;
 
-/**
- * Builds the part of a cluster's plan that describes the nodes. The caller adds the fields that identify the run.
- *
- * @param abilities what the run's faults need from the runtime, such as `upgrade`
- */
+/** Builds the part of a cluster's plan that describes the nodes, for faults that need these `abilities`. */
 export function planClusterNodes(
   plan: NodeFieldsOfTestPlan,
   target: Target,
@@ -51,10 +47,7 @@ export function planClusterNodes(
   };
 }
 
-/**
- * Returns the URLs of the programs that a node can be upgraded to, by version name. Each variant of the target is a
- * version, and the program with which the run began is the version `current`.
- */
+/** The URLs of the programs that a node can be upgraded to: each variant, and as `current` the initial program. */
 function listUpgradeVersions({ variants = {} }: Target, current: string | undefined): Record<string, string> {
   const variantModules = Object.entries(variants).map(
     ([name, { nodeModule }]) => [name, nodeModule] as const,

@@ -1,9 +1,6 @@
 /**
- * Two watchers that poll a cluster during a run (see drive/), because nothing else would report these events:
- *
- * - `watchNodes` notices a node that dies although no fault affects it, which is a failure of the target.
- * - `watchRuntime` notices that the runtime itself, such as Docker, is gone. All operations fail then, and the target
- *   must not be blamed for that.
+ * Polls a cluster for two events that nothing else would report: a node that dies although no fault affects it, which
+ * is a failure of the target, and a runtime that has gone away, for which the target must not be blamed.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { FaultLedger } from '../cluster/ledger.ts';
@@ -21,10 +18,7 @@ const RUNTIME_FAILURES_MAX = 3;
  */
 const POLLS_UNTIL_DEAD = 2;
 
-/**
- * Polls the members of the cluster until `stop` aborts, and calls `onDeath` once each time a member goes down although
- * no fault affects it. Never rejects.
- */
+/** Calls `onDeath` each time a member goes down although no fault affects it, until `stop` aborts. Never rejects. */
 export async function watchNodes(
   ledger: FaultLedger,
   stop: Bell,
@@ -46,10 +40,7 @@ export async function watchNodes(
   }
 }
 
-/**
- * Polls the runtime for the state of a node until `signal` aborts. If several polls in a row fail, the function calls
- * `onGone` with the last error, and ends.
- */
+/** Polls the runtime until `signal` aborts. If several polls in a row fail, calls `onGone` with the last error. */
 export async function watchRuntime(
   cluster: Cluster,
   signal: AbortSignal,

@@ -43,7 +43,6 @@ interface TargetTraits {
   readonly refusedFlags: Readonly<Record<string, string>>;
 }
 
-/** How `splitbrain explore` treats a kind of system. */
 interface SearchTraits {
   /** Whether each run is as long as a test's, because it needs time for several periods with and without faults. */
   readonly hasLongRuns?: boolean;
@@ -60,7 +59,6 @@ interface SearchTraits {
   readonly continuesAfterFailure?: boolean;
 }
 
-/** How an external system runs in the simulator. */
 interface SimulatorTraits {
   /** The names of the settings that `--sim` may change, and the error message for any other setting. */
   readonly changeable: { readonly names: readonly string[]; readonly hint: string };
@@ -75,10 +73,8 @@ interface SimulatorTraits {
   readonly stopsWhenNodeExits?: boolean;
 }
 
-/** All traits of a kind of system. An absent flag is false. */
 export interface Kind extends TargetTraits {
   readonly name: 'program' | 'server' | 'application';
-  /** How a client picks the node for its next operation. */
   readonly routing: Routing;
   /** Whether a run tracks the leader although the nodes need not report their roles. */
   readonly followsLeader?: boolean;
@@ -181,7 +177,6 @@ export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runt
   return runtime?.services === undefined ? SERVER : APPLICATION;
 }
 
-/** Whether the harness has a way to ask which node is the leader. */
 export function hasLeader(target: Pick<Target, 'system'>): boolean {
   return findKind(target).reportsRoles === true || hasLeadsFunction(target);
 }
@@ -194,7 +189,6 @@ export function hasLeadsFunction({ system }: Pick<Target, 'system'>): boolean {
   return listSettings(system).some(({ leads }) => leads);
 }
 
-/** Throws a UsageError if the flag has a value, and does not apply to this kind of target. */
 export function assertFlagApplies(target: Target, flag: string, value: unknown): void {
   const { refusedFlags } = findKind(target);
   if (value !== undefined && Object.hasOwn(refusedFlags, flag))

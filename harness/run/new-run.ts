@@ -10,7 +10,6 @@ import { createRunDirectory, linkLatest } from '../store/directory.ts';
 export interface NewRun {
   readonly directory: string;
   readonly runId: string;
-  /** When the run was created, in ISO 8601. */
   readonly started: string;
 }
 

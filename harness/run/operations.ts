@@ -1,10 +1,6 @@
 /**
- * The two sources of a run's client operations, both as generators (generator/generator.ts):
- *
- * - `createGenerator` asks the workload. Users write workloads, so any exception or invalid result becomes a UsageError
- *   that names the workload's function and its line.
- * - `createScriptedGenerator` plays a fixed list, such as one that `listRecordedOperations` has taken from an earlier
- *   run. Replays and shrinking use such lists.
+ * The two sources of a run's client operations: the workload's generator, and a fixed list, as in a replay. Users write
+ * workloads, so an exception or an invalid result becomes a UsageError that names the function and its line.
  */
 import type { Invocation } from '../client/client.ts';
 import { fromSteps } from '../generator/wrapper.ts';
@@ -18,16 +14,11 @@ import type { Workload, WorkloadOptions } from './target/workload.ts';
 import { nothing } from '../generator/basic.ts';
 import { type Steppable, isSteppable, steppable } from '../generator/steppable.ts';
 
-/** The functions of a workload that return a generator. Only `generator` is mandatory. */
 type OptionalGeneratorName = 'progressGenerator' | 'finalGenerator';
 type FinalGeneratorOptions = Parameters<NonNullable<Workload['finalGenerator']>>[0];
-/** Turns what the user's code has thrown into the error to report. */
 type WrapError = (error: unknown) => unknown;
 
-/**
- * Calls the workload's function of this name, and returns its generator with validation of every operation. Returns
- * undefined if the workload lacks the function.
- */
+/** Calls the workload's function of this name, if it has one, and validates each operation of the generator. */
 export function createGenerator(workload: Workload, name: 'generator', options: WorkloadOptions): Generator;
 export function createGenerator<Name extends OptionalGeneratorName>(
   workload: Workload,
@@ -132,10 +123,7 @@ export function listRecordedOperations(
     }));
 }
 
-/**
- * Returns a generator that gives each operation to its thread at its time. If a thread is still busy, its operation is
- * late, and the other threads do not wait.
- */
+/** Gives each operation to its thread at its time. If a thread is still busy, the other threads do not wait for it. */
 export function createScriptedGenerator(operations: readonly ScheduledOperation[]): Generator {
   const sortedByTime = operations.toSorted((a, b) => a.at - b.at);
   const operationsByThread = Map.groupBy(sortedByTime, ({ thread }) => thread);

@@ -33,7 +33,6 @@ export interface Recording extends Omit<
   /** The prefix that the client has put before each key, so that runs on the same external system do not collide. */
   readonly keyPrefix?: string;
   readonly history: PackedHistory;
-  /** Why the test could not begin, or not go on. */
   readonly error?: HarnessError;
 }
 
@@ -83,7 +82,6 @@ export async function recordHistory(
   }
 }
 
-/** Starts the cluster, lets the driver work on it, and stops the cluster whatever happens. */
 async function driveCluster(
   request: TestRequest,
   recorder: Recorder,

@@ -1,9 +1,7 @@
 /**
- * The harness's log of one run. It is passed around as the run's observer, and does three things on the way:
- *
- * - it writes each progress line to `harness.log`, and passes the line on to the observer that shows it to the user;
- * - it saves the facts that a report needs if the run is killed, such as the faults so far, in `running.jsonl`;
- * - it collects failures of the harness (`attempt`), so that a failed clean-up step does not lose the verdict.
+ * The harness's log of one run. As the run's observer, it writes each progress line to `harness.log` before showing it.
+ * It also saves the facts that a report needs if the run is killed, and collects the failures of the harness, so that a
+ * failed clean-up step does not lose the verdict.
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +14,6 @@ import { noteFacts, type RunFacts } from '../store/running.ts';
 import type { RunObserver } from './drive/request.ts';
 import type { FaultRecord } from '../store/results.ts';
 
-/** What is known of a run so far. The fields mean the same as in `RunResults`. */
 interface KnownFacts {
   startedMs?: number;
   watched?: readonly string[];
@@ -24,11 +21,8 @@ interface KnownFacts {
 }
 
 export class RunLog implements RunObserver {
-  /** The failures of the harness that `attempt` has caught. */
   readonly problems: Problem[] = [];
-  /** Set by record-run.ts if the nodes' logs could not be collected. */
   hasLostLogs = false;
-  /** Tells the observer that clients are at work, and how to read their counts. */
   readonly live: RunObserver['live'];
   /** A copy in memory of the facts given to `saveFacts`, because a full disk loses the lines of `running.jsonl`. */
   readonly knownFacts: KnownFacts = { faults: [] };
@@ -48,7 +42,6 @@ export class RunLog implements RunObserver {
     this.#observer.phase(hideText(line), kind);
   }
 
-  /** Writes the line to the file without showing it. */
   write(line: string): void {
     try {
       appendFileSync(
@@ -60,7 +53,6 @@ export class RunLog implements RunObserver {
     }
   }
 
-  /** Saves facts about the run as soon as they are known. */
   saveFacts(facts: RunFacts): void {
     if (facts.startedMs !== undefined) this.knownFacts.startedMs = facts.startedMs;
     if (facts.watched !== undefined) this.knownFacts.watched = facts.watched;
@@ -88,10 +80,7 @@ export class RunLog implements RunObserver {
     }
   }
 
-  /**
-   * Throws the first such error that `attempt` has caught, if any. The target is wrong, or the machine has failed,
-   * which matters more to the user than the failures that follow from it.
-   */
+  /** A wrong target or a failed machine matters more to the user than the failures that follow from it. */
   rethrowFatalError(): void {
     if (this.#firstFatalError !== undefined) throw this.#firstFatalError;
   }

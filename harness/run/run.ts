@@ -114,11 +114,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   return record;
 }
 
-/**
- * Returns the result of every checker. Checkers get a process of their own, unless they are known not to hang.
- *
- * @param gaps the parts of the run's record that are incomplete
- */
+/** Checkers get a process of their own, unless they are known not to hang. */
 async function runCheckers(
   { plan, target, targetModule, driver, inThreadCheckers, standardModule, signal }: TestRequest,
   { history, faults, startedMs, watched, misreports, problems }: Recording,

@@ -23,7 +23,6 @@ import type { Testbed, TestbedModules } from './testbed.ts';
 
 export interface PreparedRun
   extends Omit<RunSetup, 'workload' | 'signal' | 'observer'>, Omit<TestbedModules, 'faultsModule'> {
-  /** Undefined if the run has no clients. */
   readonly workload: Workload | undefined;
   readonly runtime: Runtime;
   /** Whether the workload's final operations, such as a read of each key, run after the faults are healed. */

@@ -19,7 +19,6 @@ import type { PreparedRun } from './setup.ts';
 export interface TestRequest extends PreparedRun, Pick<RunSetup, 'signal' | 'observer'> {
   /** Default: `CLIENTS_AND_NEMESIS`. */
   readonly driver?: Driver | undefined;
-  /** The run's directory, from `createRun`. */
   readonly directory: string;
   readonly reporters: readonly Reporter[];
   /** Present if the simulator's events are written to `trace.jsonl`. */
@@ -31,20 +30,16 @@ export interface TestRequest extends PreparedRun, Pick<RunSetup, 'signal' | 'obs
   readonly inThreadCheckers?: readonly Checker[] | undefined;
 }
 
-/** A run whose cluster has started. */
 export interface StartedRun extends TestRequest {
   readonly clusterPlan: ClusterPlan;
   readonly log: RunLog;
-  /** The checks that watch the growing history, if the run stops at its first violation. */
   readonly follower: Follower | undefined;
   readonly exchangeSink?: ExchangeSink | undefined;
 }
 
 /** What a kind of run does with its started cluster. The steps before and after are the same for all kinds. */
 export interface Driver {
-  /** Returns fields to add to the cluster's plan. */
   planCluster?(plan: TestRequest['plan']): Pick<ClusterPlan, 'tracesOrigins' | 'prepareFileGuard'>;
-  /** Works on the cluster, and records the history with `recorder`. */
   drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
   /** If present, these replace all other checkers. They must be quick, because they also judge an interrupted run. */
   readonly checkers?: readonly Checker[];

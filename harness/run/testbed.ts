@@ -40,7 +40,6 @@ export interface Testbed {
   readonly changedVariables?: Environment | undefined;
 }
 
-/** Imports the modules. Throws a UsageError if the target is not valid. */
 export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
   const target = await loadTarget(modules.targetModule);
   const { faults } = (await importUserModule(modules.faultsModule)) as { faults: readonly FaultFamily[] };

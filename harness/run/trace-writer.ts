@@ -27,7 +27,6 @@ export class TraceWriter implements SimObserver {
   /** The message of the first write error. Nothing is written after an error. */
   #writeError: string | undefined;
 
-  /** Throws a HarnessError when the file cannot be created. */
   constructor(path: string) {
     this.#path = path;
     try {
@@ -56,7 +55,6 @@ export class TraceWriter implements SimObserver {
     for (const entry of bootEntries) this.#append(entry);
   }
 
-  /** Throws a HarnessError when not all of the trace could be written. */
   close(): void {
     // If the test never began, the entries keep the times of the cluster's clock.
     if (this.#bootEntries !== undefined) this.begin(0);

@@ -25,9 +25,7 @@ import { prepareRun } from './setup.ts';
 import { isSimulator } from '../base/simulators.ts';
 
 export interface WriteRunOptions {
-  /** The directory in which the run's own directory is created. */
   readonly store: string;
-  /** The run's directory and id, if the caller has created them already. */
   readonly run?: NewRun | undefined;
   readonly reporters: readonly Reporter[];
   /** Default: the simulator. Other runtimes ignore the scenario's simulator settings. */
@@ -42,17 +40,13 @@ export interface WriteRunOptions {
    */
   readonly requested?: RequestedFaults | undefined;
   readonly replaysOutdated?: TestPlan['replaysOutdated'] | undefined;
-  /** The time limit for all checkers together. Default: `CHECK_LIMIT_MS`. */
   readonly checkLimitMs?: number | undefined;
   /** True if the same run has been checked before. That shows that no checker hangs, so none needs a process. */
   readonly wasChecked?: boolean;
   /** What to do with the started cluster. Default: clients send operations while faults are injected. */
   readonly driver?: Driver | undefined;
-  /** Whether to write `trace.jsonl`. Only the simulator can do that. */
   readonly trace?: boolean;
-  /** Interrupts the run. What was recorded until then is kept. */
   readonly signal?: AbortSignal;
-  /** Receives the progress lines. Default: none are shown. */
   readonly observer?: RunObserver;
 }
 
@@ -91,7 +85,6 @@ export async function writeRun(
 
 const REPLAY_INVOCATION = { name: 'replay' };
 
-/** Builds the plan that is stored as `test.json`. */
 function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,

@@ -74,7 +74,6 @@ export function createRunDirectory(store: string, target: string, started: Date,
   }
 }
 
-/** Points `<store>/<target>/latest` and `<store>/latest` to this run. */
 export function linkLatest(store: string, directory: string): void {
   for (const link of [join(dirname(directory), 'latest'), resolve(store, 'latest')]) {
     // Renaming a new link over the old one keeps the link valid at all times, even if several runs end together.
@@ -97,7 +96,6 @@ export function writeRunJson(directory: string, name: string, value: unknown): v
   writeRunFile(directory, name, `${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** Whether this is the directory of a run, complete or not. */
 export function isRunDirectory(path: string): boolean {
   return existsSync(join(path, RUN_FILES.plan));
 }

@@ -17,7 +17,6 @@ export interface FaultCount {
 
 export interface FaultTally {
   readonly injected: number;
-  /** A probe saw the fault's effect. */
   readonly confirmed: number;
   /** No probe could see the effect, because other faults had stopped every node that could show it. */
   readonly masked: number;
@@ -85,7 +84,6 @@ export function describeFaultCount({ injected, settings }: FaultCount): string {
   return plural(injected, 'fault') + describeFaultSettings(settings);
 }
 
-/** What follows any number of faults: ` plus lost messages`. Empty without fault settings. */
 export function describeFaultSettings(settings: readonly string[]): string {
   return settings.length === 0 ? '' : ` plus ${formatList(settings)}`;
 }

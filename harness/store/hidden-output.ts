@@ -27,7 +27,6 @@ export class HiddenOutput {
     this.#timer = setInterval(() => this.#copy(false), COPY_INTERVAL_MS).unref();
   }
 
-  /** Call when the command has ended. */
   close(): void {
     clearInterval(this.#timer);
     this.#copy(true);

@@ -17,7 +17,6 @@ import { readNodeLogs } from './node-logs.ts';
 import { parseLine, readFacts, readPlan, readResults } from './shapes.ts';
 import { unfinishedResults } from './unfinished.ts';
 
-/** The small files of a run. */
 export interface RunOutline extends Pick<RunRecord, 'plan'> {
   readonly directory: string;
   /** Absent while the run goes on, and after it was killed. */
@@ -93,10 +92,7 @@ async function readRunHistory(directory: string): Promise<Pick<ReadHistory, 'his
   return readHistory(path, { format: 'jsonl' });
 }
 
-/**
- * The trace in a run directory as part of a run's record; empty if the run has no trace. Each iteration reads the
- * file again.
- */
+/** The trace as part of a run's record, or nothing if the run has no trace. Each iteration reads the file again. */
 export function openTrace(directory: string): Pick<RunRecord, 'trace'> {
   const path = join(directory, RUN_FILES.trace);
   return existsSync(path) ? { trace: { [Symbol.iterator]: () => readTraceEntries(path) } } : {};

@@ -39,11 +39,7 @@ export const migrateRepro = forObjects((repro) => {
   };
 });
 
-/**
- * The one place for changes to the description of a run. It gets the scenario of each repro, and the plan of each run.
- *
- * @param faultsField where the description has its scheduled faults
- */
+/** Migrates the description of a run: the scenario of a repro, or the plan of a run, whose faults are in `schedule`. */
 function migrateRunFields(run: JsonObject, faultsField: 'faults' | 'schedule'): JsonObject {
   const { target, settings, [faultsField]: faults } = run;
   return {
@@ -169,7 +165,6 @@ function forObjects(migrate: (object: JsonObject) => JsonObject): (value: unknow
   return (value) => (isJsonObject(value) ? migrate(value) : (value as Json));
 }
 
-/** Migrates each item of a list, or each value of an object. */
 function forItems(migrate: (item: Json) => Json): (items: Json) => Json {
   const migrateValues = forObjects((items) =>
     Object.fromEntries(Object.entries(items).map(([name, item]) => [name, migrate(item)])),

@@ -11,7 +11,6 @@ import { LIMITS } from '../base/limits.ts';
 import { parseLine } from './shapes.ts';
 import { readFirstBytes } from '../history/formats/input.ts';
 
-/** The limits for the logs of all nodes together. */
 const LOGS_MAX = { bytes: LIMITS.logBytes.most, lines: LIMITS.logLines.most };
 const OUTPUT_BYTES_MAX = 10_000;
 /** A line is binary if more than this share of it is unprintable. */
@@ -73,7 +72,6 @@ function countLines(bytes: Buffer): number {
 /** A line of a log: an entry, a string for other text, or for binary output the number of its bytes. */
 type Line = LogEntry | string | number;
 
-/** `bytes` is the part of the file that was read. */
 function readLog({ stats, bytes }: { stats: Stats; bytes: Buffer }, linesMax: number): LogEntry[] {
   const { lines, end } = parseLines(bytes, linesMax);
   // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.

@@ -30,7 +30,6 @@ export interface RunModel {
   readonly sentence: string;
   /** Whether the nodes, keys and times in `sentence` are those of the shrunk run. */
   readonly isSentenceShrunk: boolean;
-  /** The client operations in the history. */
   readonly operations: OperationTotals;
   readonly faults: RunFaults;
   /** Undefined unless shrinking has found a smaller run with the same failure. */

@@ -83,7 +83,6 @@ export function keepNamesVisible({ nodes, targetName, workload, target, cwd = ''
   for (const name of [...nodes, targetName, workload, ...inPaths]) keepVisible(name);
 }
 
-/** Hides the known secrets in the run's text files. Returns the note of `removeSecretData`. */
 export function hideInRunFiles(directory: string, except: readonly string[] = []): string[] {
   for (const name of listTextFiles(directory)) if (!except.includes(name)) rewriteFile(join(directory, name));
   return removeSecretData(directory);

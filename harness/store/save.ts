@@ -15,9 +15,7 @@ import { withoutSecrets } from './secrets.ts';
 
 export interface WrittenReports {
   readonly paths: readonly string[];
-  /** One sentence for each report that leaves something out. */
   readonly notes: readonly string[];
-  /** One for each file that could not be written. */
   readonly problems: readonly Problem[];
 }
 
@@ -52,7 +50,6 @@ export async function writeReports(
   return written;
 }
 
-/** Returns a note if the report leaves something out. */
 async function writeReport(directory: string, record: RunRecord, reporter: Reporter): Promise<string[]> {
   const write = async (part: RunRecord): Promise<void> =>
     writeRunFile(directory, reporter.file, await reporter.render(part));
@@ -92,7 +89,6 @@ function withOnlyText({ plan, results }: RunRecord): RunRecord {
   return { plan, results: { ...results, checks, harnessProblems }, history: [], logs: {} };
 }
 
-/** Removes the figures, and the fields that point into the history. */
 function withoutIllustrations(problem: Problem): Problem {
   const {
     operations: _operations,
@@ -132,7 +128,6 @@ export async function saveRun(
   return { notes: [...first.notes, ...others.notes], problems: [...problems, ...others.problems] };
 }
 
-/** What went wrong while files were written, one sentence each. */
 export function saveWarnings({ notes, problems }: Omit<WrittenReports, 'paths'>): string[] {
   return [...notes, ...problems.map(formatProblem)];
 }

@@ -17,7 +17,6 @@ const hiddenRecords = new WeakMap<RunRecord, RunRecord>();
 const hiddenLists = new WeakMap<object, { readonly revision: number; readonly hidden: readonly unknown[] }>();
 const learnedLengths = new WeakMap<History, number>();
 
-/** Learns the secrets that operations have sent or got. */
 export function learnFromHistory(history: History): void {
   // A history may still grow, so each call goes on where the previous one has ended.
   for (let index = learnedLengths.get(history) ?? 0; index < history.length; index++) {

@@ -21,7 +21,6 @@ import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
 import { stepSettingsShape } from '../steps/settings.ts';
 
-/** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
   return readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape, migratePlan);
 }

@@ -1,9 +1,7 @@
 /**
- * Decides which nodes' files a run copies into its directory. Only people read them: no check, report or replay does.
- *
- * The databases of an application are left out. An empty PostgreSQL has tens of megabytes, which pipelines would upload
- * with every failure, and the statements and rows that explain the failure are in the report. But after a fault of the
- * disk, the files of a database may themselves be the evidence.
+ * Decides which nodes' files a run copies into its directory, for people to read. An application's databases are left
+ * out, because even an empty PostgreSQL has tens of megabytes, which CI would upload with every failure. But after a
+ * fault of the disk, their files may be the evidence.
  */
 import { listAbilities } from '../cluster/abilities.ts';
 import type { Cluster, ClusterPlan } from '../cluster/cluster.ts';

@@ -12,7 +12,6 @@ import { readFacts } from './shapes.ts';
 const UNFINISHED_INJECTION = 'the run ended while this fault was being injected';
 const RECONSTRUCTED = 'reconstructed from the history, because the run saved no results';
 
-/** Results that say what is missing, with the faults and counts that were recorded. */
 export function unfinishedResults(directory: string, plan: TestPlan, history: History): RunResults {
   const { faults, startedMs, watched, recorded = false } = readFacts(directory);
   return {

@@ -36,7 +36,6 @@ export type DataInvariant = Check | { readonly eventually: Check };
 
 export interface LookWithResult {
   readonly outcome: 'held' | 'violated';
-  /** Empty if the invariant holds. */
   readonly violations: readonly Json[];
   /** Whether the function returned nothing although its code has no assertion, so that it may test nothing. */
   readonly isSilent: boolean;
@@ -89,7 +88,6 @@ export class InvariantReader {
   readonly #check: Check;
   readonly #databases: readonly DatabaseAddress[];
   readonly #runHook: NonNullable<SystemAccess['runHook']>;
-  /** One for each database. */
   readonly #readers: readonly (Readers | undefined)[];
   /** Whether the function has ever read a database's address, and so may use a driver of its own in any later look. */
   #hasDriver = false;

@@ -54,10 +54,7 @@ export class Reads {
   readonly #services: (Pick<DatabaseAddress, 'name' | 'wire'> & { reader: Reader | undefined })[] = [];
   #hasUnreadableService = false;
 
-  /**
-   * @param reader undefined if the harness cannot read this kind of service
-   * @param onAddressRead called when the function reads a field such as `url`, with which it can use its own driver
-   */
+  /** @param onAddressRead called when the function reads a field such as `url`, with which it can use its own driver */
   add({ name, wire, address }: DatabaseAddress, reader: Reader | undefined, onAddressRead: () => void): void {
     this.#services.push({ name, wire, reader });
     if (reader === undefined) this.#hasUnreadableService = true;
@@ -102,11 +99,7 @@ export class Reads {
     return hash('sha1', inspect(replies, { depth: null, maxArrayLength: null, maxStringLength: null }));
   }
 
-  /**
-   * A digest of the data that the function has read.
-   *
-   * @param successes the number of successful operations, which replaces the data of a service that cannot be read
-   */
+  /** Hashes the data that was read. The number of `successes` replaces the data of a service that cannot be read. */
   async digest(successes: number): Promise<string> {
     // A function without a recorded read has used a driver of its own, and may have read anything.
     const hasSeenNoRead = this.readers.every(({ digests }) => digests.length === 0);

@@ -13,7 +13,6 @@ import type { Success } from '../../races/execution/response.ts';
 const TIMEOUT_MS = 30_000;
 /** How long an eventual invariant is retried. A short time is enough, because the known jobs have ended already. */
 const EVENTUAL_RETRIES = { withinMs: 3000, everyMs: 100 };
-/** How many offending rows a violation keeps as examples for the report. */
 const EXAMPLE_ROWS_MAX = 5;
 
 interface NamedInvariant {

@@ -29,7 +29,6 @@ import {
 /** The writes that are blamed for a violated invariant, with the data in which they were found. */
 interface InvariantEvidence {
   readonly culprits: Culprits;
-  /** The run's statements until shortly after the violation. */
   readonly statements: readonly AttributedStatement[];
   /** What those statements did to the tables that the invariant reads. */
   readonly accesses: readonly Access[];

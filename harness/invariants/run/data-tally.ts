@@ -85,12 +85,10 @@ export class InvariantTally {
   }
 }
 
-/** Counts one more check, and keeps the reason of the first. */
 function countCheck(earlier: SomeChecks | undefined, why: string): SomeChecks {
   return { count: (earlier?.count ?? 0) + 1, why: earlier?.why ?? why.slice(0, TEXT_MAX) };
 }
 
-/** Prepares an offending row for the report: hides its secrets, and shortens its texts. */
 export function toReportedRow(row: Json): Json {
   const shorten = (_: string, value: unknown): unknown =>
     typeof value === 'string' ? value.slice(0, TEXT_MAX) : value;

@@ -14,10 +14,7 @@ import type { RunFacts } from '../../store/running.ts';
 import { type DataInvariant, InvariantReader, type Look, type LookOptions } from '../external/invariant.ts';
 import { InvariantTally, hasResult, toReportedRow } from './data-tally.ts';
 
-/**
- * The pause between two checks is at least `minMs`. It is also at least `factor` times the duration of the last check,
- * so that checks take at most a fifth of the time.
- */
+/** The pause between two checks. It lasts `factor` times as long as the last check, and at least `minMs`. */
 const PAUSE = { minMs: 200, factor: 4 };
 /** The timeout of a look. A look during the run can be skipped. The first and the last cannot, so they wait longer. */
 const TIMEOUT_MS = { during: 3000, atEnds: 30_000 };
@@ -33,14 +30,12 @@ export interface InvariantOptions {
   readonly wasStartDisturbed?: boolean;
   /** Adds the invariant's outcome to the history. Called at most once. */
   readonly record: (outcome: InvariantOutcome) => void;
-  /** Stores what a violated invariant has read, as soon as that is known. */
   readonly note?: (facts: RunFacts) => void;
   /** Called if the invariant itself is wrong, as when it throws. */
   readonly onTargetBug: (error: UsageError) => void;
 }
 
 export class InvariantWatch {
-  /** Whether the invariant only has to hold at the end of the run. */
   readonly isEventual: boolean;
   readonly #name: string;
   /** Whether the invariant is a query. Otherwise it is a function, which also gets the successful operations. */
@@ -161,7 +156,6 @@ export class InvariantWatch {
     return await this.#reader.look({ succeeded, wantsDigest: !this.#tally.hasChanged, phase, timeoutMs });
   }
 
-  /** Records the invariant's outcome, unless that has been done. */
   #conclude(details: Partial<InvariantOutcome>): void {
     if (this.#isOver) return;
     this.#isOver = true;

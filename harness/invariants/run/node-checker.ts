@@ -24,7 +24,6 @@ export interface InvariantCheckerOptions {
   readonly onBroken: (value: Broken) => void;
   /** Called if an invariant throws, or does not return a boolean. The watch then ends. */
   readonly onTargetBug: (error: UsageError) => void;
-  /** Ends the watch. */
   readonly signal: AbortSignal;
 }
 
@@ -32,7 +31,6 @@ export class InvariantChecker {
   readonly invariants: Readonly<Record<string, Invariant>>;
   readonly #options: InvariantCheckerOptions;
   readonly #names: readonly string[];
-  /** The names of the invariants and assertions that have been reported as broken. */
   readonly #reported = new Set<string>();
   #hasSeenStatuses = false;
   #isOver: boolean;
@@ -55,7 +53,6 @@ export class InvariantChecker {
     return this.#names.length > 0;
   }
 
-  /** Returns the first violation that has not been reported yet. */
   findViolation({ failures, statuses }: Inspection): Violation | undefined {
     if (this.#isOver) return undefined;
     return this.#findFailedAssertion(failures) ?? this.#findBrokenInvariant(statuses);
@@ -115,10 +112,7 @@ export class InvariantChecker {
   }
 }
 
-/**
- * A simulated node's status may share objects with the node, which goes on changing them, so a violation keeps a copy.
- * The casts are safe, because `copyAsJson` turns any object into a JSON object.
- */
+/** A simulated node's status may share objects with the node, which goes on changing them, so it is copied. */
 function copyStatuses(statuses: Inspection['statuses']): JsonObject {
   return copyAsJson(statuses as JsonObject) as JsonObject;
 }

@@ -25,11 +25,9 @@ export interface InvariantWatchOptions extends InvariantCheckerOptions {
 }
 
 interface InvariantWatch {
-  /** Makes the last check, if one is needed. Call it when the clients have ended. */
   readonly finish: () => Promise<void> | undefined;
 }
 
-/** Watches until the signal aborts or an invariant breaks. */
 export function watchInvariants(options: InvariantWatchOptions): InvariantWatch {
   const { cluster, signal } = options;
   const checker = new InvariantChecker(options);

@@ -23,7 +23,6 @@ export function listAddedFaults(
   return [...new Set(added.map(({ plan }) => `${plan.family}:${plan.kind}`))];
 }
 
-/** Whether the shrunk fault is the original fault, or a simplification of it. */
 function isSimplerForm(shrunk: FaultPlan, original: FaultPlan): boolean {
   if (shrunk.family !== original.family) return false;
   const kindMatters =
@@ -46,7 +45,6 @@ function isStrongerDelay(shrunk: FaultPlan, original: FaultPlan): boolean {
   return isDelay && (hasGrown('delayMs') || hasGrown('share'));
 }
 
-/** A parameter is undefined if the fault does not have it. */
 function readParameter({ parameters }: FaultPlan, name: 'delayMs' | 'share'): number | undefined {
   const value = isJsonObject(parameters) ? parameters[name] : undefined;
   return typeof value === 'number' ? value : undefined;

@@ -15,7 +15,6 @@ export async function listChanges(
 }
 
 export class InexactReplay extends HarnessError {
-  /** @param evidence a clause, such as `it has passed` */
   constructor(evidence: string) {
     super(
       `the replay should have repeated the stored run exactly, since nothing that it depends on has changed, but ` +

@@ -13,23 +13,18 @@ import type { Failure, Versions } from '../../store/results.ts';
 import { isPath } from '../../run/target/reference.ts';
 import type { Scenario } from './scenario.ts';
 
-/** The parts of a repro that the test mentions. */
 interface TestSubject {
   readonly scenario: Pick<Scenario, 'target' | 'variant'>;
   readonly failure: Failure;
   readonly versions: Versions;
 }
 
-/** Writes the test into the directory that has the `repro.json`. */
 export function writeMochaFile(directory: string, subject: TestSubject): void {
   const fileName = chooseFileName(directory);
   writeRunFile(directory, fileName, formatTest(subject, fileName));
 }
 
-/**
- * The test is an ES module. Where the nearest package.json does not say `"type": "module"`, as after `npm init`,
- * Node.js needs the extension `.mts` to know that.
- */
+/** Unless the nearest package.json says `"type": "module"`, Node.js needs the extension `.mts` for an ES module. */
 function chooseFileName(directory: string): string {
   const manifest = module.findPackageJSON(pathToFileURL(join(directory, RUN_FILES.repro)));
   const { type } = (manifest === undefined ? {} : readJson(manifest)) as { readonly type?: unknown };

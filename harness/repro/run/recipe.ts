@@ -17,7 +17,6 @@ const ACCEPTED_MISS_CHANCE = 0.05;
 const REPEATS_MAX = 30;
 const MS_PER_TENTH_SECOND = 100;
 
-/** Whether the scenario lists its operations, and few enough of them for a repro. */
 export function hasShortOperationList({ operations }: Scenario): boolean {
   return operations !== undefined && operations.length <= LISTED_OPERATIONS_MAX;
 }

@@ -40,10 +40,7 @@ export function withoutFaultsAfter(timeNs: number, scenario: Scenario, history: 
   return { ...scenario, faults, ...(steps && { steps: { ...steps, stepsMin: groupSteps(faults).length } }) };
 }
 
-/**
- * The seed decides whether the audit takes a minority of the nodes away. Returns a scenario in which the audit does
- * what it did in the history, under any seed.
- */
+/** Makes the audit remove a minority under every seed if it did so in the history, and otherwise under none. */
 function withRecordedAudit(scenario: Scenario, history: History): Scenario {
   const { audit } = scenario;
   const auditResult = findAudit(history)?.value;

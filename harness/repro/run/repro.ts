@@ -38,7 +38,6 @@ export interface Repro
     Pick<RunRepro, 'shrunk'>,
     Readonly<Pick<FileContent, 'runtime' | 'fails' | 'certain' | 'kept' | 'versions' | 'setup'>> {
   readonly scenario: Scenario;
-  /** The check that the scenario fails. */
   readonly failure: Failure;
   /**
    * The distinct failures that a search for races has found. The file stores the requests of each under `findings`, and
@@ -50,7 +49,6 @@ export interface Repro
 /** A repro as a caller provides it. It has `versions` if its failure was not seen anew, as in a copy of a repro. */
 export type ReproDraft = Omit<Repro, 'versions'> & Partial<Pick<Repro, 'versions'>>;
 
-/** A finding is about one request, or about a pair of requests. */
 const REQUESTS_PER_FINDING_MAX = 2;
 
 /** The schema of the file. `parseScenario` validates the scenario. */
@@ -135,7 +133,6 @@ export function writeRepro(directory: string, draft: ReproDraft): string {
   return join(absoluteDirectory, RUN_FILES.repro);
 }
 
-/** Writes a repro that has a name of its own, such as a regression. */
 export function writeReproAs(file: string, draft: ReproDraft): void {
   const directory = dirname(file);
   makeDirectory(directory);
@@ -240,7 +237,6 @@ export function formatRepro(repro: Repro, path: string = RUN_FILES.repro): strin
   return hideInJson(lines.join('\n'));
 }
 
-/** Returns the text of each field of the scenario. The two long lists come last. */
 function formatScenarioFields({ operations, faults, ...shortFields }: Scenario): string[] {
   return [
     ...Object.entries(defined(shortFields)).map(([name, value]) => `    "${name}": ${JSON.stringify(value)}`),

@@ -84,11 +84,7 @@ const scenarioShape = z.strictObject({
   progressLimitMs: milliseconds,
 } satisfies FieldShapes<Omit<Scenario, 'settings'> & { settings: JsonObject }>);
 
-/**
- * Validates a value that was read from `file`. Throws a UsageError that names the file and the field.
- *
- * @param namesInFile what the file calls a field of the scenario, where that differs: `{ faults: 'schedule' }`
- */
+/** Throws a UsageError that names the file and the field, which `namesInFile` may rename: `{ faults: 'schedule' }`. */
 export function parseScenario(
   value: unknown,
   file: string,
@@ -113,10 +109,7 @@ export function isScenarioField(name: string): boolean {
   return Object.hasOwn(scenarioShape.shape, name);
 }
 
-/**
- * Returns the scenario without the fields that only shape generated operations. The habits that affect how a request is
- * sent remain, because they also apply to listed operations.
- */
+/** Removes the fields that only shape generated operations. The habits that affect how a request is sent remain. */
 export function withoutGenerator({ rate: _rate, habits, ...scenario }: Scenario): Scenario {
   if (habits === undefined) return scenario;
   const {

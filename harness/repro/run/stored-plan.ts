@@ -9,7 +9,6 @@ import { toRealReplay } from './recorded-scenario.ts';
 import { type Scenario, isScenarioField, parseScenario } from './scenario.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
-/** @param identity the fields that a scenario lacks */
 export function toTestPlan(
   scenario: Scenario,
   identity: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &

@@ -27,7 +27,6 @@ export interface StoredRun extends Omit<Repro, 'failure'> {
   readonly path: string;
   /** The file that the scenario was read from, for error messages. It equals `path` for a `repro.json`. */
   readonly file: string;
-  /** The recorded failure, if any. */
   readonly failure?: Failure | undefined;
   /** Whether the failure predates the engine, so that a repetition may pass although the bug is still there. */
   readonly isOutdated?: boolean;
@@ -43,7 +42,6 @@ export interface StoredRun extends Omit<Repro, 'failure'> {
   readonly history?: string | undefined;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
-  /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
 }
 
@@ -64,7 +62,6 @@ export async function readStoredRun(path: string): Promise<StoredRun> {
   return fromRepro(readRepro(realPath), realPath, path);
 }
 
-/** Restores the run's secrets, and tells whether it is outdated. */
 function prepareForRepetition(stored: StoredRun): StoredRun {
   // An exhaustive search tries all interleavings again, so it depends on no timing.
   const needsTiming = stored.failure !== undefined && !findRunTraits(stored.scenario).isExhaustive;
@@ -75,7 +72,6 @@ function prepareForRepetition(stored: StoredRun): StoredRun {
   return { ...stored, scenario, findings, isOutdated: needsTiming && stored.versions.engine < ENGINE };
 }
 
-/** `givenPath` is the path as the user wrote it, for messages. */
 function fromRepro(repro: Repro, path: string, givenPath = path): StoredRun {
   const requested = requestFaultsOfRepro(repro, givenPath);
   return prepareForRepetition({ ...repro, requested, path, file: path, complete: true, notes: [] });
@@ -141,7 +137,6 @@ function explainRealTiming(runtime: string): string {
   );
 }
 
-/** A missing file counts as an empty history. */
 function readHistoryText(directory: string): string {
   const path = join(directory, RUN_FILES.history);
   return existsSync(path) ? readFileSync(path, 'utf8') : '';

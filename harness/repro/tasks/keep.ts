@@ -38,7 +38,6 @@ export interface KeepOptions {
   readonly budget?: string;
 }
 
-/** Where the regressions are, and whether a suite's configuration exists to run them. */
 export interface RegressionsFolder {
   readonly directory: string;
   readonly hasSuite: boolean;
@@ -47,7 +46,6 @@ export interface RegressionsFolder {
 /** The maximum number of characters that the failure contributes to the name of a file. */
 const NAME_MAX = 100;
 
-/** Returns what to tell the user. A run with findings gives a regression for each. */
 export async function keepRegression(
   path: string,
   { directory, hasSuite }: RegressionsFolder,
@@ -143,7 +141,6 @@ function withoutVersions({ versions: _versions, ...repro }: ReproDraft): ReproDr
   return repro;
 }
 
-/** The smallest configuration whose suite runs the regression. */
 function suggestConfig(kept: ReproDraft): string {
   const { target } = kept.scenario;
   const test = {
@@ -169,7 +166,6 @@ function writeRegression(directory: string, draft: ReproDraft, target: string, g
   return file;
 }
 
-/** A regression for each finding. Undefined unless the run is a search that has some. */
 function splitFindings(stored: StoredRun, options: KeepOptions): ReproDraft[] | undefined {
   const runKind = findRunKind(stored.scenario);
   runKind.assertKeepable?.(stored.scenario);

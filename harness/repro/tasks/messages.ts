@@ -12,7 +12,6 @@ const LINE_MAX = 160;
 export interface Repeated {
   readonly runs: number;
   readonly failed: number;
-  /** Whether all runs had the same history. */
   readonly same: boolean;
 }
 
@@ -83,7 +82,6 @@ export interface RealRun {
   readonly failure?: Failure | undefined;
 }
 
-/** Tells how often the violation showed on another runtime. */
 export function formatFailureRate(
   recorded: Failure | undefined,
   runs: readonly RealRun[],
@@ -102,7 +100,6 @@ export function formatFailureRate(
   ].join('; ');
 }
 
-/** Names of the simulator's settings that differ from their defaults. */
 export function listIgnoredSettings(settings: SimSettings): string[] {
   const changed = Object.entries(settings).filter(
     ([name, value]) => !equal(value as Json, DEFAULT_SETTINGS[name as keyof SimSettings] as Json),

@@ -1,13 +1,7 @@
 /**
  * Makes the neighbours of a regression. Shrinking leaves a run in which each action comes at the last possible moment.
  * Any change in the system's speed makes the actions miss each other, so the run can pass although the bug is still
- * there. A neighbour tries to trigger the same bug with other timing, in one of two ways:
- *
- * - `retime` keeps the operations and faults, and stretches and shifts their times.
- * - `repeatUnderLoad` repeats the faults while the workload generates operations, so that some are always in flight.
- *
- * Every neighbour also has a new seed, and may have other delays in the simulator. Some have further variations of
- * their faults (`EVERY_NTH`).
+ * there. A neighbour has a new seed, and either other times (`retime`) or more operations (`repeatUnderLoad`).
  */
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { ScheduledFault } from '../../run/script/schedule.ts';
@@ -100,7 +94,6 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
     : retime(arranged, random);
 }
 
-/** Shortens and postpones the faults so that they come one after another. */
 function separateFaults(scenario: Scenario): Scenario {
   let nextStartMs = 0;
   const faults = scenario.faults

@@ -19,7 +19,6 @@ import type { FailureContext } from '../../tasks/failure/store.ts';
 import { listChanges } from '../run/exactness.ts';
 
 export interface SearchContext extends FailureContext {
-  /** Where runs on real clusters leave their directories. */
   readonly store: string;
 }
 
@@ -107,7 +106,6 @@ export function describeChanges(changes: readonly string[]): string {
   return `the ${names} ${changes.length === 1 ? 'has' : 'have'} changed`;
 }
 
-/** Says what the search has found after a change of the setup. */
 export function describeInexact(changes: readonly string[], found: SearchResult | undefined): string[] {
   const cause = `no longer exact: ${describeChanges(changes)} since the run was stored.`;
   if (found === undefined) return [cause];

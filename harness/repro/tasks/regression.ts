@@ -51,7 +51,6 @@ const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP, LEADER_TERMS];
  */
 const VIOLATED_INVARIANT = /^The (?:nodes violated the )?invariant "(.*?)" (?:is violated|after \d)/s;
 
-/** What the replay and the neighbours must show together. */
 export function listRegressionRequirements(regression: Regression): Requirement[] {
   const { scenario, failure, kept } = regression;
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
@@ -107,7 +106,6 @@ interface RegressionRuns {
   readonly createScenario: (seed: string) => Scenario;
 }
 
-/** The replays of a regression, and then its neighbours. */
 export function planRegressionRuns(
   { scenario, fails, setup, isOutdated = false }: Regression,
   { isSimulated = true, isThorough = false, target }: RunOptions,
@@ -140,7 +138,6 @@ export function expectFailure(
   return isExact && failure !== undefined ? { mustFail: { seed, setup } } : {};
 }
 
-/** Whether the run fails the check or the invariant that the regression has failed. */
 export function isOwnFailure({ failure: stored }: Regression, { failure }: Outcome): boolean {
   if (failure === undefined || failure.kind !== stored?.kind) return false;
   const findInvariant = (summary: string): string | undefined => /invariant "(.*?)"/s.exec(summary)?.[1];
@@ -148,7 +145,6 @@ export function isOwnFailure({ failure: stored }: Regression, { failure }: Outco
 }
 
 export interface NotFixed {
-  /** The reason, for the user. */
   readonly why: string;
   /** The run that failed, or that the harness could not make. Absent if the runs only tested too little. */
   readonly run?: { readonly scenario: Scenario; readonly outcome: Outcome };

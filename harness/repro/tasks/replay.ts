@@ -36,7 +36,6 @@ export interface SimulatedReplay extends WrittenRun {
   readonly verdicts: readonly Validity[];
 }
 
-/** The verdict of a run on real clusters, with the checks that failed in it. */
 export interface StoredVerdict extends RealRun {
   readonly directory: string;
   readonly failed: readonly string[];
@@ -138,11 +137,7 @@ function replayOnce(
   return runAndStore(scenario, testbed, { ...options, store, requested, replaysOutdated }, watch);
 }
 
-/**
- * Adds to a failing run's reports the shrunk repro, and how the stored run and the other repetitions ended.
- *
- * @param others for each other repetition, the checks that failed in it
- */
+/** Adds to a failing run's reports the shrunk repro, and the checks that failed in the stored run and in reruns. */
 function reportReruns(
   run: WrittenRun,
   stored: StoredRun,

@@ -184,11 +184,7 @@ function repeatAndShrink(
   });
 }
 
-/**
- * Shrinks a stored run that has just failed again in the simulator, for `shrink` and `keep`.
- *
- * @param budget the flag `--budget`. Only the default budget is extended on a busy machine.
- */
+/** Shrinks a stored run that has just failed again in the simulator. A busy machine extends only the default budget. */
 export async function shrinkRepeated(
   stored: StoredRun,
   outcome: TryOutcome & Pick<FoundFailure, 'failure'>,

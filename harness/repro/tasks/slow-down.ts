@@ -1,10 +1,7 @@
 /**
- * Adapts a shrunk run of a simulated application so that it can also fail on real processes.
- *
- * Shrinking leaves no slack: two requests meet within a millisecond, and a fault ends as soon as it has done its harm.
- * Real timing varies far more than that. So the faults get margins, and the application's database statements are
- * delayed, which makes the requests overlap again. A run that breaks database connections cannot get that delay. Its
- * last such fault is made longer instead, so that it still hits a slow request.
+ * Adapts a shrunk run of a simulated application so that it can also fail on real processes. In a shrunk run, two
+ * requests meet within a millisecond, and real timing varies far more than that. So the faults get margins, and the
+ * database statements are delayed, which makes the requests overlap again.
  */
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { ScheduledFault } from '../../run/script/schedule.ts';
@@ -20,10 +17,7 @@ const STATEMENT_DELAY_MS = 150;
 /** The time that a new process may take for its first request on a busy machine. */
 const SLOW_REQUEST_MS = 2000;
 
-/**
- * The scenario to run on `runtime` in place of the stored scenario. Undefined unless the stored run is of a simulated
- * application and lists its operations.
- */
+/** The scenario to run instead. Undefined unless the run is of a simulated application, with listed operations. */
 export function slowDownForRealNodes(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,

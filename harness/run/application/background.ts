@@ -45,16 +45,13 @@ export interface BackgroundOptions {
   readonly plan: TestPlan;
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
-  /** Adds the event to the history, and returns its entry. */
   readonly record: (event: BackgroundEvent) => Operation;
   /** Until when a fault may have kept this instance from its databases. Undefined if no fault has done so. */
   readonly findCutOff: (node: NodeId) => Holding['cutOff'];
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
-  /** Called if an invariant itself is wrong, as when its query is invalid. */
   readonly onTargetBug: (error: UsageError) => void;
   /** Stores facts about the run as soon as they are known, in case the test is killed. */
   readonly note?: (facts: RunFacts) => void;
-  /** Shows a line to the user. */
   readonly progress: (line: string) => void;
 }
 
@@ -97,7 +94,6 @@ export class BackgroundWork {
     for (const invariant of this.#invariants) await invariant.start();
   }
 
-  /** Waits for the background work that is still to be done. Call when all faults are healed. */
   drain(signal: AbortSignal): Promise<void> {
     return awaitBacklog(this.#options, signal);
   }
@@ -120,7 +116,6 @@ export class BackgroundWork {
     await Promise.all(this.#invariants.map((invariant) => invariant.stop()));
   }
 
-  /** Adds a node's event to the history, and stops the run if the event is a crash. */
   #recordEvent(event: BackgroundEvent): void {
     const completed = this.#prepareEvent(event);
     if (completed === undefined) return;
@@ -146,11 +141,7 @@ export class BackgroundWork {
     return { ...event, value: { ...value, ...defined({ cutOff }) } };
   }
 
-  /**
-   * Stops the run at this entry, unless the plan tolerates the failure.
-   *
-   * @param name the failure's name, by which a known failure may excuse it
-   */
+  /** Stops the run at this entry, unless the plan tolerates the failure, as it does if its `name` is known. */
   #stopAt({ index }: Operation, checker: string, why: string, name?: string): void {
     const { target, plan, stopEarly } = this.#options;
     if (stopsAtFailure(checker, target, plan, name)) stopEarly({ checker, operation: index, why });

@@ -1,9 +1,6 @@
 /**
- * Waits, after the faults of a run, for the workload's *backlog*: the background work that is still to be done, such as
- * queued jobs. Without that wait, the checkers would take a late job for a lost job.
- *
- * The wait has three parts. It lasts while the backlog keeps shrinking, then a moment longer, and then for as long as
- * finished work may still run a second time. The workload's `patienceMs` limits the first and the last part.
+ * Waits after the faults for the workload's *backlog*, such as queued jobs, so that checkers do not take a late job for
+ * a lost one. The wait lasts while the backlog keeps shrinking, and then while finished work may still run again.
  */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
@@ -15,9 +12,7 @@ import type { Background, Workload } from '../target/workload.ts';
 
 /** The time between two counts of the backlog. Each count reads the history. */
 const BACKLOG_POLL_MS = 250;
-/** The time between two checks whether finished work may still run again. */
 const REPEATS_POLL_MS = 1000;
-/** The time between two lines that tell the user about a long wait. */
 const PROGRESS_INTERVAL_MS = 10_000;
 /** A job that was delivered twice runs again soon after the backlog is empty, so the wait goes on for this long. */
 const AFTERMATH_MS = 500;
@@ -28,9 +23,7 @@ interface BacklogOptions {
   readonly workload: Workload;
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
-  /** Adds the event to the history. */
   readonly record: (event: BackgroundEvent) => unknown;
-  /** Shows a line to the user. */
   readonly progress: (line: string) => void;
 }
 

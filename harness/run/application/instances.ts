@@ -38,7 +38,6 @@ export class Instances {
   readonly #recurring: Readonly<Record<string, string>>;
   readonly #service: ServiceRecord;
   readonly #allowedErrors: AllowedErrors | undefined;
-  /** How long an attempt counts as recent. */
   readonly #recentNs: number;
   /** When each recurring event last occurred at each instance that should show it; -Infinity if it never has there. */
   readonly #eventsNs = new Map<string, Map<NodeId, number>>();
@@ -57,7 +56,6 @@ export class Instances {
     this.#recentNs = RECENT_NS + operationTimeoutMs * NANOS_PER_MS;
   }
 
-  /** Takes each entry of the history. */
   add(entry: Operation): void {
     const { f, time, node } = entry;
     if (isClient(entry) || node === undefined || !this.#isRecurring(f)) return;
@@ -145,11 +143,7 @@ export class Instances {
     await stopDisturbing?.().catch(() => undefined);
   }
 
-  /**
-   * The reason why these nodes must not be killed now. Undefined if they may be killed.
-   *
-   * @param restarts whether an earlier fault has ended the processes of its nodes
-   */
+  /** Undefined if the nodes may be killed now. `restarts` tells whether an earlier fault has killed its nodes. */
   whyNotKill(
     nodes: readonly NodeId[],
     faults: readonly FaultRecord[],
@@ -182,7 +176,6 @@ export class Instances {
     return severeFaults.reduce((latestNs, fault) => Math.max(latestNs, getEndNs(fault)), 0);
   }
 
-  /** The faults of this instance or of a database. */
   #listFaultsOf(node: NodeId, faults: readonly FaultRecord[]): FaultRecord[] {
     return faults.filter(({ nodes }) =>
       nodes.some((affected) => affected === node || this.#application.databases.includes(affected)),

@@ -1,10 +1,7 @@
 /**
- * Checks a run in the calling thread, where nothing can stop a checker that hangs. Simulations in memory check this
- * way, and so does the process of `checkRun` (check-run.ts), which can be ended from outside.
- *
- * Each checker passes through four layers, from the outside in: the parts of the run that its claims cover
- * (early-violations.ts), the gaps in the record, the known failures (findings/run/known-failures.ts), and the guards
- * against a bad checker or client (run-checker.ts).
+ * Checks a run in the calling thread, where nothing can stop a checker that hangs. Each checker passes through four
+ * layers, from the outside in: the parts of the run that its claims cover (early-violations.ts), the gaps in the
+ * record, the known failures, and the guards against a bad checker or client (run-checker.ts).
  */
 import { capitalized } from '../../base/words.ts';
 import type { Checker } from '../../history/checker.ts';
@@ -28,11 +25,7 @@ interface CheckSettings {
   readonly hasFinalOperations?: boolean;
 }
 
-/**
- * Returns the result of every checker that applies, in order.
- *
- * @param timeoutMs the time that each checker is asked to keep to
- */
+/** Returns the result of every checker that applies, in order. Each checker is asked to stop after `timeoutMs`. */
 export async function checkInThisThread(
   run: RecordedRun & { readonly plan: TestPlan },
   target: Target,
@@ -83,7 +76,6 @@ export function applyChecker(
   });
 }
 
-/** Returns a view of the logs that adds a node to `readNodes` when its log is read. */
 function watchReads(logs: RecordedRun['logs'], readNodes: Set<string>): RecordedRun['logs'] {
   return new Proxy(logs, {
     get(_logs, node: string) {

@@ -27,7 +27,6 @@ import { SpareWorker, type WorkerProcess, startWorkerProcess } from './worker-pr
 
 type CheckProcess = WorkerProcess<CheckWork, CheckMessage>;
 
-/** The default time limit for all checks of a run together. */
 export const CHECK_LIMIT_MS = 120_000;
 /** The name of the placeholder result that stands for all checks if none has begun. */
 export const ALL_CHECKERS = 'checkers';
@@ -55,10 +54,7 @@ const LONG_HISTORY_BYTES = MIB;
 
 const spare = new SpareWorker<CheckProcess>();
 
-/**
- * Returns the result of every checker that applies, in order. Never rejects because of a checker. If `signal` aborts,
- * the unfinished checks are `unknown`.
- */
+/** Returns the result of every checker that applies, in order. If `signal` aborts, unfinished checks are `unknown`. */
 export async function checkRun(request: CheckRequest, signal?: AbortSignal): Promise<CheckResult[]> {
   const interrupted = 'interrupted before the check finished; `splitbrain check` can check what was recorded';
   if (signal?.aborted === true) return [unfinishedResult(ALL_CHECKERS, interrupted, 0)];
@@ -74,7 +70,6 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   return results;
 }
 
-/** The state that the threads which check one run share. */
 class CheckSession {
   readonly #serializedRequest: Uint8Array;
   readonly #historyBlocks: readonly Uint8Array[];
@@ -98,7 +93,6 @@ class CheckSession {
     this.#timeoutMs = request.timeoutMs;
   }
 
-  /** Gives up on all checks that have not finished. */
   readonly end = (why: string): void => {
     this.#whyEnded ??= why;
     this.#ended.resolve(undefined);

@@ -22,16 +22,13 @@ export interface CheckRequest extends Omit<RecordedRun, 'history'> {
   readonly targetModule: string;
   readonly workload: string;
   readonly variant?: string | undefined;
-  /** The URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
   readonly timeoutMs: number;
 }
 
-/** The message that tells the thread to check a run. */
 export interface CheckWork {
   /** The serialized PackedRequest. The process around the thread passes it on without decoding it. */
   readonly request: Uint8Array;
-  /** The thread skips the checkers before this index, because another thread has begun them. */
   readonly firstCheckerIndex: number;
   readonly timeoutMs: number;
 }

@@ -19,9 +19,7 @@ const MET_ONLY_IN_UNCOUNTED_RUNS = 'except in runs that tested too little';
 
 export interface MissingRequirement {
   readonly requirement: Requirement;
-  /** Why a run did not meet the requirement, in words, if that is known. */
   readonly obstacle?: string | undefined;
-  /** The seed of the run with that obstacle. */
   readonly seed?: string | undefined;
 }
 
@@ -31,7 +29,6 @@ export class Checklist {
   /** The requirements that were met by runs which lack a precondition. They only improve the explanation. */
   readonly #metInUncountedRuns = new Set<Requirement>();
 
-  /** @param preconditions a run counts only if it meets all of these */
   constructor(requirements: readonly Requirement[], preconditions: readonly Requirement[] = [COMPLETE_RUN]) {
     this.#unmet = new Map(
       [...requirements, ...preconditions].map((requirement) => [requirement, { requirement }]),

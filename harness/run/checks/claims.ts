@@ -33,7 +33,6 @@ import {
 } from './requirements.ts';
 import type { Evidence } from './recorded-run.ts';
 
-/** The reason why no claim is tested in a run in which every operation failed. */
 export const NONE_SUCCEEDED = 'no client operation succeeded';
 /** The reason why a node program's claim is untested if it names the checker for an application's databases. */
 export const NO_DATABASE =
@@ -45,11 +44,7 @@ export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCC
 
 const describeOtherFailure = (checker: string): string => `the check "${checker}" failed for another reason`;
 
-/**
- * Whether the claim covers all of these fault families.
- *
- * @param claimsOption the value of `--claims`. With `all`, every claim counts under every fault.
- */
+/** Whether the claim covers all of these fault families. With `--claims all`, every claim covers every fault. */
 export function isClaimed(
   { under }: Pick<Claim, 'under'>,
   families: readonly string[],
@@ -66,12 +61,7 @@ export function findListedFaults({ under }: Pick<Claim, 'under'>): readonly stri
   return under === 'any' || 'except' in under ? undefined : under;
 }
 
-/**
- * The requirements for claims that a run meets.
- *
- * @param planned the families of the run
- * @param confirmed those of them that have taken effect
- */
+/** The requirements for claims that a run meets, given its `planned` families, and those that were `confirmed`. */
 export function listClaimsMet(
   target: Target,
   run: Pick<TestPlan, 'workload' | 'claims'>,
@@ -88,7 +78,6 @@ export function listClaimsMet(
   });
 }
 
-/** Returns a result for every claim of the target, in the target's order. */
 export function judgeClaims(run: Evidence): ClaimResult[] {
   const { target, checks, history } = run;
   const hasAnySuccess = history.some((entry) => entry.type === 'ok' && isClient(entry));
@@ -186,7 +175,6 @@ function describeUnmetNeed({ needs = [] }: Claim, run: Happenings): string | und
   return remedy === undefined ? unmet : `${unmet}; ${remedy}`;
 }
 
-/** Says why a claim's checker has no result in this run, with the remedy if there is one. */
 function explainMissingCheck(checker: string, { plan, target, checks }: Evidence): string {
   // Users confuse these two checkers: `assertions` judges a node program's invariants, and `invariants` a database's.
   if (checker === INVARIANTS && target.system === undefined) return NO_DATABASE;

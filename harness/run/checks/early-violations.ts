@@ -20,7 +20,6 @@ import { isPrefixClosed } from './online-checks.ts';
 import type { RecordedRun } from './recorded-run.ts';
 import { isSimulator } from '../../base/simulators.ts';
 
-/** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;
 
 /** A claim that does not cover all fault types of the run's plan. */

@@ -12,11 +12,7 @@ import { tellsOfFullDisk } from '../../history/recorder.ts';
 /** A fault that allows any error lists this text, which is part of every message. */
 const ANY_ERROR = '';
 
-/**
- * Returns the logs with each expected error as a warning.
- *
- * @param harnessProblems local nodes share the harness's disk, so they are not to blame if that disk was full
- */
+/** Local nodes share the harness's disk, so `ENOSPC` is expected too if `harnessProblems` tell of a full disk. */
 export function downgradeExpectedErrors(
   logs: CheckContext['logs'],
   faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[] = [],

@@ -1,10 +1,7 @@
 /**
- * The follower (follow.ts) for runs on real nodes. It checks the growing history in another process, so that clients
- * never wait for a slow check, and a check that fills its heap cannot abort the run.
- *
- * The *worker* in that process (follow-worker.ts) reports when it has loaded the checkers, and again after each batch
- * of entries. Only then does it get the next batch, so a slow worker piles up no copies of entries. If the worker dies
- * or never catches up, the user gets a note, and the final check covers the rest.
+ * The follower for runs on real nodes. It checks the history in another process (follow-worker.ts), so that clients
+ * never wait for a slow check, and a full heap cannot abort the run. The worker gets a batch of entries only after it
+ * has reported on the previous one. If it dies or never catches up, the user gets a note.
  */
 import type { Block, PackedHistory } from '../../history/formats/packed.ts';
 import { moduleBeside } from '../../base/module-url.ts';
@@ -15,12 +12,9 @@ import { Bell, sleep } from '../../base/time.ts';
 import { type Crash, type WorkerProcess, startWorkerProcess } from './worker-process.ts';
 import { sum } from '../../base/collections.ts';
 
-/** Tells the worker which checkers to load. */
 export interface FollowTask {
-  /** The URL of the module whose default export is the target. */
   readonly targetModule: string;
   readonly workload: string;
-  /** The names of the checkers that follow the run. */
   readonly checkers: readonly string[];
 }
 
@@ -50,7 +44,6 @@ export class ProcessFollower implements Follower {
   readonly signal = this.#violated.signal;
   readonly #history: PackedHistory;
   readonly #worker: WorkerProcess<readonly Block[], FollowReport>;
-  /** The beginning of a note that says how much of the history was checked. */
   readonly #noteOpening: string;
   readonly #firstReport: Promise<FollowReport | Crash>;
   /** Resolves at a violation, at the worker's death, or when the run is over and all its entries are checked. */
@@ -62,7 +55,6 @@ export class ProcessFollower implements Follower {
   #sentBlocks = 0;
   #checkedEntries = 0;
 
-  /** @param history the history to which the run's recorder appends */
   constructor(task: FollowTask, history: PackedHistory, showNote?: ShowNote) {
     this.#history = history;
     this.#noteOpening = `The run was checked live by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;

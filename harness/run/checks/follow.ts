@@ -1,10 +1,6 @@
 /**
- * A *follower* checks a run's history while it grows, so that the run can stop at the first violation (`--fail-fast`).
- * It only saves time: the checkers still judge the whole history afterwards (online-checks.ts).
- *
- * This file has the follower for the simulator. Its checks see each entry as it is recorded, in the harness's thread.
- * The moment at which a run stops is then the same for the same seed. On real runtimes, the checks work in another
- * process (follow-in-process.ts), because clients must not wait for a slow check.
+ * The contract of a follower, which stops a run at its first violation, and the follower for the simulator. That one
+ * sees each entry as it is recorded, in the harness's thread, so the same seed always stops at the same moment.
  */
 import { runOnHost } from '../../simulator/guard/host.ts';
 import { standStill } from '../../simulator/world.ts';
@@ -13,12 +9,10 @@ import type { Operation } from '../../history/operation.ts';
 import { type FoundViolation, OnlineChecks } from './online-checks.ts';
 
 export interface Follower {
-  /** Aborts as soon as a violation is found. */
   readonly signal: AbortSignal;
   readonly found: FoundViolation | undefined;
   /** One sentence for each check that did not see the whole history. The list is complete after `close`. */
   readonly notes: readonly string[];
-  /** Call this after each entry that was recorded in the history. Never throws. */
   add(entry: Operation): void;
   /** Call this when the run is over. Never rejects. */
   close(): Promise<void>;
@@ -27,7 +21,6 @@ export interface Follower {
 /** Shows the user a note that is known before the run begins, such as which checkers cannot follow it. */
 export type ShowNote = (note: string) => void;
 
-/** Returns a follower that checks each entry in the calling thread, before the run goes on. */
 export async function followInThisThread(
   checkers: readonly Checker[],
   showNote?: ShowNote,

@@ -47,11 +47,7 @@ const LEADER_HINT = "A leader needs role: 'leader' in its status, or `leads` in 
 /** Further missing requirements are only counted, to keep the message short. */
 const DESCRIBED_MAX = 3;
 
-/**
- * Says what is missing, and the remedy. The text has no capital at its start and no full stop at its end.
- *
- * @param defaultRemedy how to test more, in the terms of the command: `raise --time-limit`
- */
+/** A clause with what is missing, and the remedy. `defaultRemedy` is in the command's terms: `raise --time-limit`. */
 export function describeMissing(missing: readonly MissingRequirement[], defaultRemedy: string): string {
   assert(missing.length > 0, 'something is missing');
   const [first] = missing;

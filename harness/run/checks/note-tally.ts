@@ -28,7 +28,6 @@ export class NoteTally {
     return this;
   }
 
-  /** One sentence for each template, such as "In 3 of 10 runs: …". */
   get notes(): string[] {
     return [...this.#notesByTemplate.values()].map(({ text, runCount }) => {
       // `NO_INNER_RACES` is about the simulator, and not about particular runs.

@@ -22,7 +22,6 @@ export interface FoundViolation extends Violation {
   readonly checker: string;
 }
 
-/** The time that a check gets to start, for example to load its model. */
 const START_LIMIT_MS = 10_000;
 /** The length of the first prefix. A smaller number stops a run sooner, at the cost of more checks. */
 const FIRST_PREFIX_LENGTH = 64;
@@ -55,7 +54,6 @@ export function describeViolation({ checker, key, index }: FoundViolation, keyPr
 export class OnlineChecks {
   /** Sentences for the user about the checkers that cannot follow the run, or have stopped following it. */
   readonly notes: string[] = [];
-  /** The online checks that are still active, by the name of their checker. */
   readonly #checks = new Map<string, OnlineCheck>();
   readonly #prefixCheckers = new Set<Checker>();
   /** The history so far, as long as a checker needs prefixes of it. */
@@ -79,11 +77,7 @@ export class OnlineChecks {
     return this.#entries.length >= this.#nextPrefixLength;
   }
 
-  /**
-   * Shows the next entries to each online check, and returns the earliest violation.
-   *
-   * @param mode `batch` saves some checks much work. It must be the same in all calls.
-   */
+  /** Returns the earliest violation. The mode `batch` saves some checks work, and must be the same in all calls. */
   add(entries: History, mode?: 'batch'): FoundViolation | undefined {
     if (this.#prefixCheckers.size > 0) for (const entry of entries) this.#entries.push(entry);
     let earliest: FoundViolation | undefined;
@@ -166,7 +160,6 @@ function describeUnableToFollow(checkers: readonly Checker[], totalCount: number
   return `--fail-fast ${limitation}, because ${names} ${verb} the history only after the run.`;
 }
 
-/** Throws a TypeError unless an online check has returned a well-formed violation. */
 function assertViolation(result: unknown): asserts result is Violation {
   if (isJsonObject(result) && Number.isInteger(result['index'])) return;
   throw new TypeError(

@@ -22,7 +22,6 @@ import type { Target } from '../target/target.ts';
 
 export interface TargetCode {
   readonly target: Target;
-  /** URL of the module whose default export is the target. */
   readonly targetModule: string;
 }
 
@@ -34,7 +33,6 @@ interface RunWithCode extends TargetCode {
 /** A frame of a stack trace with its line break. It ends like `file.ts:3:7)`, or with ` {` if the error has fields. */
 const FRAME_LINE = /\n +at .*[\d)](?= \{$|$)/gm;
 
-/** The absolute paths of each target's scripts. */
 const scriptsByTarget = new WeakMap<Target, Promise<ReadonlySet<string>>>();
 
 /** Returns the checks with a `place` for each problem whose line is known. The field `stack` is removed. */
@@ -81,10 +79,7 @@ function listScriptFrames(stack: string): StackFrame[] {
   return framesIn(stack).filter((frame) => frame.line > 0 && isScriptPath(frame.file) && !isOfHarness(frame));
 }
 
-/**
- * A node program's broken invariant has no stack trace, so its place is where the target defines the invariant. Returns
- * that one frame, or no frame if the problem is about something else.
- */
+/** A node program's broken invariant has no stack trace, so its place is where the target defines the invariant. */
 function findInvariantDefinition({ title }: Problem, { target }: TargetCode): StackFrame[] {
   const invariants = Object.entries<unknown>(target.invariants ?? {});
   const [, invariant] = invariants.find(([name]) => brokenTitle(name) === title) ?? [];

@@ -13,7 +13,6 @@ export interface RecordedRun extends Pick<CheckContext, 'logs' | 'startedMs' | '
   /** With the plan, a violation counts if it precedes the faults that a claim does not cover (early-violations.ts). */
   readonly plan?: TestPlan;
   readonly faults?: readonly FaultRecord[];
-  /** Failures of the harness, which may explain errors in the logs (expected-errors.ts). */
   readonly problems?: readonly Problem[];
   /** The parts of the record that are incomplete. A verdict that may be due to a gap becomes `unknown`. */
   readonly gaps?: readonly Gap[];
@@ -27,12 +26,8 @@ export interface Evidence extends Happenings, Pick<CheckContext, 'misreports'> {
     readonly operations?: unknown;
   };
   readonly target: Target;
-  /** Present if the run was stopped at a violation. */
   readonly stopped?: RunResults['stopped'] | undefined;
-  /** Failures of the harness, such as logs that could not be collected. */
   readonly problems: readonly Problem[];
-  /** Sentences that say why the run cannot pass, and that may explain its failure. */
   readonly caveats?: readonly string[] | undefined;
-  /** Notes that matter only if the run passes. */
   readonly passNotes?: readonly string[] | undefined;
 }

@@ -1,10 +1,7 @@
 /**
- * Finds an operation that the system has nearly always refused, so that the run has hardly tested it. service.ts then
- * makes the run `unknown`. A *refusal* is a definite response that says that the request had no effect.
- *
- * Only refusals that keep requests away from the data count, such as those of a rate limit or a missing login. A
- * refusal because of the data is itself a test of that data, as when a shop is sold out or a lock is held. The history
- * does not say which of the two a refusal is, so this file guesses, and in doubt it lets the run pass.
+ * Finds an operation that the system has nearly always refused, so that the run has hardly tested it. Only refusals
+ * that keep requests away from the data count, such as those of a rate limit. A refusal because of the data, as when a
+ * lock is held, is itself a test. The history does not say which it is, so this file guesses, in favour of a pass.
  */
 import { sum } from '../../base/collections.ts';
 import { formatCount } from '../../base/words.ts';

@@ -41,7 +41,6 @@ export const READ_BACK = 'read-back';
 export const UNCONFIRMED = 'not confirmed: ';
 /** The beginning of the obstacle for a failover that a run has waited for in vain. */
 export const NO_TAKEOVER = 'no node took over';
-/** The obstacle for a fault that was skipped, because no node was the leader. */
 export const SKIPPED_WITHOUT_LEADER = SKIPPED + NO_LEADER;
 
 /** Splits `fault kill:leader` into the subject `fault` and the name `kill:leader`. The name may be empty. */
@@ -159,7 +158,6 @@ export function listRequirementsMetByFault({ family, kind, aim }: FaultName): Re
   ];
 }
 
-/** Like `listRequirementsMetByFault`, for a fault that is only planned so far. */
 export function listRequirementsMetByPlan(plan: FaultPlan): Requirement[] {
   return listRequirementsMetByFault({ ...plan, aim: plannedAim(plan) });
 }
@@ -177,7 +175,6 @@ export function asksForFaults({ nemesis, intervalMs, scheduleFile }: FaultOption
   return listFamilyNames(nemesis).length > 0 && hasFaultSource;
 }
 
-/** Returns what a single run of this plan must show. */
 export function listRunRequirements(plan: FaultOptions): readonly Requirement[] {
   return plan.requires ?? (asksForFaults(plan) ? [ANY_FAULT] : []);
 }

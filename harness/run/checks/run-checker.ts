@@ -31,7 +31,6 @@ import type { CheckResult } from '../../store/results.ts';
 import { findCut, withTimeUp } from '../../history/time-up.ts';
 import { isPrefixClosed } from './online-checks.ts';
 
-/** Returns the checkers that have something to check in this run (`Checker.applies`). */
 export function filterApplicable(
   checkers: Iterable<Checker>,
   history: History,
@@ -165,7 +164,6 @@ function rejectFalseSuccesses(verdict: Verdict, misreports: readonly Misreport[]
   return { valid: 'unknown', summary: cause.sentence, problems: [explainMisreport(cause)] };
 }
 
-/** Throws a TypeError unless a checker has returned a well-formed verdict. */
 function assertVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
   const { valid, summary, problems, examined, notes = [] } = fields;
@@ -182,7 +180,6 @@ function assertVerdict(verdict: unknown): asserts verdict is Verdict {
   );
 }
 
-/** Returns the `unknown` result of a check that ended without a verdict. */
 export function unfinishedResult(checker: string, why: string, tookMs: number): CheckResult {
   const problem = { title: `${checker} gave no verdict`, explanation: why };
   return { checker, valid: 'unknown', summary: why, problems: [problem], tookMs: Math.round(tookMs) };

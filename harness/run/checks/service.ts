@@ -32,12 +32,10 @@ export interface ServiceRequest {
   >;
   readonly history: History;
   readonly faults: readonly FaultRecord[];
-  /** The workload's list of operations that a healthy system may refuse for a long time. */
   readonly mayFail: readonly string[] | undefined;
 }
 
 export interface ServiceJudgement {
-  /** The measurements, which are stored with the run's results. */
   readonly service: Service;
   /** Present if the service was too poor for a pass: the reason and the remedy, as a clause. */
   readonly unknownReason?: string | undefined;

@@ -61,7 +61,6 @@ function summarizeFailure(name: string, results: Results): string {
   return sentences.filter(Boolean).join(' ');
 }
 
-/** Only the faults whose effect a probe has confirmed are counted. */
 function describeFaultCount({ faults }: Results): string {
   const { injected, confirmed } = tallyFaults(faults);
   return injected === 0 ? 'with no faults injected' : `under ${plural(confirmed, 'confirmed fault')}`;

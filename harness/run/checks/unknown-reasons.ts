@@ -112,10 +112,7 @@ export function explainNoRecovery(
   return 'the system did not recover, which it does not claim to do under these faults';
 }
 
-/**
- * Returns one clause for each fault whose effect no probe has confirmed, since it may have done nothing, and for each
- * fault whose healing no probe has confirmed, since it may have gone on.
- */
+/** An unconfirmed fault may have done nothing, and a fault whose healing is unconfirmed may have gone on. */
 export function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
   return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
     const fault = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
@@ -130,7 +127,6 @@ export function describeUnconfirmedFaults(faults: readonly FaultRecord[]): strin
   });
 }
 
-/** @param original the variables that have other values in this replay */
 export function explainOtherEnvironment(original: Environment): string {
   return `the original run had ${formatList(describeVariables(original))}, and a replay with other values cannot pass`;
 }

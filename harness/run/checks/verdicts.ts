@@ -63,7 +63,6 @@ export interface Judgement {
   readonly unknownReasons: readonly string[];
   /** The most important reason why the run cannot pass, of all kinds. Undefined if there is none. */
   readonly whyNoPass: string | undefined;
-  /** What a reader must know to trust the verdict (notes.ts). */
   readonly notes: readonly string[];
   readonly service: Service;
   /** The requirements that the run has met, for the checklist of a search or a suite (requirements.ts). */

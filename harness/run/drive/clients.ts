@@ -19,10 +19,7 @@ export interface Clients {
   /** Reports some requests as lost, to provoke the clients' retries. Undefined unless the plan has `habits`. */
   readonly impatience: Impatience | undefined;
   readonly results: ResultValidator;
-  /**
-   * Records the requests and responses of each operation. Undefined unless the system is external and its client is
-   * defined as one function for each operation.
-   */
+  /** Records each operation's exchanges. Present for an external system whose client has one function per operation. */
   readonly exchanges: ExchangeWatch | undefined;
 }
 

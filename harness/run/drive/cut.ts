@@ -1,12 +1,7 @@
 /**
- * Cuts a run short when its budget of real time is used up. A limit on simulated time is not enough: if a worker polls
- * in a tight loop, one simulated minute can take many real minutes.
- *
- * The history ends at the *cut*. The checkers then report only violations that no later event could undo
- * (checks/check-run.ts), and the run never passes.
- *
- * In the simulator, the cut falls between two events. A plan whose `eventLimit` is the number of events so far repeats
- * the same cut.
+ * Cuts a run short when its real time is used up: if a worker polls in a tight loop, one simulated minute can take many
+ * real minutes. The history ends at the cut, so the run never passes, and fails only for a violation that no later
+ * event could undo. In the simulator, the cut falls between two events, and a plan with `eventLimit` repeats it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { NANOS_PER_MS, formatDuration, timerMs } from '../../base/time.ts';
@@ -18,7 +13,6 @@ import type { World } from '../../simulator/world.ts';
 import type { Kind } from '../kind.ts';
 import type { DriveRequest } from './request.ts';
 
-/** How many of the busiest nodes and links the message about a cut names. */
 const BUSIEST_SHOWN = 2;
 /** The harness's host, and its link to itself. The message omits them, because they only relay the nodes' work. */
 const HARNESS_HOST_OR_LINK = /^harness(?:>harness)?$/;
@@ -52,7 +46,6 @@ function describeNodeOrLink(name: string): string {
 }
 
 interface CutHooks {
-  /** Says what the run is doing, in words that follow "while". */
   readonly describePhase: () => string;
   readonly onCut: (cut: Cut) => void;
 }

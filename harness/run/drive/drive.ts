@@ -84,7 +84,6 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
   return cutWatch.hasFrozenNodes && outcomeAtCut !== undefined ? outcomeAtCut : concludeRun(run);
 }
 
-/** Throws if the plan requires a fault that cannot take effect on this cluster. */
 function assertRequiredFaultsWork({ request, cluster }: LiveRun): void {
   const families = request.nemesis.map(({ family }) => family);
   assertFaultsCanTakeEffect(request.plan.requires ?? [], cluster.lacks, families, request.runtime);

@@ -19,14 +19,12 @@ import type { DriveRequest } from './request.ts';
 const RESTARTS_MAX = { mainPhase: 20, run: 30 };
 
 export interface EarlyStopOptions {
-  /** The time of the test's clock, in nanoseconds. */
   now(): number;
   /** Whether the run was cut short for lack of real time. A violation after the cut does not count. */
   isCut(): boolean;
 }
 
 export class EarlyStopper {
-  /** The violation that has stopped the clients, if any. */
   violation: EarlyStop | undefined;
   /** When a crashed instance of an application was last restarted; -Infinity before the first restart. */
   restartedNs = -Infinity;
@@ -46,12 +44,10 @@ export class EarlyStopper {
     this.#options = options;
   }
 
-  /** Aborts at the first violation. */
   get signal(): AbortSignal {
     return this.#violated.signal;
   }
 
-  /** Aborts when the main phase must end because of its restarts. */
   get tooManyCrashes(): AbortSignal {
     return this.#crashedTooOften.signal;
   }
@@ -100,16 +96,11 @@ export class EarlyStopper {
     return this.#crashes.some((crash) => crash.node === node);
   }
 
-  /**
-   * Call when an invariant or an assertion is broken. An unconfirmed violation may be a false alarm, and stops nothing.
-   *
-   * @param operation the index of the history's entry about the violation
-   */
+  /** `operation` is the index of the entry about the violation. An unconfirmed one may be wrong, and stops nothing. */
   onAssertionFailed({ broken: name, unconfirmed }: Broken, operation: number): void {
     if (unconfirmed !== true) this.#stopAtFailure(ASSERTIONS, operation, `the invariant "${name}" is broken`);
   }
 
-  /** Call when a node has exited on its own. */
   onExit(node: NodeId): void {
     this.#stopAtFailure(findCrashChecker(EXITED), this.#lastIndex, `${node} has exited on its own`);
   }

@@ -1,9 +1,6 @@
 /**
- * The state of a run that is under way, which all phases share. It holds:
- *
- * - the run's parts, such as the clients, the nemesis and the record of service;
- * - the only way into the history, `record`, which hands each entry to every part that follows the history;
- * - the signals that end the run, and what one phase has found out for a later phase.
+ * The state of a run that is under way, which all phases share: its parts, the signals that end it, and what one phase
+ * has found out for a later one. `record` is the only way into the history, and informs every part that follows it.
  */
 import type { Json } from '../../base/json.ts';
 import { Bell, type Interruption, NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
@@ -45,7 +42,6 @@ interface WaitOptions {
   readonly pollMs?: number;
   /** Whether the gap between two polls stays the same, however long the wait lasts. */
   readonly isSteady?: boolean;
-  /** Called before each poll's test. */
   readonly poll?: () => void;
 }
 
@@ -54,7 +50,6 @@ export class LiveRun {
   readonly cluster: Cluster;
   readonly kind: Kind;
   readonly isSimulated: boolean;
-  /** The test's clock: it starts when the clients do. */
   readonly time: Time;
   /** The wall-clock time at which `time` started, in milliseconds since the epoch. */
   readonly startedMs: number;
@@ -82,7 +77,6 @@ export class LiveRun {
   cut: { readonly value: Cut; readonly time: number } | undefined;
   /** The error that has aborted the run, such as that of an invariant that throws. drive.ts rethrows it. */
   #failure: { readonly error: unknown } | undefined;
-  /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: Problem[] = [];
 
   /** Whether all members were running and connected after the latest healing (closing/heal.ts). */
@@ -97,7 +91,6 @@ export class LiveRun {
   hasGivenUp = false;
   /** Whether the audit takes a minority of the nodes away. Undefined if the seed decides that. */
   wantsRemoval: boolean | undefined;
-  /** Undefined until the audit has ended. */
   repeats: Repeats | undefined;
   /** When the clients' work is expected to end. */
   findLimitMs = (): number => this.request.plan.timeLimitMs;
@@ -106,7 +99,6 @@ export class LiveRun {
 
   readonly #stop = new AbortController();
   readonly #conditionTests = new Set<() => void>();
-  /** The numbers of client operations that have ended with `ok`, and with any other outcome. */
   #succeeded = 0;
   #failed = 0;
 
@@ -247,7 +239,6 @@ export class LiveRun {
     }
   }
 
-  /** Performs the generator's operations until the generator ends or the clients are stopped. */
   interpret(generator: Generator, options: Partial<InterpreterOptions> = {}): Promise<void> {
     return interpret(generator, {
       threads: this.threads,
@@ -298,7 +289,6 @@ export class LiveRun {
     return this.leaders.hasSeenLeader && mayFailOver ? [...this.leaders.leaderships] : undefined;
   }
 
-  /** The members that clients send their requests to. */
   listClientNodes(): readonly NodeId[] {
     const withoutClients = listNodesWithoutClients(this.request.target, this.request.plan.variant);
     return (
@@ -322,7 +312,6 @@ export class LiveRun {
     if (!restartsOnExit && !hadFaultThatAllowsExit) this.earlyStopper.onExit(node);
   }
 
-  /** Stops the clients and everything that watches them. */
   abort(): void {
     this.#stop.abort();
   }
@@ -348,7 +337,6 @@ export class LiveRun {
     this.problems.push({ title, explanation });
   }
 
-  /** Prints a line, and then shows the clients' live counts again. */
   announce(line: string, kind?: 'routine'): void {
     this.request.observer.phase(line, kind);
     this.request.observer.live(() => this.liveCounts());

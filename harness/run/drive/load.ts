@@ -15,7 +15,6 @@ export interface ServiceWait {
   readonly served: ServiceRecord;
   /** The node to poll first: the node that served last, or a node that has just died at a crash point. */
   readonly firstAsked?: NodeId | undefined;
-  /** How long a failover of this system takes, as far as the run has shown. */
   readonly failoverMs: number;
   readonly random: Random;
   readonly ended: Interruption;

@@ -12,19 +12,15 @@ import type { ScheduledOperation } from '../operations.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 
-/** The numbers that the terminal shows while the clients work. */
 export interface LiveCounts {
   readonly elapsedMs: number;
   /** When the clients' work is expected to end. Waits for recovery and failovers can move it past the time limit. */
   readonly limitMs: number;
-  /** The number of client operations that have ended with `ok`. */
   readonly succeeded: number;
-  /** The number of client operations that have failed, or whose outcome is unknown. */
   readonly failed: number;
   readonly faults: readonly string[];
 }
 
-/** Shows the progress of a run to the user. */
 export interface RunObserver {
   /** Shows a line about what the run does next. A `routine` line stays on screen only with `--verbose`. */
   phase(line: string, kind?: 'routine'): void;
@@ -42,7 +38,6 @@ export interface RunSetup {
   readonly schedule: readonly ScheduledFault[];
   /** All fault types that the runtime supports. One of them removes a minority in the closing phase. */
   readonly families?: readonly FaultFamily[];
-  /** The fault types that the schedule uses, each with its kinds. */
   readonly nemesis: readonly NemesisPart[];
   /** A fixed list of client operations, as in a repro. If undefined, the workload generates the operations. */
   readonly operations?: readonly ScheduledOperation[] | undefined;
@@ -66,7 +61,6 @@ export interface DriveRequest extends RunSetup {
   readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'isOpaque' | 'services'>;
   /** Runs checkers on the growing history. The clients stop when the follower finds a violation. */
   readonly follower?: Follower | undefined;
-  /** Stores what the clients of an external system send and receive. */
   readonly exchangeSink?: ExchangeSink | undefined;
   /** Receives parts of the outcome as soon as they are known, so that they can be stored before a crash. */
   readonly onFacts?: (facts: RunFacts) => void;
@@ -85,7 +79,6 @@ export interface DriveOutcome extends Pick<RunResults, StoredFields> {
   readonly startedMs: number;
   /** The injected faults, with their actual times and nodes, as a schedule that can be given to another run. */
   readonly actualSchedule: readonly GivenFault[];
-  /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: readonly Problem[];
   /** Sentences for the user, such as which faults could not be injected into this system. */
   readonly notes: readonly string[];
@@ -97,7 +90,6 @@ export interface DriveOutcome extends Pick<RunResults, StoredFields> {
   readonly keyPrefix: string;
 }
 
-/** The outcome of a run whose clients never began. */
 export function createEmptyOutcome(startedMs: number): DriveOutcome {
   return { startedMs, faults: [], actualSchedule: [], problems: [], notes: [], keyPrefix: '' };
 }

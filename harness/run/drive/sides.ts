@@ -63,11 +63,7 @@ export function sendClientsTo(
   splitClients(workers, avoided);
 }
 
-/**
- * Wraps a generator so that a thread with the role `rests` gets no operation while it is connected to a victim.
- *
- * @param findAwaited returns the victims during a wait for a failover, and otherwise undefined
- */
+/** A thread with the role `rests` gets no operation while its node is one of the victims that `findAwaited` returns. */
 export function withRestingClients(
   work: Generator,
   workers: readonly ClientWorker[],

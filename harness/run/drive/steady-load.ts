@@ -10,7 +10,6 @@ import { withRestingClients } from './sides.ts';
 import type { Load, ServiceWait } from './load.ts';
 
 const MS_PER_SECOND = 1000;
-/** How long the workload runs without faults before the first step. */
 const EXERCISE_MS = 400;
 /** The plan's rate suits a failover of this length. A slower system gets a lower rate, so its steps cost no more. */
 const PLANNED_FAILOVER_MS = 500;

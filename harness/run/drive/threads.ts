@@ -20,9 +20,7 @@ export const UNRECORDED_INDEX = -1;
 export interface ThreadsOptions {
   readonly seed: string;
   readonly time: Time;
-  /** Indexed by thread. */
   readonly clients: readonly ClientWorker[];
-  /** Returns the entry with its index. */
   readonly record: (entry: Omit<Operation, 'index'>, isRecorded: boolean) => Operation;
   /** Turns batches on. It is the recorder behind `record`: `hold` defers its writes until the next `flush`. */
   readonly batches?: Pick<Recorder, 'hold' | 'flush'> | undefined;
@@ -31,20 +29,16 @@ export interface ThreadsOptions {
 export interface SendOptions {
   /** Default: the client chooses. */
   readonly node?: string | undefined;
-  /** Replaces the client's own timeout. */
   readonly timeoutMs?: number | undefined;
   /** Default: true. */
   readonly isRecorded?: boolean;
-  /** Gets the invocation and the completion, each as soon as it is recorded. */
   readonly observe?: ((entry: Operation, thread: number) => void) | undefined;
 }
 
 export class Threads {
-  /** Which process each thread runs, and which threads are idle. */
   readonly workers: Workers;
   readonly #options: ThreadsOptions;
   readonly #inFlight = new Set<Promise<unknown>>();
-  /** The pending write of each batch. */
   readonly #writes: { invocations?: Promise<void> | undefined; completions?: Promise<void> | undefined } = {};
 
   constructor(options: ThreadsOptions) {

@@ -7,13 +7,11 @@ import type { LiveRun } from './live-run.ts';
 
 /** A run calls these methods in this order. A watcher omits the methods that it does not need. */
 export interface Watcher {
-  /** Called before the clients begin. */
   start?(): Promise<void>;
   /** Waits for the system's background work. Called after the faults are healed, before the final operations. */
   drain?(signal: AbortSignal): Promise<void>;
   /** Makes the last check. Called after the final operations. */
   finish?(signal: AbortSignal): Promise<void> | undefined;
-  /** Releases resources. Called in every case, also after an error. */
   stop?(): Promise<void>;
 }
 

@@ -16,11 +16,9 @@ import type { GivenFault } from '../script/schedule.ts';
 
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 type LostBytes = NonNullable<FaultRecord['lostBytes']>[number];
-/** The fields of a record that are known before the injection. */
 type NewRecord = Omit<FaultRecord, 'confirmed' | 'evidence' | 'healed' | 'healEvidence'>;
 type ChangeListener = (index: number, record: FaultRecord) => void;
 
-/** What other faults have done during a fault's probe. */
 interface Interference {
   /** Whether another fault has taken a node down or brought it back. */
   readonly hadOtherCrashes: boolean;
@@ -33,7 +31,6 @@ export class FaultLog {
   readonly #records: FaultRecord[] = [];
   readonly #onChanged: ChangeListener | undefined;
 
-  /** @param onChanged gets each published record, with its index in `records` */
   constructor(onChanged: ChangeListener | undefined) {
     this.#onChanged = onChanged;
   }
@@ -120,7 +117,6 @@ export class LoggedFault {
     this.publish();
   }
 
-  /** Records how the wait has ended, for a fault that was kept active until a failover. */
   addHold(hold: Hold): void {
     this.#record.hold = hold;
     this.publish();
@@ -139,7 +135,6 @@ export class LoggedFault {
     record.evidence = `${evidence}, before it was healed; at first: ${record.evidence}`;
   }
 
-  /** Records what an armed fault has done, and to which nodes. */
   addConclusion(conclusion: Confirmation & Partial<Pick<Fault, 'nodes' | 'errors'>>): void {
     const { confirmed, masked, evidence, nodes = [], errors } = conclusion;
     const record = this.#record;
@@ -175,7 +170,6 @@ export class LoggedFault {
     this.publish();
   }
 
-  /** Withdraws any confirmation, because the fault has turned out not to reach the system. */
   withdraw({ why, isBypassed = false }: Miss): void {
     const record = this.#record;
     record.confirmed = false;

@@ -16,7 +16,6 @@ import type { NodeId } from '../../node/program.ts';
 const REFUSALS_MIN = 3;
 
 interface Listener {
-  /** Called whenever an outcome shows that a node leads, or that it does not lead. */
   readonly onRole: (node: NodeId, leads: boolean) => void;
   /** Withdraws all earlier calls of `onRole`: the system has no leader, and the other nodes were only slow to start. */
   readonly onRetract: () => void;
@@ -89,7 +88,6 @@ export class InferredLeader {
   }
 }
 
-/** The number of nodes at which the operation has succeeded. */
 const countServers = ({ nodes }: Activity): number =>
   [...nodes.values()].filter(({ successes }) => successes > 0).length;
 

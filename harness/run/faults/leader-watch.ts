@@ -35,7 +35,6 @@ export interface LeaderWatchOptions extends TermWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
   /** `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: no watch. */
   readonly source: 'roles' | 'outcomes' | 'none';
-  /** How long a node may take to report its role. */
   readonly timeoutMs: number;
   readonly service: ServiceRecord;
   /**
@@ -57,7 +56,6 @@ export class LeaderWatch {
   readonly #leading = new Map<NodeId, { readonly epoch: number; readonly sinceNs: number }>();
   /** The node that has most recently begun to lead each shard. */
   readonly #shardLeaders = new Map<string, NodeId>();
-  /** Each node's latest response. */
   readonly #roles = new Map<NodeId, RoleProbe>();
   /** The request for its role that each node has not responded to yet. */
   readonly #openRequests = new Map<NodeId, Promise<void>>();
@@ -66,7 +64,6 @@ export class LeaderWatch {
   /** Undefined once terms are no longer recorded. */
   #terms: TermWatch | undefined;
   readonly #surveyIntervalNs: number;
-  /** When the latest survey began. */
   #surveyedNs = -Infinity;
   #entriesSinceSurvey = Infinity;
   #isOver = false;
@@ -110,7 +107,6 @@ export class LeaderWatch {
     return this.listLeading(sinceNs).find((node) => !victims.includes(node));
   }
 
-  /** Takes each entry of the history, and starts a survey if one is due. */
   add(entry: Operation): void {
     if (this.#isOver || entry.f === LEADER_TERMS) return;
     this.#inferred?.add(entry);
@@ -167,14 +163,12 @@ export class LeaderWatch {
     this.#terms = undefined;
   }
 
-  /** Ends the watch. Resolves when no request is open. */
   async stop(): Promise<void> {
     this.#isOver = true;
     this.stopRecordingTerms();
     await Promise.all(this.#openRequests.values());
   }
 
-  /** Asks a node for its role, unless an earlier request is still open. */
   #request(node: NodeId): void {
     if (this.#openRequests.has(node)) return;
     const asked = this.#ask(node).then((leads) => {
@@ -223,7 +217,6 @@ export class LeaderWatch {
     return role?.leads === true;
   }
 
-  /** Takes a node's latest role, and records a change of leadership if the role shows one. */
   #addRole(node: NodeId, role: RoleProbe): void {
     const previous = this.#roles.get(node);
     this.#roles.set(node, role);

@@ -37,7 +37,6 @@ import { describeTrigger } from '../script/triggers.ts';
 /** The abilities of a runtime that end a node's process. A fault that needs any of them kills its nodes. */
 const FATAL_ABILITIES = listAbilities('fatal');
 
-/** The outcome of a nemesis operation, as the history records it. */
 export interface NemesisOutcome {
   readonly value: Json;
   readonly error?: Json;
@@ -49,7 +48,6 @@ export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
 type PlannedFault = Pick<ScriptedFault, 'id' | 'plan' | 'trigger'>;
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 
-/** A fault whose injection has begun, and that is not healed yet. */
 interface ActiveFault {
   readonly fault: Fault;
   readonly logged: LoggedFault;
@@ -66,9 +64,7 @@ interface ActiveFault {
 export interface NemesisOptions {
   readonly families: readonly NemesisFamily[];
   readonly ledger: FaultLedger;
-  /** The test's clock. */
   readonly time: Time;
-  /** The faults that the runtime can inject, and whether it emulates them. */
   readonly abilities: Abilities;
   /** Returns the abilities that the cluster has turned out to lack. Faults that need them are skipped. */
   readonly lacks?: () => Cluster['lacks'];
@@ -84,14 +80,12 @@ export interface NemesisOptions {
     nodes: readonly string[],
     restarts: (fault: FaultRecord) => boolean,
   ) => string | undefined;
-  /** Called when a record is new or has changed, with its index in `records`. */
   readonly onRecordChanged?: (index: number, record: FaultRecord) => void;
 }
 
 export class Nemesis {
   readonly #families: ReadonlyMap<string, KnownFamily>;
   readonly #options: NemesisOptions;
-  /** The faults that have begun and are not healed yet, by their id. */
   readonly #active = new Map<number, ActiveFault>();
   readonly #log: FaultLog;
   readonly #failures: string[] = [];
@@ -118,28 +112,21 @@ export class Nemesis {
     return this.#failures;
   }
 
-  /** The description of each active fault. */
   get inForce(): string[] {
     return [...this.#active.values()].map(({ fault }) => fault.description);
   }
 
-  /**
-   * Injects the fault, and confirms it. Never rejects.
-   *
-   * @param onInjected called as soon as the fault has taken effect, and not for a fault that is skipped
-   */
+  /** Injects and confirms the fault. Calls `onInjected` when it takes effect, unless it is skipped. Never rejects. */
   start(planned: PlannedFault, onInjected?: (logged: LoggedFault) => void): Promise<NemesisOutcome> {
     return this.#perform(planned.id, `start-${planned.plan.family}`, () => this.#start(planned, onInjected));
   }
 
-  /** Resolves when the fault's probe has ended, so that the fault can be healed. */
   async awaitProbe(id: number): Promise<void> {
     const active = this.#active.get(id);
     if (active !== undefined) active.isEnding = true;
     await active?.probing;
   }
 
-  /** Heals the fault, and confirms its end. Never rejects. */
   async stop({ id, plan }: PlannedFault): Promise<NemesisOutcome> {
     await this.awaitProbe(id);
     return this.#perform(id, `stop-${plan.family}`, async () => {
@@ -333,7 +320,6 @@ export class Nemesis {
     return abilities.some((ability) => FATAL_ABILITIES.includes(ability));
   }
 
-  /** The abilities that a family needs of the runtime. An unknown family needs none. */
   #findRequirements(familyName: string): Pick<FaultFamily, 'needs' | 'explicit'> {
     return this.#families.get(familyName) ?? { needs: [] };
   }

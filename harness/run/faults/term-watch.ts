@@ -43,9 +43,7 @@ interface RoleResponse {
 }
 
 export interface TermWatchOptions {
-  /** The test's clock. */
   readonly time: Time;
-  /** Adds an entry to the history. */
   readonly recordTerm: (node: NodeId, value: LeaderTerm) => void;
   /** Whether the client has sent this invocation to another node than its own, which may then have served it. */
   readonly wasRerouted: (invocation: Operation) => boolean;

@@ -25,7 +25,6 @@ export interface NemesisPart {
   readonly kinds: readonly string[];
 }
 
-/** Keeps only the wanted kinds, and drops the parts that have none. */
 export function filterKinds(
   parts: readonly NemesisPart[],
   isWanted: (family: FaultFamily, kind: string, kindIndex: number) => boolean,
@@ -38,7 +37,6 @@ export function filterKinds(
     .filter(({ kinds }) => kinds.length > 0);
 }
 
-/** Everything that a requested fault is checked against. */
 export interface FaultEnvironment {
   readonly families: readonly FaultFamily[];
   readonly runtime: Pick<Runtime, 'name' | 'abilities' | 'lacks'>;
@@ -49,7 +47,6 @@ export interface FaultEnvironment {
   readonly hasLeader?: boolean;
 }
 
-/** Throws a UsageError that lists the known names if there is no such family. */
 export function findFamily(
   where: string,
   name: string,
@@ -95,7 +92,6 @@ function describeKinds({ kinds, explicit, aimed }: FaultFamily): string {
   return `kinds are ${Object.keys(kinds).join(', ')}${explicitHint}${aimHint}`;
 }
 
-/** The families of which the runtime supports at least one kind and that the target allows. */
 export function listUsableFamilies(
   families: readonly FaultFamily[],
   { abilities }: Pick<Runtime, 'abilities'>,
@@ -108,10 +104,7 @@ export function listUsableFamilies(
   );
 }
 
-/**
- * Why the target cannot get faults of this family on any runtime, as words that follow the target's name. Undefined if
- * nothing prevents them.
- */
+/** Why the target cannot get faults of this family on any runtime, as words that follow its name, or undefined. */
 function findTargetObstacle(
   family: FaultFamily,
   { membership, system }: Pick<Target, 'membership' | 'system'>,
@@ -178,7 +171,6 @@ function describeLack(family: FaultFamily, kind: string, { runtime }: FaultEnvir
   return missing.length === 0 ? undefined : [missing.join(', '), ...hints].join('; ');
 }
 
-/** Why no fault of this family can happen here. Undefined if one can. */
 export function explainImpossible(family: FaultFamily, environment: FaultEnvironment): string | undefined {
   const { runtime, target, nodes } = environment;
   const obstacle = target && findTargetObstacle(family, target);
@@ -206,8 +198,7 @@ export function listFamilyNames(text: string): string[] {
 }
 
 /**
- * Parses the text; `none` gives no part. An empty text is refused: a script whose variable is empty must not pass
- * because there were no faults.
+ * `none` gives no part. An empty text is refused, so that an unset shell variable cannot give a pass without faults.
  */
 export function parseNemesis(text: string, environment: FaultEnvironment): NemesisPart[] {
   if (text === 'none') return [];
@@ -268,7 +259,6 @@ export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
   return new Set([...needed, ...parts.flatMap(({ family }) => family.uses ?? [])]);
 }
 
-/** The number of spare nodes that these faults need, for example to add members. */
 export function countSpareNodes(parts: readonly NemesisPart[]): number {
   return Math.max(0, ...parts.map(({ family }) => family.spares ?? 0));
 }

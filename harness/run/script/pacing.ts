@@ -10,7 +10,6 @@ import type { Takeover } from './script.ts';
 export interface Pacing {
   /** What a step waits for. */
   readonly takeover: Takeover;
-  /** Replaces some settings of the steps. */
   readonly steps: Partial<StepSettings>;
   /** The length of the burst of operations that ends a step. Undefined if the clients send only a few operations. */
   readonly burstMs: { readonly brief: LogRange; readonly long: LogRange } | undefined;

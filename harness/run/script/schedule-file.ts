@@ -1,9 +1,6 @@
 /**
- * Reads and writes schedule files. Such a file is a JSON list of faults with their times, which `--schedule` injects in
- * place of random faults. Each run also writes one, faults.json, with the faults that really happened in it.
- *
- * Users edit these files by hand, so everything is validated here, before a cluster starts, and each error names the
- * file and the field.
+ * Reads and writes schedule files: the lists of faults that `--schedule` injects, and that each run stores as
+ * faults.json. Users edit them by hand, so everything is validated before a cluster starts, with its file and field.
  */
 import { z } from 'zod';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -27,7 +24,6 @@ import { triggerShape, untilShape } from './triggers.ts';
 
 const DURATION_ERROR = 'expected milliseconds, or a duration such as "1.5s"';
 
-/** Accepts a number of milliseconds or a text such as "1.5s", and gives milliseconds. */
 const durationShape = z
   .union([z.number().min(0), z.string().transform((text) => parseDuration(text) ?? NaN)], DURATION_ERROR)
   .refine((value) => !Number.isNaN(value), DURATION_ERROR);
@@ -98,11 +94,7 @@ function formatFieldPrefix(path: readonly PropertyKey[]): string {
   return `${[`[${index}]`, ...within].join('.')}: `;
 }
 
-/**
- * Checks what the shape cannot: that the fault exists, and suits this runtime, cluster and time limit.
- *
- * @param where the start of an error's message, which names the file and the fault
- */
+/** Checks what the shape cannot: that the fault exists, and suits this runtime, cluster and time limit. */
 function validateFault(where: string, given: GivenFault, environment: ScheduleEnvironment): void {
   const family = findFamily(`${where}.family`, given.family, environment);
   requireKind(`${where}.kind`, family, formatKind(given), environment);
@@ -121,7 +113,6 @@ function validateFault(where: string, given: GivenFault, environment: ScheduleEn
   validateParameters(`${where}.parameters`, given, family, environment.nodes);
 }
 
-/** The kind as `--nemesis` spells it, such as `loss@leader`. */
 const formatKind = ({ kind, aim }: GivenFault): string => (aim === undefined ? kind : `${kind}@${aim}`);
 
 /**
@@ -161,7 +152,6 @@ function describeJsonType(value: Json): string {
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
-/** The families of these faults, each with the kinds that occur. */
 export function groupByFamily(
   faults: readonly GivenFault[],
   families: readonly FaultFamily[],
@@ -170,7 +160,6 @@ export function groupByFamily(
   return listScheduledFamilies(plans, families);
 }
 
-/** The text of a schedule file, one fault per line. */
 export function formatSchedule(faults: readonly GivenFault[]): string {
   if (faults.length === 0) return '[]\n';
   const lines = faults.map((given) => `  ${JSON.stringify(given)}`);

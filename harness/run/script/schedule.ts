@@ -73,19 +73,13 @@ const EARLY_SHARE = 0.8;
 export interface ScheduleRequest {
   readonly plan: Pick<TestPlan, 'nodes' | 'seed' | 'timeLimitMs' | 'intervalMs'>;
   readonly nemesis: readonly NemesisPart[];
-  /** The faults that the user has given. If undefined, the faults are picked at random. */
   readonly faults?: readonly GivenFault[] | undefined;
-  /** When the random faults may begin. Default: 0. */
   readonly startMs?: number;
   /** The families that must have a fault, and not only at the very end, however short the run is. */
   readonly required?: readonly NemesisPart[];
 }
 
-/**
- * The schedule of a test: the user's faults if there are any, and otherwise random faults from the plan's seed.
- *
- * @param generate picks the random faults; applications have their own function (stretches.ts)
- */
+/** The user's faults if there are any, and otherwise the random faults that `generate` picks from the plan's seed. */
 export function createTestSchedule(
   { plan, nemesis, faults, startMs = 0, required = [] }: ScheduleRequest,
   generate = generateSchedule,
@@ -104,7 +98,6 @@ export function createTestSchedule(
   return numberFaults([...kept, ...added]);
 }
 
-/** Turns a user's faults into a schedule. Missing parameters are picked at random. */
 export function buildSchedule(
   faults: readonly GivenFault[],
   families: readonly FaultFamily[],
@@ -134,10 +127,7 @@ function withGivenParameters(family: FaultFamily, generated: FaultPlan, given: J
   return { ...generated, parameters: mergeParameters(defaults, given) };
 }
 
-/**
- * The values of the parameters that the user omits: the randomly generated values, plus any parameters that the family
- * needs because of the given values.
- */
+/** The values for omitted parameters: the random ones, and any that the family needs because of the given values. */
 export function findDefaults(family: FaultFamily, generated: Json, given: Json): Json {
   const merged = mergeParameters(generated, given);
   return isJsonObject(merged) ? mergeParameters(generated, family.addedToGiven?.(merged) ?? {}) : generated;
@@ -164,11 +154,9 @@ export interface Rhythm {
 const USUAL_RHYTHM: Rhythm = { gap: [0.2, 0.8], length: [0.1, 0.9], noGapShare: 0.3 };
 
 export interface ScheduleTimes {
-  /** No fault begins before this time. Default: 0. */
   readonly startMs?: number;
   /** All faults end by this time, which is usually the run's time limit. */
   readonly limitMs: number;
-  /** The mean time between two faults of a family. */
   readonly intervalMs: number;
 }
 
@@ -183,7 +171,6 @@ export function assertFaultCountWithinLimit(parts: readonly NemesisPart[], times
   );
 }
 
-/** Generates random faults of all families until the time limit. */
 export function generateSchedule(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
@@ -201,7 +188,6 @@ export function generateSchedule(
   return numberFaults(faults);
 }
 
-/** Fills the time with one fault after another. */
 export function repeatFaults(
   deal: () => FaultPlan,
   { gap, length, noGapShare }: Rhythm,
@@ -220,7 +206,6 @@ export function repeatFaults(
   return faults;
 }
 
-/** Makes one schedule from faults that were planned separately. */
 export function numberFaults(faults: readonly TimedFault[]): ScheduledFault[] {
   return faults.toSorted((a, b) => a.start - b.start).map((fault, id) => ({ ...fault, id }));
 }
@@ -252,7 +237,6 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
   };
 }
 
-/** The faults of each step, in order. The faults of one step have the same `start`. */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
   return [...Map.groupBy(schedule, ({ start }) => start).values()].sort(([a], [b]) => a.start - b.start);
 }

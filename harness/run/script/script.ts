@@ -1,9 +1,6 @@
 /**
- * A *script* says which faults a run gets: each has an aim, a start and an end. compile.ts makes scripts from schedules
- * and steps, and drive/loop/loop.ts plays them on every runtime.
- *
- * A start or an end is a list of *conditions*, which the fault awaits one after another. Each condition on the system
- * under test has a limit, after which the script goes on without it.
+ * A *script* says which faults a run gets. A fault's start and end are lists of *conditions*, which it awaits one after
+ * another. Each condition on the system under test has a limit, after which the script goes on without it.
  */
 import type { JsonObject } from '../../base/json.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
@@ -16,7 +13,6 @@ export interface Script {
 }
 
 export interface ScriptedFault {
-  /** A number that is unique within the run. */
   readonly id: number;
   readonly plan: FaultPlan;
   /** The trigger among the conditions of `start`. Reports name it. */
@@ -27,9 +23,7 @@ export interface ScriptedFault {
   readonly end: readonly Condition[];
   /** Whether the script's clock stops from when the fault is due until it is confirmed. */
   readonly stopsClock?: boolean | undefined;
-  /** Further fields for the history's entry about the start. */
   readonly details?: JsonObject;
-  /** Whether the history gets no entries about the fault. */
   readonly isUnrecorded?: boolean;
 }
 
@@ -93,7 +87,6 @@ export interface Turn {
 
 /** The previous victim comes back before the step, whose fault then hits while that node catches up. */
 export interface Rejoin {
-  /** The faults to heal. */
   readonly ids: readonly number[];
   /** The step begins after this many changes of that node's files. If the cluster cannot see those, it waits `ms`. */
   readonly changes: number;

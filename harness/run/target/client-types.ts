@@ -35,7 +35,6 @@ type WorkloadSignatures<Workload> = Workload extends { generator: infer Generato
     : NonNullable<Generator[keyof Generator]>
   : undefined;
 
-/** The names of the operations that any of the workloads declares. */
 type OperationNames<Declared> = Declared extends object ? keyof Declared : never;
 
 /** The type that the workloads declare in this field of the signature of `F`, or `Default` where they omit it. */
@@ -79,7 +78,6 @@ export type TypedFunctions<Declared, Connection, Port extends string> = {
 } & OtherFunctions<Connection, Port> &
   ([Declared] extends [unknown] ? Partial<Record<OperationNames<Declared> | 'cas', unknown>> : never);
 
-/** The functions for operations without a signature. They receive any JSON value. */
 type OtherFunctions<Connection, Port extends string> = Readonly<
   Record<string, Perform<Json, Connection, Port> | undefined>
 >;

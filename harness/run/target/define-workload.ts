@@ -1,11 +1,7 @@
 /**
- * `defineWorkload`, with which a workload declares a *signature* for each operation: the value that the operation takes
- * and the result that it returns. An external system's client is checked against the signatures by the compiler
- * (client-types.ts), and again during the run (client/results.ts).
- *
- * Users often copy a workload and replace a part, as in `{ ...register, generator }`. The generator decides the values,
- * and the checkers decide what a result must be, so the signatures do not hold for a copy that replaces either. A field
- * would be copied along. So the signatures are kept in a WeakMap, together with the generator that they describe.
+ * `defineWorkload`, with which a workload declares its signatures. Users often copy a workload and replace a part, as
+ * in `{ ...register, generator }`, and the signatures do not hold for a copy with other values or checkers. A field
+ * would be copied along, so the signatures are kept in a WeakMap, together with the generator that they describe.
  */
 import type { Signatures } from '../../client/signature.ts';
 import type { Checker } from '../../history/checker.ts';

@@ -98,7 +98,6 @@ function createLoadError(url: string, cause: unknown): UsageError {
   return new UsageError(`cannot load the target ${fileURLToPath(url)}: ${whyNotLoaded(cause)}`, { cause });
 }
 
-/** Returns the module's default export. Throws a UsageError if that is not a valid target. */
 function readDefaultExport(module: Readonly<Record<string, unknown>>, url: string): Target {
   const target = module['default'];
   const resemblesTarget = typeof target === 'object' && target !== null && 'name' in target;

@@ -78,7 +78,6 @@ type Overlaps<Actual, Expected> = Actual extends Expected
         ? MayBe<Stored, Expected>
         : ContentsOverlap<Actual, Expected>;
 
-/** Compares two arrays by their items, and two objects by their fields. */
 type ContentsOverlap<Actual, Expected> = Expected extends readonly (infer ExpectedItem)[]
   ? Actual extends readonly (infer ActualItem)[]
     ? MayBe<ActualItem, ExpectedItem>

@@ -21,7 +21,6 @@ type FaultName = (typeof FAULT_NAMES)[number];
 /** The checkers that a claim may name although no workload lists them. */
 export type StandardCheckerName = (typeof STANDARD_CHECKER_NAMES | typeof SEARCH_NAMES)[number];
 
-/** Checks that `Given` is one of the `Known` names. */
 export type CheckedName<Given extends string, Known extends string> = string extends Given
   ? Given
   : Given extends Known

@@ -12,12 +12,7 @@ export function isPath(reference: string): boolean {
   return PATH_PATTERN.test(reference);
 }
 
-/**
- * Returns the URL of the target's module. Throws a UsageError if there is no such target.
- *
- * @param reference a registered name or a path
- * @param registered the URLs of the built-in targets, by name
- */
+/** The URL of the target's module. `registered` has the built-in targets. Throws a UsageError if there is none. */
 export function resolveTargetModule(reference: string, registered: Readonly<Record<string, string>>): string {
   if (Object.hasOwn(registered, reference)) return registered[reference];
   if (!isPath(reference)) {

@@ -1,9 +1,6 @@
 /**
- * Picks random values for a node program's options in a search. A target or a workload lists the allowed values under
- * `searchOptions`, such as `{ 'raft.maxBatch': { least: 1, most: 16 } }`, and each run overrides some of the options.
- *
- * Limits that suit production are far above what a short run reaches, so the code for a second page or an evicted
- * session would never run. The random values therefore favour the low end of a range.
+ * Picks random values for a node program's `searchOptions`. Limits that suit production are far above what a short run
+ * reaches, so the code for a second page or an evicted session would never run. Low values are therefore favoured.
  */
 import { z } from 'zod';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -17,10 +14,8 @@ export type OptionRange =
 /** The ranges from which a search picks the values of a node program's options, by option name. */
 export type OptionRanges = Readonly<Record<string, OptionRange>>;
 
-/** The ranges that apply under each workload, by the workload's name. */
 export type RangesByWorkload = Readonly<Partial<Record<string, OptionRanges>>>;
 
-/** A target or a workload. */
 interface RangeOwner {
   readonly name: string;
   readonly searchOptions?: OptionRanges;

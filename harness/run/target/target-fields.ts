@@ -37,7 +37,6 @@ const NEED_FIELDS = listFields<Need>()('unmet', 'remedy', 'isMet');
 const VARIANT_FIELDS = listFields<Variant>()('nodeModule', 'system', 'client', 'mistake', 'caughtBy');
 const MEMBERSHIP_FIELDS = listFields<Membership>()('permanent', 'view', 'request');
 
-/** Throws a UsageError for a near miss of a known field, and warns of other unknown fields. */
 export function checkTargetFields(target: Partial<Target | DefinedTarget>, file: string): void {
   // Workloads often share their checkers, and each object should be reported only once.
   const checkedObjects = new Set<unknown>();

@@ -1,9 +1,6 @@
 /**
- * The schemas with which load-target.ts validates a user's target (target.ts has the meaning of each field). They cover
- * the fields whose errors would otherwise show only in the middle of a run.
- *
- * The schema of a node program ignores unknown fields, which target-fields.ts reports. The schema of an external system
- * rejects them (`only`).
+ * The schemas of a user's target. They cover the fields whose errors would otherwise show only in the middle of a run.
+ * That of an external system rejects unknown fields (`only`). For a node program, target-fields.ts reports them.
  */
 import { z } from 'zod';
 import { LIMITS, atMost } from '../../base/limits.ts';
@@ -36,7 +33,6 @@ const CLAIM = z.object({
   violatedBy: z.array(z.string()).optional(),
 });
 
-/** The target of a node program. */
 export const programTargetShape = z.object({
   name: z
     .string()
@@ -98,7 +94,6 @@ const ONLY_FOR_NODE_PROGRAMS = z
   .undefined('only a target with a nodeModule can have this field; remove it')
   .optional();
 
-/** The target of an external system, after `defineTarget` has filled in its defaults. */
 export const externalFieldsShape = only({
   ...programTargetShape.shape,
   ...CLIENT_FIELDS,

@@ -18,7 +18,6 @@ import { type AttributedStatement, connectionKey, groupTransactions } from './at
 interface Sender {
   /** Undefined for background work. */
   readonly call: Call | undefined;
-  /** All statements of the sender, in order of time. */
   readonly statements: readonly AttributedStatement[];
   /** The sender's reads, and its writes that were committed. */
   readonly accesses: Access[];
@@ -30,7 +29,6 @@ export interface Access extends Required<Pick<Reading, 'picks' | 'sets'>> {
   readonly kind: Exclude<Action, 'request'>;
   readonly reply: Reply;
   readonly statement: AttributedStatement;
-  /** All statements of the transaction that `statement` is part of. */
   readonly transaction: readonly AttributedStatement[];
   readonly sender: Sender;
   /** When the transaction's last statement reached the database. This is the earliest possible time of the commit. */
@@ -41,7 +39,6 @@ export interface Access extends Required<Pick<Reading, 'picks' | 'sets'>> {
 
 /** The key in `Columns` of values whose column is unknown, as in `INSERT INTO t VALUES (1)`. */
 const UNNAMED_COLUMN = '';
-/** The replies after which a statement has had no effect. */
 const NO_EFFECT_STATUSES: readonly Reply['status'][] = ['error', 'rolled back', 'skipped', 'unsent'];
 
 const isRead = ({ kind }: Pick<Access, 'kind'>): boolean => kind === 'read' || kind === 'lock';
@@ -74,11 +71,7 @@ function mayShareValue(a: readonly string[], b: readonly string[]): boolean {
   return a.length === 0 || b.length === 0 || a.some((value) => b.includes(value));
 }
 
-/**
- * Returns all reads, and the writes that were committed, in the order of their commits.
- *
- * @param invariantReads the services and tables that an invariant reads. If it is given, only those tables count.
- */
+/** All reads and committed writes, in the order of their commits. With `invariantReads`, only those tables count. */
 export function listAccesses(
   statements: readonly AttributedStatement[],
   history: History,
@@ -94,11 +87,7 @@ export function listAccesses(
   return accesses.sort((a, b) => a.commitNs - b.commitNs);
 }
 
-/**
- * Builds a sender with its accesses. Each access points back to the sender, so the list is filled afterwards.
- *
- * @param statements all statements of the sender, in order of time
- */
+/** Each access points back to its sender, so the list of accesses is filled afterwards. */
 function createSender(
   call: Call | undefined,
   statements: readonly AttributedStatement[],
@@ -123,11 +112,7 @@ function createSender(
   return sender;
 }
 
-/**
- * Whether the transaction, or the single statement, may have taken effect. A commit whose reply was lost counts.
- *
- * @param wire the name of the database's protocol, if it is known
- */
+/** Whether the transaction, or the single statement, may have taken effect. A commit whose reply was lost counts. */
 function isCommitted(transaction: readonly AttributedStatement[], wire: string | undefined): boolean {
   // `control` is set for a text with several statements, such as `UPDATE …; COMMIT`.
   const findControl = (statement: AttributedStatement): Reading['kind'] => {

@@ -36,10 +36,8 @@ export interface AttributedStatement extends Omit<SavedStatement, 'operation'> {
 
 type MutableStatement = { -readonly [Field in keyof AttributedStatement]: AttributedStatement[Field] };
 
-/** A call that an instance is working on, and that may get statements. */
 interface Candidate {
   readonly call: Call;
-  /** The call's key and arguments, as text. */
   readonly values: readonly string[];
   /** The text of each transaction that has been assigned to the call so far. */
   readonly transactionTexts: Set<string>;
@@ -47,11 +45,7 @@ interface Candidate {
   busyUntilNs: number;
 }
 
-/**
- * Returns the statements with their operations, in order of time. Simultaneous statements keep their order.
- *
- * @param startedMs milliseconds since the epoch at time 0 of the history
- */
+/** Returns the statements with their operations, in order of time. `startedMs` is the wall time of the start. */
 export function attributeStatements(
   saved: Iterable<SavedStatement>,
   { history, startedMs }: { readonly history: History; readonly startedMs: number },
@@ -171,15 +165,11 @@ function isAtWork(call: Call, timeNs: number): boolean {
   return timeNs <= completion.time + (completion.type === 'info' ? LATE_WORK_NS : CLOCK_SLACK_NS);
 }
 
-/** Identifies the statement's connection among the connections to all databases. */
 export function connectionKey({ to, connection }: Pick<SavedStatement, 'to' | 'connection'>): string {
   return `${to} ${connection}`;
 }
 
-/**
- * Groups statements into transactions, in the order of their first statements. A statement outside any transaction
- * forms a group by itself.
- */
+/** Groups statements into transactions, in their order. A statement outside any transaction forms a group by itself. */
 export function groupTransactions<Statement extends Pick<SavedStatement, 'to' | 'connection' | 'continues'>>(
   statements: readonly Statement[],
 ): Statement[][] {

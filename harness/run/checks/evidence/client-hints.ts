@@ -29,15 +29,10 @@ const POLL = 'poll';
 export interface ClientCode {
   /** The client's functions by operation name. A hint names the line at which the function is defined. */
   readonly functions: Readonly<Record<string, unknown>>;
-  /** What the workload declares about each operation's argument and result. */
   readonly signatures: Signatures;
 }
 
-/**
- * Gives the first problem of each failed check a `clientHint`, if a rule finds a sign.
- *
- * @param client undefined if hints do not apply to the target
- */
+/** Gives the first problem of each failed check a `clientHint`, if there is a `client` and a rule finds a sign. */
 export function addClientHints(
   checks: readonly CheckResult[],
   history: History,
@@ -72,16 +67,12 @@ function unmark(entry: Operation): Operation {
   return { ...entry, value: withoutFinalMark(entry.value) };
 }
 
-/** A hint's text, and the name of the client's function that it is about. */
 interface Sign {
   readonly functionName: string;
   readonly text: string;
 }
 
-/**
- * Returns the first sign that a rule finds. It looks at the problem's culprit and the other calls that the problem
- * names, and then at earlier writes to the culprit's key.
- */
+/** Tries the problem's culprit and its other calls, and then the earlier writes to the culprit's key. */
 function findSign(context: RuleContext): Sign | undefined {
   const { problem, calls } = context;
   const culprit = calls.find((call) => hasIndex(call, problem.culprit));
@@ -104,7 +95,6 @@ function findSign(context: RuleContext): Sign | undefined {
   return applyRules(OUTCOME_RULES, earlierWritesToKey.toReversed(), context);
 }
 
-/** Tries the first rule on all suspects, then the second rule, and so on. */
 function applyRules(
   rules: readonly Rule[],
   suspects: readonly RecordedCall[],

@@ -58,7 +58,6 @@ interface Findings {
   readonly violatedNs: number;
 }
 
-/** Applies the four rules of this file's header. */
 function chooseBlame({ suspects, recentSuspects, races, violatedNs }: Findings): Blame {
   const lostUpdates = races.filter(isLostUpdate);
   if (lostUpdates.length > 0)
@@ -112,7 +111,6 @@ function listRacesOfSuspects(
   return prefer(prefer(races, hasTwoSuspects), ({ isSure }) => isSure);
 }
 
-/** Returns the items that pass the test, or all items if none passes. */
 function prefer<Item>(items: readonly Item[], test: (item: Item) => boolean): readonly Item[] {
   const passed = items.filter(test);
   return passed.length > 0 ? passed : items;

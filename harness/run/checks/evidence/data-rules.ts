@@ -33,7 +33,6 @@ const BLANK_RESULTS_MIN = 5;
 /** How the recorded text of a body ends if the body was not text. */
 const BINARY_BODY_SUFFIX = ' binary data)';
 
-/** The rules, in the order in which they are tried. */
 export const DATA_RULES: readonly Rule[] = [
   findDroppedValue,
   findUnsentInput,
@@ -159,7 +158,6 @@ function sendsIdFromServer(
     .some(({ exchanges }) => exchanges.filter(isAccepted).some(givesId));
 }
 
-/** Returns the words and numbers of a text, such as `keys` and `7` for `/keys/7`. */
 function findWords(text: string): Set<string> {
   return new Set(text.match(/\w+/g));
 }

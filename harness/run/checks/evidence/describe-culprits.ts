@@ -26,11 +26,7 @@ export interface Blame {
   readonly reason?: string;
 }
 
-/**
- * Keeps the writes of the most important senders, and puts the finding into words.
- *
- * @param mentionRow whether the blamed writes mention the values of the row that violates the invariant
- */
+/** Keeps the writes of the most important senders. `mentionRow` says whether they mention the offending row. */
 export function describeCulprits(
   { blamed, reason }: Blame,
   { mentionRow }: { readonly mentionRow: boolean },

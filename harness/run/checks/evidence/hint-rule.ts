@@ -14,7 +14,6 @@ export interface RecordedCall {
 }
 
 export interface RuleContext {
-  /** The violation to explain. */
   readonly problem: Problem;
   readonly signatures: Signatures;
   /** All operations whose exchanges were kept. */
@@ -38,7 +37,6 @@ export function isWrite(invoke: Operation): boolean {
   return invoke.value !== null && !isRead(invoke);
 }
 
-/** Returns the calls of the same function, with `call` among them. */
 export function listCallsOfFunction({ invoke }: RecordedCall, context: RuleContext): readonly RecordedCall[] {
   return context.callsByFunction.get(invoke.f) ?? [];
 }

@@ -7,7 +7,6 @@ import { listScalars } from '../../../base/json.ts';
 import type { Call } from '../../../history/operation.ts';
 import { keyText } from '../../../history/words.ts';
 
-/** Returns the call's key, and each string, number and boolean in its argument, as text. */
 export function listCallInputs({ invoke: { key, value } }: Call): string[] {
   return [...(key === undefined ? [] : [keyText(key)]), ...listScalars(value).map(([, text]) => text)];
 }

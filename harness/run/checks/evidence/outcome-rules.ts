@@ -49,7 +49,6 @@ const IDEMPOTENT_FUNCTIONS = ['remove', 'delete', 'release', 'ack', 'request', '
 /** These rules may run on every write of a long run, so each compares a call with at most this many others. */
 const COMPARED_CALLS_MAX = 100;
 
-/** The rules, in the order in which they are tried. */
 export const OUTCOME_RULES: readonly Rule[] = [
   findEarlyReturn,
   findIgnoredStatus,
@@ -200,7 +199,6 @@ function findFalseRefusal(call: RecordedCall, context: RuleContext): string | un
   );
 }
 
-/** Whether the request may have written, and no response says whether it has. */
 function isUncertainWrite(exchange: Exchange): boolean {
   const { status, response = '' } = exchange;
   // 503 is also how a server says that it has not begun the work.

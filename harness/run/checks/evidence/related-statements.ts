@@ -17,9 +17,7 @@ const HTTP_COPIES_MAX = 8;
 /** A finished run of an application, with all that its instances have sent to databases and services. */
 export interface RunStatements {
   readonly history: History;
-  /** All statements of the run, in order of time. */
   readonly statements: readonly AttributedStatement[];
-  /** The invariants that were violated, each with the tables that it reads. */
   readonly violated: readonly ViolatedInvariant[];
 }
 

@@ -1,10 +1,7 @@
 /**
- * Finds *resends*: writes that reached a database twice, because the reply to the first copy was lost. statements.ts
- * adds a sentence about a resend to a problem, because the cause may then lie outside the application's code. For
- * example, ioredis sends unanswered commands again after it has reconnected, so one INCR counts twice, and a correct
- * library on top of it fails.
- *
- * Only a trace of the instance (external/origins) can tell such a resend by the driver from a retry by the application.
+ * Finds *resends*: writes that reached a database twice, because the reply to the first copy was lost. The cause may
+ * lie outside the application's code: ioredis, for example, sends unanswered commands again after it has reconnected.
+ * Only a trace of the instance (external/origins) can tell that from a retry by the application.
  */
 import { findReading, findReply } from '../../../databases/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
@@ -21,7 +18,6 @@ const QUOTE_LENGTH_MAX = 80;
 export interface Resend {
   readonly first: AttributedStatement;
   readonly second: AttributedStatement;
-  /** Who has sent the second copy. */
   readonly sender: 'driver' | 'application' | 'unknown';
 }
 

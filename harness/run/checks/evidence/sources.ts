@@ -45,7 +45,6 @@ export function findSourceRequests(accesses: readonly Access[], requests: readon
   return { certain: withInserters(requests), likely: withInserters([...requests, ...lastWriters]) };
 }
 
-/** Whether `read` may have found a row that another sender's earlier `write` made. */
 function mayHaveRead(read: Access, write: Access): boolean {
   if (write.sender === read.sender) return false;
   const isSameDatabase = write.statement.to === read.statement.to;

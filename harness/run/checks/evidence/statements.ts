@@ -27,10 +27,7 @@ import { withCulprits } from '../../../invariants/run/data-evidence.ts';
 const PROBLEMS_PER_CHECK_MAX = 3;
 const CALLS_MAX = 4;
 
-/**
- * Returns the checks with statements added to the first problems of each failed check. The checks stay as they are if
- * the run has no statements, or never began.
- */
+/** Adds statements to the first problems of each failed check, if the run has any statements. */
 export async function addStatements(
   checks: readonly CheckResult[],
   directory: string,
@@ -49,16 +46,12 @@ export async function addStatements(
   );
 }
 
-/** Reads the statements of a stored run, and returns their reads and writes of all tables. */
 export async function readAccesses(directory: string, { history, results }: RunRecord): Promise<Access[]> {
   const saved = await readJsonLines<SavedStatement>(join(directory, STATEMENTS_FILE), 'text');
   return listAccesses(attributeStatements(saved, { history, startedMs: results.startedMs ?? 0 }), history);
 }
 
-/**
- * Streams a file with one JSON object per line. Skips each line that lacks a string in `requiredField`, such as a last
- * line that was only partly written. A missing file counts as empty.
- */
+/** Skips each line that lacks a string in `requiredField`, such as a torn last line. A missing file counts as empty. */
 async function readJsonLines<Line>(file: string, requiredField: keyof Line & string): Promise<Line[]> {
   const lines: Line[] = [];
   if (!existsSync(file)) return lines;

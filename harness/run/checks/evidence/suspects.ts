@@ -22,11 +22,7 @@ export interface Suspects {
   readonly mentionRow: boolean;
 }
 
-/**
- * Selects the writes by the strictest test that some recent write passes, or else takes all recent writes.
- *
- * @param isRecent whether a write came after the invariant last held
- */
+/** Selects by the strictest test that some write passes since the invariant last held, or else takes all of those. */
 export function selectSuspects(
   writes: readonly Access[],
   row: RowFields,

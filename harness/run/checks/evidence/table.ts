@@ -33,7 +33,6 @@ export function tabulateStart(statements: readonly AttributedStatement[]): Table
   };
 }
 
-/** Keeps only the first of the statements that have the same instance, text and outcome. */
 function withoutRepetitions(statements: readonly AttributedStatement[]): AttributedStatement[] {
   const groups = Map.groupBy(statements, ({ from, text, outcome }) => `${from}\n${text}\n${outcome}`);
   return [...groups.values()].map(([first]) => first);

@@ -9,9 +9,7 @@ import { wasBroken } from '../../../history/external/statement.ts';
 import { type Access, isWrite, listColumnValues, countColumns, mayOverlap } from './accesses.ts';
 
 export interface Race {
-  /** The write that rests on a stale read. */
   readonly late: Access;
-  /** The write that the stale read has missed. */
   readonly missed: Access;
   /** False if the read and `missed` were so close in time that the read may have seen `missed`. */
   readonly isSure: boolean;
@@ -82,7 +80,6 @@ function findNextUse(read: Access, laterAccesses: readonly Access[]): Access | u
   return ofSameRow ?? ofOtherStatements.find(isWrite);
 }
 
-/** Whether the late write has overwritten an update that its request never saw. */
 export function isLostUpdate({ late, missed }: Race): boolean {
   // `sets` lacks relative changes such as `n = n + 1`, which lose nothing.
   const overwrites = countColumns(late.sets) > 0;

@@ -35,7 +35,6 @@ export class Audit {
   readonly #final: FinalOperations;
   readonly #demands: Demands;
   readonly #retries: Retries;
-  /** The members that serve clients. */
   readonly #nodes: readonly NodeId[];
   /** Each minority that the audit has removed, and without which the other nodes have served. */
   #servedWithout: AuditResult['servedWithout'] = [];
@@ -149,7 +148,6 @@ export class Audit {
     return { outages, untried: [...untried, ...this.#demands.listFailingKeys([...failed.keys()])] };
   }
 
-  /** Summarises what each node has done for the clients, before and after the faults. */
   #describeNodes(): NodeService[] {
     const { cluster, leaders, service } = this.#run;
     const leaderships = this.#run.listLeaders();

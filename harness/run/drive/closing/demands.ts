@@ -71,7 +71,6 @@ type Priority = 'required' | 'failedKey' | 'key' | 'keyAtNode';
 export class Demands {
   readonly #run: LiveRun;
   readonly #final: FinalOperations;
-  /** The members that serve clients. */
   readonly #nodes: readonly NodeId[];
   readonly #servedByAllNodes: readonly Activity[];
   /** The operations, by their `f`, that must succeed again if they have succeeded once. */
@@ -106,7 +105,6 @@ export class Demands {
       .filter(({ tally }) => tally.served !== undefined);
   }
 
-  /** The same operations at the same nodes, on all other keys. */
   listOnOtherKeys(demands: readonly Demand[]): Demand[] {
     const known = new Set(demands.map(({ tally }) => tally));
     return listSiblingScopes(demands)
@@ -212,7 +210,6 @@ function listKeyScopes(activity: Activity, node: NodeId | undefined): Scope[] {
   }));
 }
 
-/** The scopes of the same operations at the same nodes, one for each key. */
 function listSiblingScopes(demands: readonly Demand[]): Scope[] {
   const byScope = Map.groupBy(demands, ({ activity, node }) => `${activity.f} ${activity.isRead} ${node}`);
   return [...byScope.values()].flatMap(([{ activity, node }]) => listKeyScopes(activity, node));

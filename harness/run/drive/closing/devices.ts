@@ -54,7 +54,6 @@ async function awaitSettled(devices: Devices, run: LiveRun): Promise<boolean> {
   return false;
 }
 
-/** Reads one device after another, on the first client thread. */
 async function readEachDevice(
   devices: Devices,
   run: LiveRun,

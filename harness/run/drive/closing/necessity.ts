@@ -38,7 +38,6 @@ const SECOND_FAILOVER_FACTOR = 2;
 
 export interface NecessityOptions {
   readonly run: LiveRun;
-  /** The members that serve clients. */
   readonly nodes: readonly NodeId[];
   readonly reads: readonly Demand[];
   readonly writes: readonly Demand[];
@@ -49,7 +48,6 @@ export interface NecessityOptions {
 }
 
 export interface RemovalOutcome {
-  /** The minorities without which the other nodes have served. */
   readonly minorities: readonly (readonly NodeId[])[];
   /** Present if required demands kept failing while the nodes in `away` were removed. */
   readonly outage?: { readonly away: readonly NodeId[]; readonly unmet: Unmet };

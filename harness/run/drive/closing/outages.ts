@@ -34,7 +34,6 @@ export function describeUnmet({ service }: LiveRun, unmet: Unmet): Damage {
   return { outages: [...outages.values()], untried };
 }
 
-/** @param sinceNs when the retries of the unread keys began */
 export function describeUnread(
   run: LiveRun,
   unread: readonly UnreadKey[],

@@ -1,11 +1,7 @@
 /**
- * Tests liveness. Once all faults are healed, the largest minority that the system can lose is taken away
- * (removal.ts). The remaining majority is healthy and connected, and must complete operations within a time
- * limit. history/progress.ts defines how that is recorded.
- *
- * The workload says which operations prove progress (`Workload.progressGenerator`). A read that any node may serve
- * proves nothing, and some operations, such as a compare-and-set, may rightly fail forever. The clients' usual
- * operations pause meanwhile, because a failure among hundreds of operations is hard to read.
+ * Tests liveness: after all faults are healed, the largest minority that the system can lose is removed, and the other
+ * nodes must complete the workload's `progressGenerator` within a time limit. The clients' usual operations pause
+ * meanwhile, because a failure among hundreds of operations is hard to read.
  */
 import { type Json, isJsonObject } from '../../../base/json.ts';
 import { createRandom } from '../../../base/random.ts';

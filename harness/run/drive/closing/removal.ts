@@ -24,10 +24,7 @@ export function planRemoval(
   return { family: PROGRESS, kind: familyName, parameters: { away, alone } satisfies Removal };
 }
 
-/**
- * Creates the family that the nemesis uses for plans from `planRemoval`. It delegates to one of these families. As in
- * every family, `aim` returns the fault, or else a sentence that says why the fault is skipped.
- */
+/** The family for plans from `planRemoval`, which delegates to one of these families. A string from `aim` skips it. */
 export function createRemovalFamily(families: readonly FaultFamily[]): NemesisFamily {
   return {
     name: PROGRESS,

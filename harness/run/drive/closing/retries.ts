@@ -18,7 +18,6 @@ import { findFinalTimeoutMs } from './final.ts';
 const THREADS_MAX = 8;
 /** A round leaves a real node after `max` failures that each took at least `minNs`. More could cost minutes. */
 const SLOW_FAILURES = { max: 4, minNs: NANOS_PER_SECOND };
-/** The pause after a round without progress. It starts at `first`, and doubles up to `max`. */
 const PAUSE_MS = { first: 50, max: 2000 };
 /**
  * Checkers ignore what the nodes log during unrecorded operations. Log entries have whole milliseconds, so a gap of
@@ -30,7 +29,6 @@ export interface RetryOptions {
   readonly nodes: readonly NodeId[];
   /** How long the retries go on while no demand is met. With 0, there is one round. */
   readonly limitMs: number;
-  /** Whether the operations join the history. */
   readonly isRecorded: boolean;
   /** Whether the first success ends the retries. One served key shows that a failover has happened. */
   readonly needsOnlyOne?: boolean;
@@ -44,7 +42,6 @@ export interface RetryOptions {
 export type Unmet = Map<Demand, Operation | undefined>;
 
 export class Retries {
-  /** The number of operations that have been sent for demands. */
   attempts = 0;
   /** When the first unrecorded operation began. Undefined if all operations were recorded. */
   firstUnrecordedNs: number | undefined;

@@ -32,7 +32,6 @@ interface WatchedWait {
 interface FailoverWatch extends Disposable {
   /** The node that the next step attacks if no node serves in this wait. Without an event, it is a random member. */
   busyNode: NodeId;
-  /** The latest node that has died at a crash point. */
   deadNode?: NodeId;
 }
 
@@ -101,7 +100,6 @@ export async function provokeNewActivity(
       deadlineNs = time.now() + tailMs * NANOS_PER_MS;
     }
   });
-  /** Returns false if a write has not succeeded. */
   const write = async (): Promise<boolean> => {
     while (time.now() < deadlineNs && begunWrites < writesMax) {
       if (begunWrites === writesMin) deadlineNs = findDeadline();

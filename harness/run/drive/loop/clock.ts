@@ -16,7 +16,6 @@ export class ScriptClock {
   /** Rings when the sleepers must look at the clock again. */
   #changed = new Bell();
 
-  /** @param time the test's clock */
   constructor(time: Time) {
     this.#time = time;
     this.ended.addEventListener('abort', () => this.#changed.ring());

@@ -35,7 +35,6 @@ export interface HoldRequest {
   readonly isPatient?: boolean;
   readonly firstAsked?: NodeId | undefined;
   readonly random?: Random;
-  /** The caller may ring it to end the wait early. */
   readonly ended?: Bell;
 }
 
@@ -44,7 +43,6 @@ export interface HoldOutcome {
   readonly limitMs: number;
   readonly waitedMs: number;
   readonly servingNode: NodeId | undefined;
-  /** The node that has begun to lead. */
   readonly successor: NodeId | undefined;
 }
 
@@ -96,7 +94,6 @@ export class Holds {
     });
   }
 
-  /** Waits for the takeover, adds its outcome to the fault's record, and learns from it. */
   async hold(request: HoldRequest): Promise<HoldOutcome> {
     const { event, victims, fault, firstAsked, ended = new Bell() } = request;
     const { leaders, time } = this.#run;

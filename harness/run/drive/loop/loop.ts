@@ -18,7 +18,6 @@ export interface Director {
 export class Loop {
   readonly clock: ScriptClock;
   readonly #run: LiveRun;
-  /** The moments at which each fault has been injected and healed, or has been skipped. */
   readonly #moments = new Map<string, PromiseWithResolvers<undefined>>();
   /** Present while no fault may begin. Never rejects. */
   #suspension: Promise<unknown> | undefined;
@@ -41,7 +40,6 @@ export class Loop {
     await run.faults.awaitIdle();
   }
 
-  /** Does the work while the script's clock stands still, and no fault begins. */
   suspend<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.clock.stopDuring(work).finally(() => (this.#suspension = undefined));
     this.#suspension = result.catch(() => undefined);

@@ -56,7 +56,6 @@ export class Recovery {
     return describeExcessiveStall(service, request.plan, endMs * NANOS_PER_MS) !== undefined;
   }
 
-  /** The current stalls of the operations that clients still invoke. */
   listStalls(): Stall[] {
     const { service } = this.#run;
     return listOpenStalls(service, this.stallMs).filter(({ activity }) =>
