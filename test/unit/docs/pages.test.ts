@@ -46,6 +46,18 @@ describe('the pages', () => {
     });
   }
 
+  it('should have at most 80,000 words in the manual, without the generated pages of the API', () => {
+    const paths = project.files.filter((path) =>
+      /^(?:README|SECURITY|docs\/(?!reference\/api\/).*)\.md$/.test(path),
+    );
+    const words = paths.flatMap((path) => String(read(path)).match(/\S+/g)).length;
+    assert.ok(paths.includes('docs/guides/vm.md'));
+    assert.ok(
+      words <= 80_000,
+      `the manual has ${words} words; shorten it, or say the new facts in fewer words`,
+    );
+  });
+
   it('should give rules headings, which can be linked, and not rows in a table of topics', () => {
     const pages = [...project.pages].filter(([path]) => isInManual(path));
     const withTables = pages.filter(([, { prose }]) => /^\| *Topic *\|/im.test(prose)).map(([path]) => path);
