@@ -43,7 +43,6 @@ function isMisreported(jobs: readonly Job[]): boolean {
   return reported.length > 0 && reported.every(({ call }) => call === undefined);
 }
 
-/** The number of accepted jobs that are worth waiting for. */
 export function countWaitingJobs(history: History): number {
   const jobs = listJobs(history);
   return isMisreported(jobs) ? 0 : jobs.filter(isMissing).length;
@@ -142,10 +141,8 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
   ];
   const accepted = jobs.filter(isAccepted).length;
   const counts = { accepted, ranMoreThanOnce: repeated.length };
-  const verdict = verdictOn(plural(accepted, 'accepted job'), findings, counts, {
-    judged: accepted,
-    what: 'accepted jobs',
-  });
+  const examined = { judged: accepted, what: 'accepted jobs' };
+  const verdict = verdictOn(plural(accepted, 'accepted job'), findings, counts, examined);
   const waiting = jobs.filter(isMissing).length;
   // To rule out a second run, the harness must have watched the drained queue for a while.
   const isUnwatched = isExactlyOnce && accepted > 0 && drained?.watchedMs === undefined;

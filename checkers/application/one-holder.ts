@@ -79,14 +79,8 @@ function listHolds(history: History, rules: HolderRules): Hold[] {
       const { key, hold, atMs, resumedMs } = value;
       const grantedMs = grants.getOrInsert(`${node} ${hold}`, atMs);
       const from = Math.max(atMs, resumedMs + rules.noticeMs);
-      return {
-        key,
-        node,
-        grantedMs,
-        from,
-        to: reports[reports.length - 1].value.atMs,
-        isResumed: from > atMs,
-      };
+      const to = reports[reports.length - 1].value.atMs;
+      return { key, node, grantedMs, from, to, isResumed: from > atMs };
     })
     .filter(({ from, to }) => from <= to)
     .sort((a, b) => a.from - b.from);

@@ -22,12 +22,11 @@ export interface Cache {
 /** The clocks of clients and cache servers may differ in their rates by this factor. */
 export const DRIFT = 1.02;
 
-/** Whether the call is a write or a delete that may have taken effect. */
 export function isChange({ invoke: { f }, completion }: Call): boolean {
   return (f === 'write' || f === 'delete') && completion?.type !== 'fail';
 }
 
-/** When the call completed, in nanoseconds. A call with an unknown outcome may go on for ever. */
+/** When the call completed, in nanoseconds. A call with an unknown outcome may continue for ever. */
 export function endOf({ completion }: Call): number {
   return completion === undefined || completion.type === 'info' ? Infinity : completion.time;
 }

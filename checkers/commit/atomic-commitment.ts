@@ -10,8 +10,8 @@
  *
  * The evidence is in the nodes' own logs. A participant logs `voted`, each process logs `decided`, and the coordinator
  * adds the votes that it received. A participant that restarts logs `recovered` with what it still knows. After the
- * faults, the operation `in-doubt` names participants that know no decision. A blocked transaction is no violation
- * while a fault lasts.
+ * faults, the operation `in-doubt` names participants that know no decision. A blocked transaction is not a
+ * violation while a fault lasts.
  */
 import type { Checker, LogEntry, Problem, Verdict } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
@@ -26,7 +26,6 @@ type Decision = 'commit' | 'abort';
 
 const DECIDED = { commit: 'committed', abort: 'aborted' } as const;
 
-/** A log entry, with a description for the report. */
 interface Event {
   readonly node: string;
   /** Milliseconds since the epoch, by the node's own clock. */
@@ -34,7 +33,6 @@ interface Event {
   readonly what: string;
 }
 
-/** The logged votes and decisions of one transaction. */
 class Transaction {
   readonly id: number;
   readonly votes = new Map<string, string>();
@@ -83,7 +81,7 @@ class Transactions {
     /** The transactions on which this node has voted yes, and that it has not yet decided. */
     const open = new Set<number>();
     for (const entry of log) {
-      const { event, time, ['transaction']: id } = entry;
+      const { event, time, transaction: id } = entry;
       if (event === 'recovered') this.#readRecovery(node, entry, open);
       if (typeof id !== 'number' || event === 'began') continue;
       const transaction = this.#at(id);
@@ -134,7 +132,7 @@ function numbersIn(value: Json | undefined): number[] {
   return asList(value).filter((item) => typeof item === 'number');
 }
 
-function decisionIn({ event, ['decision']: decision }: LogEntry): Decision | undefined {
+function decisionIn({ event, decision }: LogEntry): Decision | undefined {
   return event === 'decided' && (decision === 'commit' || decision === 'abort') ? decision : undefined;
 }
 
@@ -240,13 +238,14 @@ function findForgottenVote(transaction: Transaction): Violation | undefined {
 
 /** The first condition that the transaction violates. Further violations usually follow from it. */
 function findViolation(transaction: Transaction): Found | undefined {
-  for (const find of [
+  const rules = [
     findReversal,
     findDisagreement,
     findCommitWithoutVotes,
     findNeedlessAbort,
     findForgottenVote,
-  ]) {
+  ];
+  for (const find of rules) {
     const violation = find(transaction);
     if (violation !== undefined) return { ...violation, transaction };
   }

@@ -20,6 +20,7 @@ import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Figure, Mark } from '../../harness/history/figure.ts';
 import { finding, verdictOn, type Finding } from '../common/findings.ts';
 import { overWords } from '../common/blame.ts';
+import { listLogged } from '../common/logs.ts';
 
 /** The time that a participant was in doubt, and the time of its decision by its wall clock. */
 interface Doubt {
@@ -46,7 +47,7 @@ interface Block extends Doubt {
 }
 
 function transactionsIn(logs: CheckContext['logs']): Transaction[] {
-  const all = new Map<number, Transaction>();
+  const transactions = new Map<number, Transaction>();
   for (const [node, log] of Object.entries(logs)) {
     const running = new Set<Transaction>();
     for (const { event, time, transaction: id, vote, participants, inDoubtMs, why } of log) {
@@ -55,12 +56,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         running.clear();
       }
       if (typeof id !== 'number') continue;
-      const transaction = all.getOrInsertComputed(id, () => ({
-        id,
-        participants: 0,
-        yesVotes: 0,
-        doubts: [],
-      }));
+      const transaction = transactions.getOrInsert(id, { id, participants: 0, yesVotes: 0, doubts: [] });
       if (event === 'began') running.add(transaction);
       if (event === 'decided') running.delete(transaction);
       if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {
@@ -72,22 +68,18 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
       if (typeof why === 'string') transaction.wasDecidedByParticipant = true;
     }
   }
-  return [...all.values()];
+  return [...transactions.values()];
 }
 
 /** The first participant that took too long. Later ones usually waited for the same reason. */
 function findBlocked({ id, yesVotes, doubts }: Transaction, roundMs: number): Block[] {
   // A participant that voted yes and logged no time in doubt has crashed.
   const crashed = Math.max(0, yesVotes - doubts.length);
-  return doubts
-    .toSorted((a, b) => a.ms - b.ms)
-    .map((doubt, decidedSooner) => ({
-      ...doubt,
-      value: id,
-      limitMs: roundMs * (1 + crashed + decidedSooner),
-    }))
-    .filter(({ ms, limitMs }) => ms > limitMs)
-    .slice(0, 1);
+  for (const [decidedSooner, doubt] of doubts.toSorted((a, b) => a.ms - b.ms).entries()) {
+    const limitMs = roundMs * (1 + crashed + decidedSooner);
+    if (doubt.ms > limitMs) return [{ ...doubt, value: id, limitMs }];
+  }
+  return [];
 }
 
 /** Whether the participants decided where two-phase commit blocks: all had voted yes, and the coordinator was dead. */
@@ -125,11 +117,12 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
 }
 
 function uncertainCommits(logs: CheckContext['logs']): Finding {
-  const found = Object.entries(logs).flatMap(([node, log]) =>
-    log
-      .filter(({ event }) => event === 'committed-while-uncertain')
-      .map(({ transaction, time }) => ({ node, time, value: Number(transaction) })),
-  );
+  const logged = listLogged(logs, 'committed-while-uncertain');
+  const found = logged.map(({ node, entry }) => ({
+    node,
+    time: entry.time,
+    value: Number(entry['transaction']),
+  }));
   return finding('committed too early', found, ({ node, time, value }) => {
     const sentence = `Transaction ${value} was committed before ${node} knew that all participants had voted yes.`;
     return {
@@ -155,10 +148,10 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
   return {
     name: 'non-blocking',
     check(_history, { logs }) {
-      const all = transactionsIn(logs);
-      const judged = all.reduce((sum, { doubts }) => sum + doubts.length, 0);
-      const decidedAlone = all.filter(wasDecidedAlone).length;
-      const blocks = all.flatMap((transaction) =>
+      const transactions = transactionsIn(logs);
+      const judged = transactions.reduce((sum, { doubts }) => sum + doubts.length, 0);
+      const decidedAlone = transactions.filter(wasDecidedAlone).length;
+      const blocks = transactions.flatMap((transaction) =>
         findBlocked(transaction, roundMs(transaction.participants)),
       );
       const alone = `${plural(decidedAlone, 'transaction')} decided without the coordinator`;

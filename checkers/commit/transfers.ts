@@ -61,12 +61,8 @@ function judge(calls: readonly Call[], opening: number): Verdict {
   }
   const wrong = accounts.filter(({ balance, least, most }) => !(least <= balance && balance <= most));
   const unexplained = finding('unexplained', wrong, (account) => explain(account, read));
-  return verdictOn(
-    `The balances after ${plural(judged, 'committed transfer')}`,
-    [unexplained],
-    {},
-    { judged, what },
-  );
+  const checked = `The balances after ${plural(judged, 'committed transfer')}`;
+  return verdictOn(checked, [unexplained], {}, { judged, what });
 }
 
 /** Whether a read succeeded that began after a transfer had committed. */

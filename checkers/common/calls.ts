@@ -56,7 +56,6 @@ export function nameOf(what: string, { key }: Operation): string {
   return key === undefined ? `the ${what}` : `the ${what} of key ${canonical(key)}`;
 }
 
-/** The indices of these calls' entries in the history. */
 export function entriesOf(calls: readonly Call[]): number[] {
   return calls.flatMap(({ invoke, completion }) =>
     completion === undefined ? [invoke.index] : [invoke.index, completion.index],

@@ -1,7 +1,4 @@
-/**
- * A graph of constraints, each with its reason: one node must come before another. If the graph has a cycle, there
- * is no order, and a short cycle with its reasons is the evidence.
- */
+/** A graph of ordering constraints, each with its reason. If no order exists, a short cycle is the evidence. */
 
 export interface Constraint<Reason> {
   readonly before: number;
@@ -81,10 +78,7 @@ export class ConstraintGraph<Reason> {
     return shortest;
   }
 
-  /**
-   * A node on a cycle. Every node that was not placed has a predecessor that was not placed either, so going back
-   * leads into a cycle.
-   */
+  /** Every unplaced node has an unplaced predecessor, so following predecessors leads into a cycle. */
   #findNodeOnCycle(placed: Uint8Array, isUsable: (constraint: Constraint<Reason>) => boolean): number {
     const before = new Int32Array(placed.length).fill(NONE);
     for (const [node, constraints] of this.#outgoing.entries()) {

@@ -19,7 +19,6 @@ export class Element {
   begun: Call | undefined;
   /** The attempt whose success was reported first. */
   confirmed: Call | undefined;
-  /** The first attempt that failed. */
   failed: Call | undefined;
   /** A call that shows the element though it cannot be in the object. */
   unexpectedIn: Answered | undefined;
@@ -96,7 +95,6 @@ export class Elements<Kind extends Element> {
     this.#make = make;
   }
 
-  /** The element with this value, created on first use. */
   of(value: Json): Kind {
     const id = this.#values.idOf(value);
     // New values get consecutive ids. Only the id of nil exists from the start, and it may stay unused.
@@ -147,7 +145,7 @@ export function elementsIn({ completion: { f, index, value } }: Answered): reado
 }
 
 /** Invocations and successful returns, in the order of the history. The calls must be in order of invocation. */
-export function* moments(
+export function* listInvokesAndReturns(
   calls: readonly Call[],
 ): Generator<{ readonly call: Call; readonly isReturn: boolean }, void> {
   const returning = calls.filter((call) => returnOf(call) < Infinity);

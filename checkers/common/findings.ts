@@ -1,13 +1,9 @@
-/**
- * Turns what a checker for a workload found into a verdict. A history may have millions of wrong elements, so all are
- * counted, and only the first of each kind are explained.
- */
+/** Turns findings into a verdict. A history may have millions of violations, so only the first few are explained. */
 import { formatCount } from '../../harness/base/words.ts';
 import type { Examined, Problem, Validity, Verdict } from '../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { countProblems, problemKind, type Titled } from '../../harness/history/problem-kind.ts';
 
-/** The most problems of one kind that are explained. */
 const EXPLAINED_MAX = 20;
 /** The most values of one kind that the details list. */
 const VALUES_MAX = 1000;
@@ -66,7 +62,6 @@ export function finding<Item extends { readonly value: Json }>(
   };
 }
 
-/** A finding for each of these kinds, from items that name their kind. */
 export function findingsByKind<Item extends { readonly kind: string; readonly value: Json }>(
   kinds: readonly string[],
   items: readonly Item[],
@@ -109,7 +104,6 @@ export function toValidity(violations: readonly Problem[], problems: readonly Pr
   return problems.length > 0 ? 'unknown' : true;
 }
 
-/** The verdict `unknown`, for a history with too little evidence. */
 export function undecided(title: string, explanation: string, details: JsonObject = {}): Verdict {
   return { valid: 'unknown', summary: `${title}.`, problems: [{ title, explanation }], details };
 }

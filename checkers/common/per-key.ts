@@ -54,10 +54,8 @@ function mergeVerdicts(verdicts: readonly KeyVerdict[]): Verdict {
 
 /** Keys are independent, so nothing that was left out on one key undoes a violation on another. */
 function mergeExamined(perKeyExamined: readonly Examined[], isViolated: boolean): Examined {
-  const byFunction = Map.groupBy(
-    perKeyExamined.flatMap(({ leftOut = [] }) => leftOut),
-    ({ f }) => f,
-  );
+  const allLeftOut = perKeyExamined.flatMap(({ leftOut = [] }) => leftOut);
+  const byFunction = Map.groupBy(allLeftOut, ({ f }) => f);
   const leftOut = [...byFunction].map(([f, parts]) => ({
     f,
     count: parts.reduce((sum, part) => sum + part.count, 0),

@@ -105,7 +105,6 @@ function toComparable(request: Operation): Operation | undefined {
   return request.key === undefined ? undefined : request;
 }
 
-/** Follows a history batch by batch. */
 export class ResponseCheck {
   /** The latest comparable request of each process. */
   readonly #requests: (Operation | undefined)[] = [];
@@ -157,7 +156,6 @@ export class ResponseCheck {
     return undefined;
   }
 
-  /** A response that contradicts the key or the steps of its request. */
   get violation(): Problem | undefined {
     return this.#violation;
   }

@@ -1,7 +1,4 @@
-/**
- * Problems whose figure is not drawn yet. A broken lock service can violate a rule thousands of times. Its checkers
- * count all violations, and draw only the ones that they report.
- */
+/** A broken lock service can violate a rule thousands of times. So figures are drawn only for reported problems. */
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Figure, Lane, LanesFigure, Mark } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -12,7 +9,7 @@ export interface Sketch extends Problem {
   readonly draw: () => Figure;
 }
 
-export function reported(sketches: readonly Sketch[]): Problem[] {
+export function drawFirstProblems(sketches: readonly Sketch[]): Problem[] {
   return firstProblems(sketches).map(({ draw, ...problem }) => ({ ...problem, figures: [draw()] }));
 }
 
@@ -20,10 +17,10 @@ export function reported(sketches: readonly Sketch[]): Problem[] {
 export function judgeSketches(sketches: readonly Sketch[], checked: string, ifNone: string): Verdict {
   const valid = sketches.length === 0;
   const outcome = valid ? ifNone : `${sketches.length} problems`;
-  return { valid, summary: `${checked}: ${outcome}.`, problems: reported(sketches) };
+  return { valid, summary: `${checked}: ${outcome}.`, problems: drawFirstProblems(sketches) };
 }
 
-/** A call with a short label for its bar. The full answers of lock services are too long to draw. */
+/** A call with a short label for its bar. The full responses of lock services are too long to draw. */
 export type Labelled = readonly [call: Call, words: string];
 
 /** Blames a call, and draws it with the calls and the states that contradict it. */

@@ -111,10 +111,8 @@ function otherLane({ read, certain, possible }: Tally, named: readonly Addition[
   const bar = (adds: readonly Addition[], words: (rest: readonly Addition[]) => string): Mark[] => {
     const rest = adds.filter((add) => !named.includes(add));
     if (rest.length === 0) return [];
-    const to = Math.min(
-      read.completion.time,
-      rest.reduce((last, add) => Math.max(last, lastTimeOf(add)), 0),
-    );
+    const lastEnd = rest.reduce((last, add) => Math.max(last, lastTimeOf(add)), 0);
+    const to = Math.min(read.completion.time, lastEnd);
     const label = `${plural(rest.length, 'operation')} ${words(rest)}`;
     return [{ from: rest[0].invoke.time, to, label, look: 'state' }];
   };

@@ -1,8 +1,6 @@
 /**
- * Interns values as integer ids, so that calls can be columns of integers and comparing two values is one comparison.
- *
- * Histories are full of small integers, above all the histories of millions of operations that write a counter. These
- * integers are looked up in an array. It stays fast where a hash map of this size would miss the processor's caches.
+ * Interns values as integer ids, so that calls can be columns of integers. Small integers, which fill the longest
+ * histories, are looked up in an array, because a hash map of that size would miss the CPU's caches.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
 
@@ -14,7 +12,6 @@ const DENSE_MIN = 1 << 10;
 /** An integer goes into the array if it is at most this many times the number of known values. */
 const DENSE_FACTOR = 8;
 
-/** Some values with their ids, as plain data. */
 export interface ValueList {
   readonly ids: readonly number[];
   readonly values: readonly Json[];

@@ -33,10 +33,8 @@ export function examinedBy(
 ): Verdict {
   const { what, needed, excusing = [], others = [] } = vocabulary;
   const known = new Set([...needed.flat(), ...excusing, ...others]);
-  const used = Map.groupBy(
-    history.filter((entry) => entry.type === 'invoke' && isClient(entry)),
-    ({ f }) => f,
-  );
+  const invocations = history.filter((entry) => entry.type === 'invoke' && isClient(entry));
+  const used = Map.groupBy(invocations, ({ f }) => f);
   // A missing function could hide a violation from a pass, or could have excused the violation of a failure.
   const excusingFunctions = excusing.length > 0 ? [excusing] : [];
   const decisive = verdict.valid === false ? excusingFunctions : needed;
@@ -48,7 +46,6 @@ export function examinedBy(
   return requireEvidence(withUnreadable({ ...verdict, examined }, history, vocabulary.results));
 }
 
-/** Whether a result is an object with a number in each of these fields. */
 export function hasNumbers(result: Json | undefined, ...fields: readonly string[]): boolean {
   return isJsonObject(result) && fields.every((field) => typeof result[field] === 'number');
 }

@@ -3,7 +3,6 @@ import { attempt } from '../../harness/base/attempt.ts';
 import { canonical, equal, type JsonObject } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 
-/** The most wrong lines that a problem shows. */
 const SHOWN = 3;
 
 /** A sequential version of a batch job, which computes the result that the distributed job must match. */
@@ -36,18 +35,18 @@ export interface Flaw {
 }
 
 /** Undefined if the job must fail. */
-export function expectedOf(
+export function runSequentially(
   { lines, parameters = {} }: Submission,
   job: SequentialJob,
 ): ReturnType<SequentialJob['sequential']> | undefined {
   return attempt(() => job.sequential(lines, parameters));
 }
 
-export function flawOf(result: Result, submission: Submission, job: SequentialJob): Flaw | undefined {
+export function findFlaw(result: Result, submission: Submission, job: SequentialJob): Flaw | undefined {
   const { name } = submission;
   if (result.state === 'cancelled')
     return { kind: 'failed', explanation: 'The job was cancelled, but no client had asked for that.' };
-  const expected = expectedOf(submission, job);
+  const expected = runSequentially(submission, job);
   if (expected === undefined)
     return result.state === 'failed'
       ? undefined

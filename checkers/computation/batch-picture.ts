@@ -24,7 +24,7 @@ const ATTEMPTS_SHOWN = 6;
 const STAGES_SHOWN = 10;
 
 /** Draws a job. `partition` is the part of the output that has several files, if that is the flaw. */
-export function pictureOf(job: Job, partition: number | undefined): Partial<Problem> {
+export function drawJob(job: Job, partition: number | undefined): Partial<Problem> {
   const stages = [...job.stages.values()];
   for (const stage of stages.toReversed()) {
     const task = partition === undefined ? undefined : stage.tasks.get(partition);

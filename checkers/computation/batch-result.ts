@@ -16,21 +16,20 @@ import { jobsIn, type Job } from './jobs.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import {
-  expectedOf,
-  flawOf,
+  runSequentially,
+  findFlaw,
   type Flaw,
   type Result,
   type SequentialJob,
   type Submission,
 } from './batch-flaws.ts';
-import { pictureOf } from './batch-picture.ts';
+import { drawJob } from './batch-picture.ts';
 import { entriesOf } from '../common/calls.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { answered, callsOf, type Answered } from '../common/elements.ts';
 import { findingsByKind, verdictOn } from '../common/findings.ts';
 import { lastTimeOf } from '../common/sketch.ts';
 
-/** The most calls that a problem shows. */
 const SHOWN = 3;
 
 const TITLES = {
@@ -141,7 +140,6 @@ function acceptanceIn(calls: readonly Call[]): Call | undefined {
   return callsOf(calls, 'submit').find(({ completion }) => completion?.type === 'ok');
 }
 
-/** Finds the first flaw of one job. */
 function judge(
   calls: readonly Call[],
   jobs: Readonly<Record<string, SequentialJob>>,
@@ -165,7 +163,7 @@ function judge(
   const job = jobs[submission.name];
   const mayBeCancelled = callsOf(calls, 'cancel').some(({ completion }) => completion?.type !== 'fail');
   const mustHaveOutput = (): boolean =>
-    ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && expectedOf(submission, job) !== undefined;
+    ends.length > 0 ? hasOutput(ends[0]) : !mayBeCancelled && runSequentially(submission, job) !== undefined;
   // The system may forget an old job, but not its output.
   const deniesJob = (read: Answered): boolean =>
     resultOf(read).state === 'unknown' &&
@@ -180,7 +178,7 @@ function judge(
   }
   if (ends.length === 0) return undefined;
   const first = resultOf(ends[0]);
-  const flaw = first.state === 'cancelled' && mayBeCancelled ? undefined : flawOf(first, submission, job);
+  const flaw = first.state === 'cancelled' && mayBeCancelled ? undefined : findFlaw(first, submission, job);
   if (flaw !== undefined) return { ...flaw, value, calls: [submit, ends[0]] };
   const changed = ends.find((read) => !isSame(resultOf(read), first));
   const explanation = 'The result changed after the job had ended.';
@@ -209,6 +207,6 @@ function problemOf(
     // Only a second commit dates the flaw. Otherwise any attempt up to the last read may have caused it.
     ...(partition === undefined && { window: [calls[0].invoke.time, lastTimeOf(calls[calls.length - 1])] }),
     figures: [labelledCalls(name, ...labelled)],
-    ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : pictureOf(job, partition)),
+    ...(job === undefined ? { culprit: calls[calls.length - 1].invoke.index } : drawJob(job, partition)),
   };
 }

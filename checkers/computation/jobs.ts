@@ -49,7 +49,6 @@ export interface Stage extends Span {
   plan?: { readonly name: string; readonly tasks: number; readonly parents: readonly number[] };
   /** The highest stage attempt. */
   attempts: number;
-  /** The tasks that have begun, by number. */
   readonly tasks: Map<number, Task>;
   /** The attempts whose output counts now, by the number of their task. */
   readonly winners: Map<number, Attempt>;

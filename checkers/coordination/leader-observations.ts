@@ -17,13 +17,13 @@ import { pairCalls, type Call, type History } from '../../harness/history/operat
 import { capitalized } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
-import { endOfLease, holdsOf, LOCK_FUNCTIONS, type Hold } from '../locks/holds.ts';
+import { endOfLease, listHolds, LOCK_FUNCTIONS, type Hold } from '../locks/holds.ts';
 import { holderLane } from '../locks/lock-figures.ts';
 import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'observations of a leader',
   needed: [['campaign'], ['leader']],
   others: LOCK_FUNCTIONS,
@@ -50,7 +50,7 @@ function observationsOf(calls: readonly Call[]): Observation[] {
 }
 
 /** Observations and campaigns whose token went backwards, each with the earlier call that saw the greater token. */
-function goingBack(observations: readonly Observation[]): (readonly [Observation, Observation])[] {
+function findDecreasingTokens(observations: readonly Observation[]): (readonly [Observation, Observation])[] {
   const found: (readonly [Observation, Observation])[] = [];
   const withToken = observations.filter(({ token }) => token !== null);
   const withoutCampaigns = withToken.filter(({ observed }) => observed);
@@ -70,16 +70,18 @@ const labelled = ({ call, token }: Observation): Labelled => [call, `${call.invo
 
 function backProblem([earlier, later]: readonly [Observation, Observation]): Sketch {
   const election = nameOf('election', later.call.invoke);
-  const told = ({ call, token, observed }: Observation): string =>
+  const words = ({ call, token, observed }: Observation): string =>
     observed
       ? `process ${call.invoke.process} saw token ${token}`
       : `process ${call.invoke.process} was elected with token ${token}`;
   return {
     title: `The leader of ${election} goes back: token ${later.token} after ${earlier.token}`,
-    explanation: `In ${election}, ${told(earlier)}. Later, ${told(later)}. A later leader must have a greater token.`,
+    explanation:
+      `In ${election}, ${words(earlier)}. Later, ${words(later)}. ` +
+      'A later leader must have a greater token.',
     operations: entriesOf([earlier.call, later.call]),
     kind: 'leader went back',
-    sentence: `${capitalized(told(later))}, though ${told(earlier)} ${earlierWords(earlier.call, later.call)}.`,
+    sentence: `${capitalized(words(later))}, though ${words(earlier)} ${earlierWords(earlier.call, later.call)}.`,
     mismatch: {
       expected: `a token ${later.observed ? 'of at least' : 'above'} ${earlier.token}`,
       got: `token ${later.token}`,
@@ -89,7 +91,7 @@ function backProblem([earlier, later]: readonly [Observation, Observation]): Ske
 }
 
 /** Observations that show a different leader than an earlier observation of the same token. */
-function twoNames(observations: readonly Observation[]): Sketch[] {
+function findSharedTokens(observations: readonly Observation[]): Sketch[] {
   const leaders = new Map<number, readonly [Json, Call]>();
   return observations.flatMap(({ call, token, observed }) => {
     if (token === null || !observed) return [];
@@ -98,28 +100,26 @@ function twoNames(observations: readonly Observation[]): Sketch[] {
     leaders.set(token, [name, first]);
     if (canonical(name) === canonical(leader)) return [];
     const election = nameOf('election', call.invoke);
-    return [
-      {
-        title: `Two leaders of ${election} with token ${token}`,
-        explanation:
-          `In ${election}, observers saw token ${token} with the leader ${canonical(name)} and with the leader ` +
-          `${canonical(leader)}.`,
-        operations: entriesOf([first, call]),
-        kind: 'two leaders with one token',
-        sentence: `Observers saw two leaders with token ${token}: ${show(name)} and ${show(leader)}.`,
-        mismatch: { expected: show(name), got: show(leader) },
-        ...sketchCalls(
-          `The leader with token ${token}`,
-          [call, `leader → ${show(leader)}`],
-          [[first, `leader → ${show(name)}`]],
-        ),
-      },
-    ];
+    return {
+      title: `Two leaders of ${election} with token ${token}`,
+      explanation:
+        `In ${election}, observers saw token ${token} with the leader ${canonical(name)} and with the leader ` +
+        `${canonical(leader)}.`,
+      operations: entriesOf([first, call]),
+      kind: 'two leaders with one token',
+      sentence: `Observers saw two leaders with token ${token}: ${show(name)} and ${show(leader)}.`,
+      mismatch: { expected: show(name), got: show(leader) },
+      ...sketchCalls(
+        `The leader with token ${token}`,
+        [call, `leader → ${show(leader)}`],
+        [[first, `leader → ${show(name)}`]],
+      ),
+    };
   });
 }
 
 /** Observations that fall entirely within a time when a process certainly led, and do not show that leader. */
-function overlooked(observations: readonly Observation[], holds: readonly Hold[]): Sketch[] {
+function findOverlookedLeaders(observations: readonly Observation[], holds: readonly Hold[]): Sketch[] {
   let position = 0;
   /** Among the holds that have begun, the one that ends last. */
   let longest: Hold | undefined;
@@ -158,9 +158,9 @@ function overlookedProblem(hold: Hold, call: Call, token: number | null): Sketch
 function problemsOf(calls: readonly Call[]): Sketch[] {
   const observations = observationsOf(calls);
   return [
-    ...goingBack(observations).map(backProblem),
-    ...twoNames(observations),
-    ...overlooked(observations, holdsOf(calls, endOfLease)),
+    ...findDecreasingTokens(observations).map(backProblem),
+    ...findSharedTokens(observations),
+    ...findOverlookedLeaders(observations, listHolds(calls, endOfLease)),
   ];
 }
 
@@ -171,7 +171,7 @@ function check(history: History): Verdict {
   const problems = elections.flatMap(problemsOf);
   const checked = `${observations.length} observations of the leader`;
   const verdict = judgeSketches(problems, checked, 'none saw an outdated leader');
-  return examinedBy(WORDS, history, withLeader.length, {
+  return examinedBy(VOCABULARY, history, withLeader.length, {
     ...verdict,
     details: { observations: observations.length, problems: problems.length },
   });

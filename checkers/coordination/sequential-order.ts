@@ -17,7 +17,7 @@ import { earlierWords } from '../common/blame.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 import { askedName } from './session-facts.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'sequential nodes',
   needed: [['create'], ['children']],
   others: ['delete', 'get', 'set'],
@@ -162,10 +162,8 @@ function check(history: History): Verdict {
     ...findMissingChildren(calls, creations),
   ]);
   const verdict = judgeSketches(problems, `${count} sequential nodes`, 'numbered in order and listed');
-  return examinedBy(WORDS, history, count, {
-    ...verdict,
-    details: { nodes: count, problems: problems.length },
-  });
+  const details = { nodes: count, problems: problems.length };
+  return examinedBy(VOCABULARY, history, count, { ...verdict, details });
 }
 
 /** Fails if sequential znodes are numbered out of order, or if `children` omits one. `unknown` if none was created. */

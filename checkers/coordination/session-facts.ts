@@ -13,7 +13,6 @@ import { isNemesisAction } from '../../harness/history/external/background.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { answerOf, byKey } from '../common/calls.ts';
 
-/** The error of an operation that found its session expired. */
 const EXPIRED = 'session-expired';
 
 /** The first operation that shows that a session is over, and whether it was closed or found expired. */
@@ -207,7 +206,7 @@ function directoryOf(calls: readonly Call[], sessions: ReadonlyMap<string, Sessi
 }
 
 /** @param goneWithinMs time after the last fault and its client's last activity by which a session must be over */
-export function sessionFactsOf(history: History, goneWithinMs: number): SessionFacts {
+export function collectSessionFacts(history: History, goneWithinMs: number): SessionFacts {
   const calls = pairCalls(history);
   const sessions = new Sessions();
   for (const call of calls) sessions.add(call);

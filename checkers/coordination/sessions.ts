@@ -23,7 +23,7 @@ import { spanWords } from '../../harness/base/words.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { entriesOf, nameOf } from '../common/calls.ts';
 import {
-  sessionFactsOf,
+  collectSessionFacts,
   type Directory,
   type End,
   type Listed,
@@ -36,7 +36,7 @@ import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } fr
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'lists of registered nodes',
   needed: [['register'], ['list']],
   others: ['touch', 'sleep', 'close'],
@@ -287,7 +287,7 @@ function sharedProblem(first: Registration, second: Registration): Sketch {
 }
 
 function check(history: History, goneWithinMs: number): Verdict {
-  const { sessions, directories } = sessionFactsOf(history, goneWithinMs);
+  const { sessions, directories } = collectSessionFacts(history, goneWithinMs);
   const allSessions = [...sessions.values()];
   const lists = sum(directories.map((directory) => directory.lists.length));
   const registered = sum(directories.map(({ registrations }) => registrations.length));
@@ -307,7 +307,7 @@ function check(history: History, goneWithinMs: number): Verdict {
   const details = { sessions: allSessions.length, over, registered, lists, problems: problems.length };
   const checked = `${allSessions.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists`;
   const verdict = judgeSketches(problems, checked, 'ephemeral nodes lived as long as their sessions');
-  return examinedBy(WORDS, history, judged, { ...verdict, details });
+  return examinedBy(VOCABULARY, history, judged, { ...verdict, details });
 }
 
 /**

@@ -30,7 +30,7 @@ import { firstAndLast, sketchCalls, type Labelled, type Sketch, judgeSketches } 
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'watch notifications',
   needed: [['watch'], ['set']],
   results: {
@@ -110,20 +110,16 @@ function findContradictions({ known }: NodeHistory): Sketch[] {
     const same = earlier.zxid === later.zxid;
     if (same ? earlier.version === later.version : earlier.version < later.version) return [];
     const node = nameOf('node', later.call.invoke);
-    return [
-      {
-        title: `The changes of ${node} contradict each other`,
-        explanation:
-          `Clients saw ${describeChange(earlier)} and ${describeChange(later)} of ${node}. ` +
-          'Each change has one zxid, and versions increase with zxids.',
-        operations: entriesOf([...new Set([earlier.call, later.call])]),
-        kind: 'contradicting versions',
-        sentence: `Clients saw ${describeChange(earlier)} and ${describeChange(later)}, which fit no order of changes.`,
-        ...sketchCalls('The two changes', labelled(later, describeChange), [
-          labelled(earlier, describeChange),
-        ]),
-      },
-    ];
+    return {
+      title: `The changes of ${node} contradict each other`,
+      explanation:
+        `Clients saw ${describeChange(earlier)} and ${describeChange(later)} of ${node}. ` +
+        'Each change has one zxid, and versions increase with zxids.',
+      operations: entriesOf([...new Set([earlier.call, later.call])]),
+      kind: 'contradicting versions',
+      sentence: `Clients saw ${describeChange(earlier)} and ${describeChange(later)}, which fit no order of changes.`,
+      ...sketchCalls('The two changes', labelled(later, describeChange), [labelled(earlier, describeChange)]),
+    };
   });
 }
 
@@ -137,28 +133,26 @@ function findWrongEvents({ notifications, known }: NodeHistory): Sketch[] {
     const node = nameOf('node', call.invoke);
     const skipped = first !== undefined && first.zxid < event.zxid ? [first] : [];
     const what = isLater ? 'missed the first change' : 'reported a change that its client had already seen';
-    return [
-      {
-        title: `A watch of ${node} ${what}`,
-        explanation:
-          `Process ${process} watched ${node}, found ${describeChange(seen)}, ` +
-          `and was notified of ${describeChange(event)}.` +
-          skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
-        operations: entriesOf([
-          ...skipped.map((change) => change.call).filter((other) => other !== call),
-          call,
-        ]),
-        kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
-        sentence:
-          `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
-          'which was not the next change.',
-        ...sketchCalls(
-          'The notification that the watch received',
-          [call, `watch ${versionOf(seen)} → ${versionOf(event)}`],
-          skipped.map((change) => labelled(change)),
-        ),
-      },
-    ];
+    return {
+      title: `A watch of ${node} ${what}`,
+      explanation:
+        `Process ${process} watched ${node}, found ${describeChange(seen)}, ` +
+        `and was notified of ${describeChange(event)}.` +
+        skipped.map((change) => ` But ${describeChange(change)} came in between.`).join(''),
+      operations: entriesOf([
+        ...skipped.map((change) => change.call).filter((other) => other !== call),
+        call,
+      ]),
+      kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
+      sentence:
+        `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
+        'which was not the next change.',
+      ...sketchCalls(
+        'The notification that the watch received',
+        [call, `watch ${versionOf(seen)} → ${versionOf(event)}`],
+        skipped.map((change) => labelled(change)),
+      ),
+    };
   });
 }
 
@@ -170,21 +164,19 @@ function findStaleReads({ notifications, known }: NodeHistory): Sketch[] {
     const latest = latestBefore(invoke.index);
     if (latest === undefined || latest.zxid <= seen.zxid) return [];
     const node = nameOf('node', invoke);
-    return [
-      {
-        title: `A watch of ${node} read an outdated state`,
-        explanation:
-          `Process ${latest.call.invoke.process} already knew ${describeChange(latest)} of ${node} when process ` +
-          `${invoke.process} began to watch it and read ${describeChange(seen)}.`,
-        operations: entriesOf([latest.call, call]),
-        kind: 'stale watch',
-        sentence:
-          `${subjectOf(call)} read ${versionOf(seen)}, though process ${latest.call.invoke.process} had seen ` +
-          `${versionOf(latest)} ${earlierWords(latest.call, call)}.`,
-        mismatch: { expected: `${versionOf(latest)} or later`, got: versionOf(seen) },
-        ...sketchCalls('What the watch read', labelled(seen), [labelled(latest)]),
-      },
-    ];
+    return {
+      title: `A watch of ${node} read an outdated state`,
+      explanation:
+        `Process ${latest.call.invoke.process} already knew ${describeChange(latest)} of ${node} when process ` +
+        `${invoke.process} began to watch it and read ${describeChange(seen)}.`,
+      operations: entriesOf([latest.call, call]),
+      kind: 'stale watch',
+      sentence:
+        `${subjectOf(call)} read ${versionOf(seen)}, though process ${latest.call.invoke.process} had seen ` +
+        `${versionOf(latest)} ${earlierWords(latest.call, call)}.`,
+      mismatch: { expected: `${versionOf(latest)} or later`, got: versionOf(seen) },
+      ...sketchCalls('What the watch read', labelled(seen), [labelled(latest)]),
+    };
   });
 }
 
@@ -304,7 +296,7 @@ function check(history: History, bounds: WatchBounds): Verdict {
   const details = { told: notified, gaveUp: abandoned, problems: problems.length };
   const checked = `${notified} watches were notified of a change`;
   const verdict = judgeSketches(problems, checked, 'each reported the first change after its read');
-  return examinedBy(WORDS, history, notified, { ...verdict, details });
+  return examinedBy(VOCABULARY, history, notified, { ...verdict, details });
 }
 
 /**

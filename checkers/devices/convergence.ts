@@ -17,7 +17,6 @@ import {
   listDue,
 } from './elements.ts';
 
-/** Characters that are shown on each side of a difference between two texts. */
 const AROUND = 15;
 const SORT = 'The order is part of the state. If it means nothing, sort the list in read().';
 

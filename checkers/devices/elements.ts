@@ -147,7 +147,6 @@ export function findMissing(
   });
 }
 
-/** The parts of a problem that show where these reads have two values. */
 export function showOrder(
   run: DeviceHistory,
   reads: readonly Read[],
@@ -179,12 +178,12 @@ export function findSwap(
 ): Problem[] {
   const others = new Set(other.items);
   const shared = new Set(read.items.filter((item) => others.has(item) && isCompared(item)));
-  const [left, right] = [read, other].map(({ items }) =>
-    [...new Set(items)].filter((item) => shared.has(item)),
-  );
+  const left = [...shared];
+  const right = [...new Set(other.items)].filter((item) => shared.has(item));
   const place = left.findIndex((item, at) => item !== right[at]);
   if (place < 0) return [];
-  const [a, b] = [show(left[place]), show(right[place])];
+  const a = show(left[place]);
+  const b = show(right[place]);
   return [
     {
       title: `Different order on ${listDevices([read, other])}`,

@@ -11,7 +11,7 @@ import { Elements, firstChangeIndex } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
-import { lossesAmongSiblings } from './siblings.ts';
+import { findSiblingLosses } from './siblings.ts';
 import { explainRead, isRead, Value } from './values.ts';
 
 function judge(calls: readonly Call[]): Verdict {
@@ -20,7 +20,7 @@ function judge(calls: readonly Call[]): Verdict {
   const reads = calls.filter(isRead).filter(({ invoke }) => invoke.index > firstChange);
   const stale = reads.flatMap((read) => {
     const begun = calls.filter(({ invoke }) => invoke.index < read.completion.index);
-    return lossesAmongSiblings(begun, values, read).slice(-1);
+    return findSiblingLosses(begun, values, read).slice(-1);
   });
   const staleReads = finding('stale', stale, (loss) => ({
     ...explainRead(loss, 'stale read'),

@@ -12,7 +12,7 @@ export function valueOf({ invoke: { f, value } }: Call): Json {
   return f === 'delete' ? null : value;
 }
 
-export function lossesInRegister(
+export function findRegisterLosses(
   calls: readonly Call[],
   values: Elements<Value>,
   last: Read,

@@ -40,7 +40,7 @@ function writesIn(calls: readonly Call[], values: Elements<Value>): readonly Wri
   return writes;
 }
 
-export function lossesAmongSiblings(
+export function findSiblingLosses(
   calls: readonly Call[],
   values: Elements<Value>,
   last: Read,

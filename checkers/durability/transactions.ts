@@ -49,7 +49,6 @@ interface Loss extends Access {
   readonly read: Access;
 }
 
-/** How many keys without a final read the summary names. */
 const NAMED_MAX = 5;
 
 /** Judges the transactions of a history. Reads that begin before the history index `lastFault` may miss values. */

@@ -47,7 +47,6 @@ export function examinedWrites(judged: number, unread: readonly Call[]): Examine
   };
 }
 
-/** Why the read is wrong, in words. */
 const WRONG: Readonly<Record<Loss, string>> = {
   lost: 'No other write can have replaced the value that is missing.',
   stale: 'That is older than the value that is missing.',

@@ -17,7 +17,6 @@ import { byKey, hasUnknownOutcome } from '../common/calls.ts';
 import { hasNumbers } from '../common/vocabulary.ts';
 import { UPDATES } from './holds.ts';
 
-/** A write that the resource accepted. */
 export interface Effect {
   readonly id: string;
   readonly token: number | null;
@@ -35,7 +34,6 @@ export interface ReadOfResource {
 }
 
 export interface ResourceHistory {
-  /** Updates that were acknowledged. */
   readonly acknowledged: readonly Effect[];
   /** Each accepted write once, by version. A version occurs twice if the resource forgot a write. */
   readonly effects: readonly Effect[];
@@ -54,7 +52,7 @@ function effectOf(value: Json, call: Call): Effect[] {
 const isEffect = (result: Json): boolean =>
   hasNumbers(result, 'base', 'version') && isJsonObject(result) && typeof result['id'] === 'string';
 
-/** The results that `resourcesOf` can read. */
+/** The results that `listResources` can read. */
 export const RESOURCE_RESULTS = {
   ...Object.fromEntries(UPDATES.map((f) => [f, isEffect])),
   read: isJsonObject,
@@ -88,7 +86,6 @@ function resourceOf(calls: readonly Call[]): ResourceHistory {
   return { acknowledged, effects: byVersion, reads, unsure };
 }
 
-/** The events at each resource, by the operations' keys. */
-export function resourcesOf(history: History): ResourceHistory[] {
+export function listResources(history: History): ResourceHistory[] {
   return byKey(pairCalls(history)).map(resourceOf);
 }

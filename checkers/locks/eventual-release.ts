@@ -25,7 +25,7 @@ import { firstAndLast } from '../common/sketch.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { overWords } from '../common/blame.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'locks requested after the faults',
   needed: [ASKS],
   others: LOCK_FUNCTIONS,
@@ -40,7 +40,6 @@ interface Streak {
   to: number;
 }
 
-/** The attempts to get one lock. */
 interface Attempts {
   readonly longest: Streak;
   readonly granted: number;
@@ -84,7 +83,7 @@ const seconds = (nanos: number): string => `${(nanos / NANOS_PER_MS / 1000).toFi
 
 const lockOf = ({ invoke: { key = null } }: Call): string => canonical(key);
 
-/** Draws the wait below the last grant before it. The real holder may be a client whose grant was never answered. */
+/** Draws the wait below the last grant before it. The real holder may be a client that never got its response. */
 function lanesOf({ calls, from, to }: Streak, grants: readonly Call[] = []): Lane[] {
   const waiting: Lane = {
     name: 'clients',
@@ -150,7 +149,7 @@ function check(history: History, withinMs: number): Verdict {
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
   const valid = problems.length === 0;
   if (!valid || undecided === 0)
-    return examinedBy(WORDS, history, locks.length, { valid, summary, problems, details });
+    return examinedBy(VOCABULARY, history, locks.length, { valid, summary, problems, details });
   const explanation = `${undecided} locks were not granted, but clients did not try long enough for a verdict.`;
   return { valid: 'unknown', summary, problems: [{ title: 'Not tried long enough', explanation }], details };
 }

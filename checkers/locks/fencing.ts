@@ -17,15 +17,15 @@ import type { Json } from '../../harness/base/json.ts';
 import type { Checker } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { RESOURCE_RESULTS, resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
+import { RESOURCE_RESULTS, listResources, type Effect, type ResourceHistory } from './effects.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { ASKS, asksForLock, isShared, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
-import { reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import { drawFirstProblems, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'lock grants with a fencing token',
   needed: [ASKS],
   others: LOCK_FUNCTIONS,
@@ -38,7 +38,6 @@ const WORDS: Vocabulary = {
   },
 };
 
-/** An acquire or a campaign that returned a token. */
 interface Grant {
   readonly call: Call;
   readonly token: number;
@@ -140,7 +139,7 @@ function staleWriteProblem([newer, older]: readonly [Effect, Effect], drawWrites
 
 function check(history: History): ReturnType<Checker['check']> {
   const locks = byKey(pairCalls(history)).map(grantsOf);
-  const resources = resourcesOf(history);
+  const resources = listResources(history);
   const grants = locks.reduce((sum, { length }) => sum + length, 0);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
   const badTokens = locks.flatMap(findTokenViolations);
@@ -151,10 +150,10 @@ function check(history: History): ReturnType<Checker['check']> {
     wrong === 0
       ? 'tokens increase, and the resource enforces them'
       : `${badTokens.length} tokens out of order, ${badWrites.length} accepted writes with a stale token`;
-  return examinedBy(WORDS, history, grants, {
+  return examinedBy(VOCABULARY, history, grants, {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,
-    problems: reported([
+    problems: drawFirstProblems([
       ...badWrites.map((pair) => staleWriteProblem(pair, drawWrites)),
       ...badTokens.map(tokenProblem),
     ]),

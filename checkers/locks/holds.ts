@@ -43,8 +43,8 @@ export function isShared(grant: Call): boolean {
 }
 
 /**
- * The end of the lease as its holder knows it, in nanoseconds since the start of the test. Infinity if the answer
- * does not name one.
+ * The end of the lease as its holder knows it, in nanoseconds since the start of the test. Infinity if the
+ * response does not name one.
  */
 export function endOfLease(grant: Call): number {
   const { untilMs } = answerOf(grant);
@@ -61,7 +61,7 @@ export function isGrant({ invoke, completion }: Call): boolean {
  * `endOf(grant)`. The hold ends earlier if the holder invokes a release, whatever the outcome of that release: a client
  * that asks to release the lock has stopped using it.
  */
-export function holdsOf(calls: readonly Call[], endOf: (grant: Call) => number): Hold[] {
+export function listHolds(calls: readonly Call[], endOf: (grant: Call) => number): Hold[] {
   const holds: Hold[] = [];
   /** The time of each process's next release. The loop goes through the calls backwards. */
   const releases = new Map<Operation['process'], number>();
@@ -123,6 +123,6 @@ export function findOverlaps(history: History, endOf: (grant: Call) => number): 
   const calls = pairCalls(history);
   return {
     grants: calls.filter(isGrant).length,
-    overlaps: byKey(calls).flatMap((lockCalls) => overlapsOf(holdsOf(lockCalls, endOf))),
+    overlaps: byKey(calls).flatMap((lockCalls) => overlapsOf(listHolds(lockCalls, endOf))),
   };
 }

@@ -108,10 +108,8 @@ export function keptLeases(times: LeaseTimes): WorkloadChecker & Named<'leases'>
     const examined = { judged, what: 'inspections of renewed leases', remedy };
     const granted = succeeded(calls, 'grant').length;
     const open = leases.filter(({ isOpen }) => isOpen).length;
-    const findings = explainByKind(
-      leases.flatMap(({ found }) => found ?? []),
-      RULES,
-    );
+    const anomalies = leases.flatMap(({ found }) => found ?? []);
+    const findings = explainByKind(anomalies, RULES);
     const checked = `${plural(granted, 'lease')}, with ${plural(judged, 'inspection')} that relied on a renewal`;
     const verdict = verdictOn(checked, findings, { granted, open }, examined);
     if (verdict.valid === false || open === 0) return verdict;

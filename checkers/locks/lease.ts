@@ -1,19 +1,12 @@
 /**
- * Leases: locks that expire, so that a dead client does not keep them for ever. Two clients must never hold a lease
- * at once. Linearizability of acquire and release cannot detect that, because no operation marks the end of a
- * lease.
- *
- * The check fails only if two clients must have held the lease at once, whatever happened inside the service. A
- * client certainly holds it
+ * Leases: locks that expire. Linearizability cannot check them, because no operation marks the end of a lease. This
+ * check fails only if two clients must have held the lease at once. A client certainly holds it
  *
  * - from the return of its acquire or renew, because the lease may have been granted only then,
- * - until the lease expires. The time is counted from the invocation of that acquire or renew, because the lease
- *   may have been granted already then, and by a clock that is fast by `drift`: invocation + ttl (1 - drift),
- * - but no longer than until it next invokes a release, whatever the outcome: a client that asks to release the
- *   lease has stopped using it.
+ * - until invocation + ttl (1 - drift), because it may have been granted at once, by a clock that runs fast,
+ * - but no longer than until it next invokes a release, whatever the outcome.
  *
- * Each grant counts by itself. If a renew came in time, the two holds overlap and form one. If it came late, it is
- * unknown whether the lease was still there, and the time between the two holds does not count.
+ * Each grant counts by itself. So if a renew came late, the time between the two holds does not count.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';

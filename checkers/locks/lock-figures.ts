@@ -8,7 +8,7 @@ import { type Lane, type LanesFigure, type Mark, nameProcessLane } from '../../h
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Effect } from './effects.ts';
 import { answerOf, byKey } from '../common/calls.ts';
-import { endOfLease, holdsOf, type Hold } from './holds.ts';
+import { endOfLease, listHolds, type Hold } from './holds.ts';
 import { lastTimeOf } from '../common/sketch.ts';
 
 function tokenOf({ call }: Hold): number | undefined {
@@ -27,7 +27,7 @@ export function holderLane(hold: Hold, verb = 'holds', look: NonNullable<Mark['l
   };
 }
 
-export function mergedLanes(lanes: readonly Lane[]): Lane[] {
+export function mergeLanes(lanes: readonly Lane[]): Lane[] {
   const byName = Map.groupBy(lanes, ({ name }) => name);
   return [...byName].map(([name, named]) => ({ name, marks: named.flatMap(({ marks }) => marks) }));
 }
@@ -67,7 +67,6 @@ interface WritesFigure {
   readonly others?: readonly Lane[];
 }
 
-/** Draws writes at a resource, below the holds of their writers. */
 export type DrawWrites = (figure: WritesFigure) => LanesFigure;
 
 /** Finds the holds only when the first figure is drawn, so a passing run does not pay for that. */
@@ -77,7 +76,7 @@ export function writesDrawer(history: History): DrawWrites {
   let byToken: Map<string, Hold[]> | undefined;
   const holdsFor = ({ call, token }: Effect): Hold[] | undefined => {
     byToken ??= Map.groupBy(
-      byKey(pairCalls(history)).flatMap((calls) => holdsOf(calls, endOfLease)),
+      byKey(pairCalls(history)).flatMap((calls) => listHolds(calls, endOfLease)),
       (hold) => idOf(hold.call, tokenOf(hold)),
     );
     return token === null ? undefined : byToken.get(idOf(call, token));
@@ -93,7 +92,7 @@ function drawFigure(
   found: readonly Hold[],
 ): LanesFigure {
   const holds = [...new Map(found.map((hold) => [hold.call, hold])).values()].sort((a, b) => a.from - b.from);
-  const lanes = mergedLanes([...holds.map((hold) => holderLane(hold)), ...others]);
+  const lanes = mergeLanes([...holds.map((hold) => holderLane(hold)), ...others]);
   const marks = writes.map(([write, remark]): Mark => ({
     ...writeMark(write, remark),
     ...(write === wrong ? { look: 'wrong' } : {}),

@@ -20,7 +20,7 @@ import { subjectOf } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import {
   RESOURCE_RESULTS,
-  resourcesOf,
+  listResources,
   type Effect,
   type ReadOfResource,
   type ResourceHistory,
@@ -33,17 +33,16 @@ import { plural } from '../../harness/base/words.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'updates',
   needed: [UPDATES, ['read']],
   others: LOCK_FUNCTIONS,
   results: RESOURCE_RESULTS,
 };
-/** Number of overwritten updates that are drawn. */
 const LOST_SHOWN = 3;
 
 function findOverwrites({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
-  return effects.flatMap((effect): Sketch[] => {
+  return effects.flatMap((effect) => {
     const { id, base, version, call } = effect;
     if (base === version - 1) return [];
     const lost = effects.filter((other) => other.version > base && other.version < version);
@@ -51,50 +50,46 @@ function findOverwrites({ effects }: ResourceHistory, drawWrites: DrawWrites): S
     const shown = lost.slice(0, LOST_SHOWN);
     const victims = lost.length === 1 ? `update ${names}` : 'other updates';
     const resource = nameOf('resource', call.invoke);
-    return [
-      {
-        title: `Update ${id} overwrote what it had not read`,
-        explanation:
-          `At ${resource}, the update that added item ${id} made version ${version} from version ${base}. ` +
-          `It overwrote ${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
-        operations: entriesOf([...shown.map((other) => other.call), call]),
-        kind: 'lost update',
-        sentence: `Update ${id} overwrote ${victims}: it read version ${base}, and wrote version ${version}.`,
-        culprit: call.invoke.index,
-        draw: () =>
-          drawWrites({
-            title: 'The writers, and what was lost',
-            writes: [...shown.map((other) => [other, 'lost'] as const), [effect]],
-            wrong: effect,
-          }),
-      },
-    ];
+    return {
+      title: `Update ${id} overwrote what it had not read`,
+      explanation:
+        `At ${resource}, the update that added item ${id} made version ${version} from version ${base}. ` +
+        `It overwrote ${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
+      operations: entriesOf([...shown.map((other) => other.call), call]),
+      kind: 'lost update',
+      sentence: `Update ${id} overwrote ${victims}: it read version ${base}, and wrote version ${version}.`,
+      culprit: call.invoke.index,
+      draw: () =>
+        drawWrites({
+          title: 'The writers, and what was lost',
+          writes: [...shown.map((other) => [other, 'lost'] as const), [effect]],
+          wrong: effect,
+        }),
+    };
   });
 }
 
 function findRepeatedVersions({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch[] {
-  return effects.slice(1).flatMap((effect, position): Sketch[] => {
+  return effects.slice(1).flatMap((effect, position) => {
     const before = effects[position];
     if (before.version !== effect.version) return [];
     const resource = nameOf('resource', effect.call.invoke);
-    return [
-      {
-        title: `Updates ${before.id} and ${effect.id} both created version ${effect.version}`,
-        explanation: `Both were accepted at ${resource}, so it had forgotten one of them when the other came.`,
-        operations: entriesOf([before.call, effect.call]),
-        kind: 'forgotten update',
-        sentence:
-          `The resource forgot a write: ` +
-          `updates ${before.id} and ${effect.id} both created version ${effect.version}.`,
-        culprit: effect.call.invoke.index,
-        draw: () =>
-          drawWrites({
-            title: 'Two writes that made the same version',
-            writes: [before, effect].map((write) => [write, `version ${write.version}`]),
-            wrong: effect,
-          }),
-      },
-    ];
+    return {
+      title: `Updates ${before.id} and ${effect.id} both created version ${effect.version}`,
+      explanation: `Both were accepted at ${resource}, so it had forgotten one of them when the other came.`,
+      operations: entriesOf([before.call, effect.call]),
+      kind: 'forgotten update',
+      sentence:
+        `The resource forgot a write: ` +
+        `updates ${before.id} and ${effect.id} both created version ${effect.version}.`,
+      culprit: effect.call.invoke.index,
+      draw: () =>
+        drawWrites({
+          title: 'Two writes that made the same version',
+          writes: [before, effect].map((write) => [write, `version ${write.version}`]),
+          wrong: effect,
+        }),
+    };
   });
 }
 
@@ -185,7 +180,7 @@ const invokedAt = (read: ReadOfResource | undefined): number => read?.call.invok
 const completedAt = ({ call }: Effect): number => call.completion?.index ?? Infinity;
 
 function check(history: History): Verdict {
-  const resources = resourcesOf(history);
+  const resources = listResources(history);
   const effects = resources.reduce((sum, resource) => sum + resource.effects.length, 0);
   const drawWrites = writesDrawer(history);
   const problems = resources.flatMap((resource) => [
@@ -196,7 +191,10 @@ function check(history: History): Verdict {
     ...findUnexplainedVersion(resource),
   ]);
   const verdict = judgeSketches(problems, `${effects} updates took effect`, 'no update was lost');
-  return examinedBy(WORDS, history, effects, { ...verdict, details: { effects, lost: problems.length } });
+  return examinedBy(VOCABULARY, history, effects, {
+    ...verdict,
+    details: { effects, lost: problems.length },
+  });
 }
 
 /** Fails if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */

@@ -8,7 +8,7 @@ import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
-import { resourcesOf, type Effect } from './effects.ts';
+import { listResources, type Effect } from './effects.ts';
 import { answerOf, entriesOf, nameOf } from '../common/calls.ts';
 import {
   ASKS,
@@ -20,7 +20,7 @@ import {
   type HoldFindings,
   type Overlap,
 } from './holds.ts';
-import { holderLane, mergedLanes, writeMark } from './lock-figures.ts';
+import { holderLane, mergeLanes, writeMark } from './lock-figures.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { explainFirst } from '../common/findings.ts';
 import { lastTimeOf } from '../common/sketch.ts';
@@ -28,7 +28,6 @@ import { lastTimeOf } from '../common/sketch.ts';
 /** A release that did not fail. It is late if its process had no lease any more. */
 type Release = Call & { readonly isLate: boolean };
 
-/** Facts from the rest of the history that help to describe an overlap. */
 interface OverlapContext {
   /** The acknowledged writes, by `holderOf`. */
   readonly writes: ReadonlyMap<string, readonly Effect[]>;
@@ -50,7 +49,7 @@ function releasesIn(history: History): Release[] {
 }
 
 function contextOf(history: History): OverlapContext {
-  const writes = resourcesOf(history).flatMap(({ acknowledged }) => acknowledged);
+  const writes = listResources(history).flatMap(({ acknowledged }) => acknowledged);
   return {
     writes: Map.groupBy(writes, ({ call }) => holderOf(call)),
     releases: releasesIn(history),
@@ -92,7 +91,7 @@ function lanesOf(
   );
   // The first request is drawn because a slow one reveals a client that counts its lease from the response.
   const asked = processLanes([overlap[0].call], (call) => callMark(call, false, call.invoke.f));
-  const holders = mergedLanes([
+  const holders = mergeLanes([
     ...asked,
     holderLane(overlap[0], verb),
     ...released,

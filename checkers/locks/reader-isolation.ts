@@ -11,14 +11,14 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { callMark, processLanes } from '../../harness/history/figure.ts';
-import { resourcesOf, type Effect } from './effects.ts';
+import { listResources, type Effect } from './effects.ts';
 import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { endOfLease, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
-import { reported, type Sketch } from '../common/sketch.ts';
+import { drawFirstProblems, type Sketch } from '../common/sketch.ts';
 import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'pairs of reads under a read lock',
   needed: [['acquire'], ['examine']],
   others: LOCK_FUNCTIONS,
@@ -83,7 +83,7 @@ function explainChange(
 }
 
 function check(history: History): Verdict {
-  const resources = resourcesOf(history);
+  const resources = listResources(history);
   const found = byKey(pairCalls(history)).map(examinationsOf);
   const examinations = found.reduce((sum, { length }) => sum + length, 0);
   const drawWrites = writesDrawer(history);
@@ -96,10 +96,10 @@ function check(history: History): Verdict {
     problems.length === 0
       ? 'no client wrote while a read lock was held'
       : `a client wrote during ${problems.length}`;
-  return examinedBy(WORDS, history, examinations, {
+  return examinedBy(VOCABULARY, history, examinations, {
     valid: problems.length === 0,
     summary: `${examinations} pairs of reads under a read lock: ${outcome}.`,
-    problems: reported(problems),
+    problems: drawFirstProblems(problems),
     details: { examinations, disturbed: problems.length },
   });
 }

@@ -21,7 +21,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import {
   type Anomaly,
   type KeyResult,
-  checkerOf,
+  keyedChecker,
   isFinal,
   isNumber,
   resultOf,
@@ -166,7 +166,7 @@ function judgeKey(calls: readonly Call[], atLeastOnce: boolean, acks: Acks): Key
  */
 export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
   const { atLeastOnce = false, acks = false } = options;
-  return checkerOf({
+  return keyedChecker({
     name: 'delivery',
     functions: ['enqueue', 'dequeue', ...(acks ? ['ack'] : [])],
     rules: RULES,

@@ -12,7 +12,7 @@ import { type Answered, Element, Elements, callsOf, returnOf } from '../common/e
 import {
   type Anomaly,
   type KeyResult,
-  checkerOf,
+  keyedChecker,
   isFinal,
   isNumber,
   resultOf,
@@ -28,7 +28,6 @@ const RULES = {
 };
 type Kind = keyof typeof RULES;
 
-/** The most calls that a problem shows beside the read. */
 const SHOWN_MAX = 6;
 
 class Request extends Element {
@@ -119,7 +118,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
 }
 
 /** Fails if a request had several effects, or if an acknowledged request had no effect. `unknown` without repeats. */
-export const idempotence = checkerOf({
+export const idempotence = keyedChecker({
   name: 'idempotence',
   functions: ['request', 'read'],
   answer: { f: 'read', words: 'a number', fits: isNumber },

@@ -14,7 +14,7 @@ import { type Answered, Element, Elements, callsOf, returnOf } from '../common/e
 import {
   type Anomaly,
   type KeyResult,
-  checkerOf,
+  keyedChecker,
   isFinal,
   isNumber,
   resultOf,
@@ -151,7 +151,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
  * Fails if a message is lost, duplicated or out of order, or if reads contradict each other. `unknown`
  * without final reads.
  */
-export const streamOrder = checkerOf({
+export const streamOrder = keyedChecker({
   name: 'stream-order',
   functions: ['publish', 'scan'],
   answer: {

@@ -62,7 +62,7 @@ export interface KeyRules<Name, Kind extends string> {
   readonly judgeKeys: (calls: readonly Call[]) => KeyResult<Kind>[];
 }
 
-export function checkerOf<Name extends string, Kind extends string>(
+export function keyedChecker<Name extends string, Kind extends string>(
   keyRules: KeyRules<Name, Kind>,
 ): WorkloadChecker & Named<Name> {
   const { name, functions, what, remedy, answer, judgeKeys } = keyRules;
@@ -74,10 +74,8 @@ export function checkerOf<Name extends string, Kind extends string>(
     const keys = judgeKeys(
       calls.map((call) => (unusable.has(call) ? { ...call, completion: undefined } : call)),
     );
-    const found = Map.groupBy(
-      [...malformed, ...keys.flatMap(({ anomalies }) => anomalies)],
-      ({ kind }): string => kind,
-    );
+    const anomalies = [...malformed, ...keys.flatMap((key) => key.anomalies)];
+    const found = Map.groupBy(anomalies, ({ kind }): string => kind);
     const findings = Object.entries<string>(rules).map(([kind, rule]) => {
       const sameKind = found.get(kind) ?? [];
       return finding(sameKind.length === 1 ? kind : `${kind}s`, sameKind, (anomaly) =>

@@ -7,7 +7,6 @@ import { equal, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from './operation.ts';
 
-/** The list `init`, or an empty one. */
 export function initialList(model: string, init: Json = null): readonly Json[] {
   if (init === null) return [];
   if (Array.isArray(init)) return init as readonly Json[];

@@ -19,7 +19,7 @@ function isMeantAsRejection(model: Model, step: Step): boolean {
   const { initial, operation, after } = step;
   // The operation may have stored its argument, as `write false` does.
   if (operation.argument !== null && contains(operation.argument, after)) return false;
-  // False is no state of a model that starts with a number, say, unless it came from the result.
+  // False is not a state of a model that starts with a number, say, unless it came from the result.
   const hasOtherType = after === false && initial !== null && typeof initial !== 'boolean';
   if (hasOtherType && !contains(operation.result, false)) return true;
   return followsOnlyWrongResults(model, step);

@@ -18,7 +18,6 @@ const isUnder = (path: string, folder: string): boolean => path.startsWith(`${fo
 const pathsAt = (files: Files, at: string): string[] =>
   Object.keys(files).filter((path) => path === at || isUnder(path, at));
 
-/** The reasons why a new file cannot have this path beside the others. */
 function listClashes(path: string, others: readonly string[]): string[] {
   return others.flatMap((other) => {
     if (other === path) return 'exists';

@@ -50,7 +50,6 @@ function append(value: Json, addition: Json): Json | undefined {
   return value === null ? [addition] : undefined;
 }
 
-/** One step of a key that holds `current`. */
 function stepKey(current: Json, operation: ModelOperation, absent: Json): Json | undefined {
   const { f, argument, result } = operation;
   if (reads(f)) return result === undefined || equal(result, current) ? current : undefined;
@@ -73,7 +72,6 @@ function foreseeKey(operations: readonly ModelOperation[]): Foresight<Json> {
   return foreseeGrowth(found, onlyGrows);
 }
 
-/** Common to the model of a store and the model of one key. */
 const shared = {
   name: 'kv',
   summary: 'values under keys: get, put, append, compare-and-set, delete',
@@ -103,7 +101,6 @@ const MONITORS = [
 
 const isBlind = ({ f }: ModelOperation): boolean => overwrites(f);
 
-/** The model of one key of a store that starts with `init`. */
 function oneKey(key: Json, init: Json | undefined): Model {
   const store = storeFrom(init);
   const held = heldIn(store, canonical(key));

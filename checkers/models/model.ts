@@ -177,13 +177,11 @@ export function defineModel<State>(model: Model<State>): Model {
   return model;
 }
 
-/** The operation in words, by the model's own function if it has one. */
 export function describeOperation(model: Model, operation: ModelOperation): string {
   if (model.describe !== undefined) return model.describe(operation);
   return operationWords(operation.f, operation.argument, operation.result);
 }
 
-/** The state in words, by the model's own function if it has one. */
 export function describeState(model: Model, state: unknown): string {
   return model.describeState === undefined ? show(state as Json) : model.describeState(state);
 }

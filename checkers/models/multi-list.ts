@@ -30,7 +30,6 @@ function leavesAlone(first: readonly MicroOperation[], second: readonly MicroOpe
   return !first.some(({ kind, list }) => kind === 'append' && touched.has(list));
 }
 
-/** Combines a separate `Foresight` for each list. */
 function foresee(operations: readonly ModelOperation[]): Foresight<JsonObject> {
   const reads = operations
     .filter(({ result }) => result !== undefined)

@@ -66,7 +66,6 @@ export function countObserving(
   return sample.count - before;
 }
 
-/** The `examined` field of a check against a model. */
 export function examinedAnswers(judged: number, model: Model): Examined {
   const reads = 'reads, or other operations that observe the state, complete with `ok`';
   const remedy = isBuiltIn(model)

@@ -41,7 +41,6 @@ function takingSets(monitor: Monitor): Monitor {
   return { name: monitor.name, check: (calls, initial) => monitor.check(withLists(calls), initial) };
 }
 
-/** Turns the results of whole reads into lists. */
 function withLists(calls: Calls): Calls {
   const { functions, values, columns } = calls;
   const read = functions.indexOf('read');

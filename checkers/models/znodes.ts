@@ -16,7 +16,6 @@ import { show } from '../../harness/history/words.ts';
 import { defineModel, type Foresight } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
-/** Number of digits at the end of a numbered node's name. */
 const DIGITS = 10;
 
 interface Node {
@@ -35,7 +34,6 @@ interface Parent {
   readonly nodes: Readonly<Record<string, Node>>;
 }
 
-/** The arguments of an operation. */
 interface Request {
   /** Empty for `children`. */
   readonly name: string;

@@ -17,6 +17,7 @@ import { blame } from '../common/blame.ts';
 import { answerOf } from '../common/calls.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { Balancer } from './load-balance.ts';
+import { listLogged } from '../common/logs.ts';
 
 interface Ring {
   ownerOf(key: string): string;
@@ -47,7 +48,7 @@ function listPinnedRequests(
   const pinned: PinnedRequest[] = [];
   let ring: Ring | undefined;
   for (const entry of log) {
-    const { event, ['key']: key, ['backend']: backend } = entry;
+    const { event, key, backend } = entry;
     if (event === 'backends') ring = undefined;
     const isAssignment = event === 'assigned' && typeof key === 'string' && typeof backend === 'string';
     if (isAssignment && balancer.up.length > 1) {
@@ -83,10 +84,8 @@ function findUnlogged(
   history: History,
   logs: CheckContext['logs'],
 ): (Problem & { readonly value: string })[] {
-  const assigned = Object.entries(logs).flatMap(([node, log]) =>
-    log
-      .filter(({ event }) => event === 'assigned')
-      .map(({ ['key']: key = null, ['backend']: backend = null }) => canonical([node, key, backend])),
+  const assigned = listLogged(logs, 'assigned').map(({ node, entry: { key = null, backend = null } }) =>
+    canonical([node, key, backend]),
   );
   const known = new Set(assigned);
   // Without such entries there is nothing to compare with, and nothing is judged.

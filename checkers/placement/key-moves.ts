@@ -130,10 +130,8 @@ function rangesIn(history: History, places: KeyPlaces | undefined): Range[] {
 }
 
 function damageTable(ranges: readonly Range[], damages: readonly Damage[]): TableFigure {
-  const byColumn = Map.groupBy(
-    damages,
-    ({ kind }) => DAMAGES.find((word) => kind?.includes(word)) ?? 'other',
-  );
+  const columnOf = ({ kind }: Damage): string => DAMAGES.find((word) => kind?.includes(word)) ?? 'other';
+  const byColumn = Map.groupBy(damages, columnOf);
   const columns = [...new Set([...DAMAGES, ...byColumn.keys()])];
   const damaged = columns.map(
     (column) => new Set(byColumn.get(column)?.map(({ key = null }) => canonical(key))),

@@ -22,16 +22,13 @@ import { firstProblems } from '../common/findings.ts';
 const PROBLEMS_MAX = 10;
 const LANES_MAX = 6;
 
-/** Replays the log of one balancer. */
 export class Balancer {
   /** Only the first few have a figure. */
   readonly problems: Problem[] = [];
   requests = 0;
   readonly #name: string;
   readonly #epsilon: number;
-  /** The backends that get requests. */
   up: readonly string[] = [];
-  /** The time of the current entry. */
   #now = 0;
   /** The requests in progress, by id. */
   readonly #open = new Map<string, { readonly backend: string; readonly since: number }>();

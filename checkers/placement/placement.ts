@@ -19,15 +19,14 @@ import type { Checker, LogEntry, Problem } from '../../harness/history/checker.t
 import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Cell, TableFigure } from '../../harness/history/figure.ts';
 import { firstProblems } from '../common/findings.ts';
+import { listLogged } from '../common/logs.ts';
 
 const EVENT = 'placement';
 const PROBLEMS_MAX = 10;
-/** Number of sample keys that a problem names. */
 const EXAMPLES = 3;
 /** A load is too high if a correct ring gives a member this load or more with at most this probability. */
 const OVERLOAD_PROBABILITY = 1e-9;
 
-/** How a node places the sample keys in one epoch. */
 interface Placement {
   readonly node: string;
   readonly time: number;
@@ -39,14 +38,10 @@ interface Placement {
 }
 
 function placementsIn(logs: Readonly<Record<string, readonly LogEntry[]>>): Placement[] {
-  return Object.entries(logs).flatMap(([node, log]) =>
-    log.flatMap((entry): Placement[] => {
-      const { event, time, epoch, members, owners } = entry;
-      if (event !== EVENT || typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners))
-        return [];
-      return [{ node, time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) }];
-    }),
-  );
+  return listLogged(logs, EVENT).flatMap(({ node, entry: { time, epoch, members, owners } }) => {
+    if (typeof epoch !== 'number' || !isJsonObject(members) || !isJsonObject(owners)) return [];
+    return { node, time, epoch, members: mapOf(members, Number), owners: mapOf(owners, nameOrNull) };
+  });
 }
 
 const nameOrNull = (value: Json): string | null => (typeof value === 'string' ? value : null);
@@ -60,7 +55,6 @@ const listMembers = ({ members }: Placement): string => [...members.keys()].join
 const shareOf = (keys: readonly string[], { owners }: Placement): string =>
   `${keys.length} of ${owners.size} sample keys`;
 
-/** Describes how many keys there are, and the owners of the first few in each placement. */
 function describeKeys(keys: readonly string[], placements: readonly Placement[]): string {
   const examples = keys.slice(0, EXAMPLES).map((key) => {
     const owners = placements.map(({ owners: known }) => known.get(key) ?? 'no owner');
@@ -96,7 +90,6 @@ function differences(a: Placement, b: Placement): string[] {
   return [...a.owners.keys()].filter((key) => a.owners.get(key) !== b.owners.get(key));
 }
 
-/** Compares each placement of an epoch with the first one. */
 function findDisagreements([first, ...others]: readonly Placement[]): Problem[] {
   return others.flatMap((other) => {
     const keys = differences(first, other);
@@ -106,15 +99,13 @@ function findDisagreements([first, ...others]: readonly Placement[]): Problem[] 
       listMembers(first) === listMembers(other)
         ? 'Both know the same members, so their rings differ.'
         : `The nodes know different members: ${listMembers(first)}, and ${listMembers(other)}.`;
-    return [
-      {
-        title: `Different owners in epoch ${first.epoch}: ${nodes}`,
-        explanation: `Two placements of one epoch differ for ${describeKeys(keys, [first, other])}. ${cause}`,
-        kind: 'different owners',
-        sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} differently from ${first.node}.`,
-        ...sideBySide(keys, [first, other]),
-      },
-    ];
+    return {
+      title: `Different owners in epoch ${first.epoch}: ${nodes}`,
+      explanation: `Two placements of one epoch differ for ${describeKeys(keys, [first, other])}. ${cause}`,
+      kind: 'different owners',
+      sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} differently from ${first.node}.`,
+      ...sideBySide(keys, [first, other]),
+    };
   });
 }
 
@@ -161,7 +152,6 @@ function findUnowned(placement: Placement): Problem[] {
   ];
 }
 
-/** Finds members with more sample keys than random points can explain. */
 function findOverloads(placement: Placement): Problem[] {
   const { node, epoch, members, owners } = placement;
   const total = [...members.values()].reduce((sum, weight) => sum + weight, 0);
@@ -170,18 +160,16 @@ function findOverloads(placement: Placement): Problem[] {
     const keys = loads.get(member) ?? [];
     if (chanceOfLoad(keys.length, owners.size, weight, total) >= OVERLOAD_PROBABILITY) return [];
     const fair = ((owners.size * weight) / total).toFixed(0);
-    return [
-      {
-        title: `${member} has too many keys in epoch ${epoch}`,
-        explanation:
-          `${node} gives ${member} ${shareOf(keys, placement)}. With ${weight} of ${total} virtual nodes, ` +
-          `about ${fair} are expected. A correct ring has such a load with a ` +
-          `probability below ${OVERLOAD_PROBABILITY}.`,
-        kind: 'unbalanced ring',
-        sentence: `${node} gave ${member} ${shareOf(keys, placement)}, but its fair share is about ${fair}.`,
-        ...sideBySide(keys, [placement]),
-      },
-    ];
+    return {
+      title: `${member} has too many keys in epoch ${epoch}`,
+      explanation:
+        `${node} gives ${member} ${shareOf(keys, placement)}. With ${weight} of ${total} virtual nodes, ` +
+        `about ${fair} are expected. A correct ring has such a load with a ` +
+        `probability below ${OVERLOAD_PROBABILITY}.`,
+      kind: 'unbalanced ring',
+      sentence: `${node} gave ${member} ${shareOf(keys, placement)}, but its fair share is about ${fair}.`,
+      ...sideBySide(keys, [placement]),
+    };
   });
 }
 

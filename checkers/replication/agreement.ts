@@ -21,6 +21,7 @@ import { isClient, type History, type Operation } from '../../harness/history/op
 import { show } from '../../harness/history/words.ts';
 import { explainDigests, firstDifference, ofService, type AppliedEntry } from './differing-slot.ts';
 import { explainFirst } from '../common/findings.ts';
+import { listLogged, type LoggedEntry } from '../common/logs.ts';
 
 const APPLIED = 'applied';
 const OUT_OF_ORDER = 'applied-out-of-order';
@@ -30,13 +31,10 @@ const PROBLEMS_MAX = 10;
 type Logs = Readonly<Record<string, readonly LogEntry[]>>;
 
 function listApplied(logs: Logs): AppliedEntry[] {
-  return Object.entries(logs).flatMap(([node, log]) =>
-    log.flatMap((entry): AppliedEntry[] => {
-      const { event, time, index, digest, service, commands } = entry;
-      if (event !== APPLIED || typeof index !== 'number' || typeof digest !== 'string') return [];
-      return [{ node, service, index, digest, time, commands }];
-    }),
-  );
+  return listLogged(logs, APPLIED).flatMap(({ node, entry: { time, index, digest, service, commands } }) => {
+    if (typeof index !== 'number' || typeof digest !== 'string') return [];
+    return { node, service, index, digest, time, commands };
+  });
 }
 
 /** Explains different digests at one index. `group` has every `applied` entry of the same group. */
@@ -56,7 +54,7 @@ function disagreementProblem(differing: readonly AppliedEntry[], group: readonly
   };
 }
 
-function orderProblem(node: string, entry: LogEntry): Problem {
+function orderProblem({ node, entry }: LoggedEntry): Problem {
   const { index = null, before = null, service }: Partial<LogEntry> = entry;
   const label = `slot ${canonical(index)}${ofService(service)} after slot ${canonical(before)}`;
   const marks = [{ from: { logged: entry.time }, label, look: 'wrong' } as const];
@@ -67,13 +65,6 @@ function orderProblem(node: string, entry: LogEntry): Problem {
     nodes: [node],
     figures: [{ shape: 'lanes', title: `What ${node} applied`, lanes: [{ name: node, node, marks }] }],
   };
-}
-
-function orderProblems(logs: Logs): Problem[] {
-  const found = Object.entries(logs).flatMap(([node, log]) =>
-    log.filter(({ event }) => event === OUT_OF_ORDER).map((entry) => ({ node, entry })),
-  );
-  return explainFirst(found, ({ node, entry }) => orderProblem(node, entry), PROBLEMS_MAX);
 }
 
 /** An operation consists of one step. A transaction has several. */
@@ -95,7 +86,6 @@ const isRead = ({ f }: Step): boolean => f === 'read' || f === 'r';
 const itemsOf = (value: Json): readonly Json[] =>
   Array.isArray(value) ? (value as readonly Json[]) : [value];
 
-/** A value that was read although no client had requested it. */
 interface UnrequestedRead extends Step {
   readonly operation: Operation;
 }
@@ -158,7 +148,7 @@ export const agreement: Checker = {
         const differing = firstDifference(group, ({ digest }) => digest);
         return differing === undefined ? [] : [disagreementProblem(differing, group)];
       }),
-      ...orderProblems(logs),
+      ...explainFirst(listLogged(logs, OUT_OF_ORDER), orderProblem, PROBLEMS_MAX),
       ...explainFirst(findUnrequestedReads(history), unrequestedProblem, PROBLEMS_MAX),
     ];
     const compared = groups

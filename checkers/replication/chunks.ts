@@ -13,6 +13,7 @@ import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
+import { listLogged } from '../common/logs.ts';
 
 const REPLICAS_MIN = 2;
 
@@ -59,12 +60,10 @@ export const chunkReplication: Checker = {
 /** For each version of each chunk, the length that each server has written. */
 function lengthsIn(logs: CheckContext['logs']): Map<string, Map<string, number>> {
   const lengths = new Map<string, Map<string, number>>();
-  for (const [server, log] of Object.entries(logs)) {
-    for (const entry of log) {
-      if (entry.event !== 'replica-written' || !isReceipt(entry)) continue;
-      const servers = lengths.getOrInsertComputed(`${entry.id}/${entry.version}`, () => new Map());
-      servers.set(server, Math.max(entry.length, servers.get(server) ?? 0));
-    }
+  for (const { node: server, entry } of listLogged(logs, 'replica-written')) {
+    if (!isReceipt(entry)) continue;
+    const servers = lengths.getOrInsertComputed(`${entry.id}/${entry.version}`, () => new Map());
+    servers.set(server, Math.max(entry.length, servers.get(server) ?? 0));
   }
   return lengths;
 }

@@ -26,10 +26,10 @@ import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { entriesOf } from '../common/calls.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
+import { listLogged } from '../common/logs.ts';
 
-const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
+const VOCABULARY: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
 const EVENT = 'chosen';
-/** Number of values of one instance that are drawn. */
 const VALUES_SHOWN = 3;
 
 /** A client or a node that learned a value. The evidence is the client's call, or the node's log. */
@@ -68,8 +68,8 @@ class Instances extends Map<string, Instance> {
   }
 
   addEntry(node: string, entry: LogEntry): void {
-    const { event, instance: key, value } = entry as Partial<LogEntry>;
-    if (event !== EVENT || key === undefined || value === undefined) return;
+    const { instance: key, value } = entry as Partial<LogEntry>;
+    if (key === undefined || value === undefined) return;
     const logged = { node, time: entry.time };
     addTo(this.at(key).sightings, canonical(value), { who: `${node} (its log)`, value, logged });
   }
@@ -80,7 +80,7 @@ function instancesOf(history: History, logs: Readonly<Record<string, readonly Lo
   const completedAt = ({ completion }: Call): number => completion?.index ?? Infinity;
   const calls = pairCalls(history).filter(({ invoke: { f } }) => f === 'propose' || f === 'read');
   for (const call of calls.toSorted((a, b) => completedAt(a) - completedAt(b))) instances.addCall(call);
-  for (const [node, log] of Object.entries(logs)) for (const entry of log) instances.addEntry(node, entry);
+  for (const { node, entry } of listLogged(logs, EVENT)) instances.addEntry(node, entry);
   return instances;
 }
 
@@ -237,6 +237,6 @@ export const consensus: Checker & Named<'consensus'> = {
     const problems = decided.flatMap((instance) => problemsOf(instance, startedMs));
     const checked = `${decided.length} of ${instances.size} instances decided`;
     const verdict = judgeSketches(problems, checked, 'each decided one proposed value and kept it');
-    return examinedBy(WORDS, history, decided.length, verdict);
+    return examinedBy(VOCABULARY, history, decided.length, verdict);
   },
 };

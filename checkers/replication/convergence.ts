@@ -31,7 +31,6 @@ interface Sibling {
   readonly value: Json;
 }
 
-/** The copies that an operation shows, by node. */
 interface Snapshot {
   readonly call: Call;
   readonly copies: JsonObject;
@@ -59,10 +58,8 @@ function readSnapshot(call: Call): Snapshot[] {
 /** History index of the last fault or change of the key, either of which may have delayed convergence. */
 function lastDisturbance(calls: readonly Call[], lastFault: number): number {
   const changes = calls.filter(({ invoke: { f } }) => f !== 'copies' && f !== 'read');
-  return changes.reduce(
-    (last, { invoke, completion = invoke }) => Math.max(last, completion.index),
-    lastFault,
-  );
+  const ends = changes.map(({ invoke, completion = invoke }) => completion.index);
+  return ends.reduce((last, end) => Math.max(last, end), lastFault);
 }
 
 function judge(calls: readonly Call[], lastFault: number): Verdict {
@@ -144,9 +141,13 @@ function findSuperseded({ call, node, siblings }: Copy): Flaw[] {
     const newer = siblings.find(({ past }) => covers(past, old.dot));
     if (newer === undefined) return [];
     const text = `${node} still shows ${named(old)}, though ${named(newer)} replaces it.`;
-    return [
-      { value: old.value, title: `Version ${old.dot.join('/')} was replaced`, text, nodes: [node], call },
-    ];
+    return {
+      value: old.value,
+      title: `Version ${old.dot.join('/')} was replaced`,
+      text,
+      nodes: [node],
+      call,
+    };
   });
 }
 
@@ -169,7 +170,6 @@ function findRepeated({ call, node, siblings }: Copy): Flaw[] {
   }));
 }
 
-/** Versions that have several values. */
 function findAmbiguous(copies: readonly Copy[]): Flaw[] {
   const known = new Map<string, Sibling>();
   const flaws = new Map<string, Flaw>();

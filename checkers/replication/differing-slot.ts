@@ -39,7 +39,6 @@ interface Content {
 /** All nodes with the same content, the earliest first. */
 type Side = readonly Content[];
 
-/** For example ` of group-2`. */
 export function ofService(service: Json | undefined): string {
   return typeof service === 'string' ? ` of ${service}` : '';
 }
@@ -91,7 +90,6 @@ function fieldWords(value: Json | undefined): string {
   return parts.map(([name, part]) => `${name} ${JSON.stringify(part)}`).join(', ') || JSON.stringify(value);
 }
 
-/** A row for each field, with the differences marked. */
 function commandRows(texts: readonly string[]): Cell[][] {
   const commands = texts.map(fieldsOf);
   if (commands.some((fields) => Object.keys(fields).length === 0))

@@ -19,7 +19,6 @@ import { formatCount, formatList } from '../../harness/base/words.ts';
 import { figuresUntil } from '../common/sketch.ts';
 
 const EVENT = 'became-leader';
-/** Events by which a leader steps down. */
 const STEPS_DOWN: readonly string[] = ['became-follower', 'deposed'];
 const VOTERS_SHOWN = 3;
 

@@ -20,7 +20,7 @@ import {
   Element,
   Elements,
   hasAnswer,
-  moments,
+  listInvokesAndReturns,
   unexpected,
   type Answered,
 } from '../common/elements.ts';
@@ -30,13 +30,12 @@ import { examinedBy, withUnreadable, type Vocabulary } from '../common/vocabular
 
 /** Only nil counts as an unreadable result. Any other wrong type throws a UsageError. */
 const RESULTS = { read: (result: Json) => result !== null, append: (result: Json) => result !== null };
-const WORDS: Vocabulary = {
+const VOCABULARY: Vocabulary = {
   what: 'reads with records',
   needed: [['read']],
   excusing: ['append'],
   results: { read: RESULTS.read },
 };
-/** Characters of a record that a sentence or a label shows. */
 const LETTERS_SHOWN = 8;
 
 /** An acknowledged record. */
@@ -88,7 +87,7 @@ export const recordIntegrity: Checker = {
     const wrong = byKey(calls).flatMap(findUnexpectedLines);
     const findings = [finding('corrupt or unexpected', wrong, (line) => explainCorrupt(line, calls))];
     const verdict = verdictOn(`The records in ${plural(reads, 'read')}`, findings, { reads });
-    return examinedBy(WORDS, history, reads, verdict);
+    return examinedBy(VOCABULARY, history, reads, verdict);
   },
 };
 
@@ -98,7 +97,7 @@ function checkFile(calls: readonly Call[]): { missed: Missed[]; unread: Placed[]
   const missed: Missed[] = [];
   const unread: Placed[] = [];
   let previousText = '';
-  for (const { call, isReturn } of moments(calls)) {
+  for (const { call, isReturn } of listInvokesAndReturns(calls)) {
     if (!hasAnswer(call)) continue;
     if (isReturn && call.invoke.f === 'append') unread.push(placedBy(call));
     if (isReturn || call.invoke.f !== 'read') continue;

@@ -8,7 +8,7 @@
  */
 import type { Operation } from '../../harness/history/operation.ts';
 
-/** An outage whose errors go on for this long is not brief. */
+/** An outage whose errors continue for this long is not brief. */
 export const BURST_NS = 2e9;
 
 export interface EndedCall {

@@ -45,7 +45,6 @@ import { explainMisreport } from '../../harness/history/external/misreports.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 import { BURST_NS, type Burst, type EndedCall, findLargestBurst } from './bursts.ts';
 
-/** The most kinds of errors that a sentence names. */
 const KINDS_SHOWN = 3;
 /** A fault explains errors for this long after its end, and then until the function has succeeded once. */
 const AFTERMATH_NS = 5e9;
@@ -79,10 +78,8 @@ export function commonestError(operations: readonly Operation[]): string | undef
 }
 
 function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
-  return largestFirst(
-    completions.map((completion) => errorText(completion?.error ?? 'no answer')),
-    kindOf,
-  );
+  const texts = completions.map((completion) => errorText(completion?.error ?? 'no answer'));
+  return largestFirst(texts, kindOf);
 }
 
 function kindWords(texts: readonly string[]): string {
@@ -101,11 +98,7 @@ function groupErrors(history: History): ErrorGroup[] {
     const { type, error } = operation;
     if (!isClient(operation) || error === undefined || (type !== 'fail' && type !== 'info')) continue;
     const kind = kindOf(error);
-    const group = groups.getOrInsertComputed(`${type} ${kind}`, () => ({
-      error: kind,
-      type,
-      operations: [],
-    }));
+    const group = groups.getOrInsert(`${type} ${kind}`, { error: kind, type, operations: [] });
     group.operations.push(operation);
   }
   return [...groups.values()].sort((a, b) => b.operations.length - a.operations.length);
@@ -171,7 +164,6 @@ function groupCalmCalls(history: History, isByNode: boolean): Map<string, EndedC
   return Map.groupBy(calls, ({ completion }) => completion.f);
 }
 
-/** The calls of one function that no fault explains. */
 interface CalmCalls {
   readonly f: string;
   readonly outcomes: readonly Operation[];
@@ -283,10 +275,8 @@ function noteErrors(
 
 /** If an application refuses most operations, few writes were tested. */
 function noteRefusals(history: History, answers: Answers): string[] {
-  const refused = Map.groupBy(
-    history.filter((entry) => answers.has(entry)),
-    ({ f }) => f,
-  );
+  const allRefusals = history.filter((entry) => answers.has(entry));
+  const refused = Map.groupBy(allRefusals, ({ f }) => f);
   const counts = refused.size === 0 ? {} : countOutcomes(history);
   return [...refused].flatMap(([f, refusals]) => {
     const { ok } = counts[f];

@@ -53,7 +53,6 @@ const MESSAGES_MAX = 50;
 const SHOWN = 3;
 /** Characters of a message that fit into a sentence. */
 const MESSAGE_MAX = 80;
-/** The most different errors of stack traces that the note quotes. */
 const TRACES_SHOWN = 5;
 /** Fields that usually repeat a part of the stack. */
 const IN_STACK: ReadonlySet<string> = new Set(['stack', 'message', 'error', 'at']);
@@ -93,7 +92,6 @@ function firstLine({ message, error, text, stack }: Partial<LogEntry>): string {
   );
 }
 
-/** The event and the beginning of its message. */
 function describeEvent(entry: LogEntry): string {
   const { event } = entry;
   const line = firstLine(entry);
@@ -191,7 +189,6 @@ function listReportedBugs(node: string, log: readonly LogEntry[]): Problem[] {
   }));
 }
 
-/** One note for the stack traces of all nodes, or none. */
 function describeTraces(nodes: readonly (readonly [string, readonly LogEntry[]])[]): string[] {
   const traces = nodes.flatMap(([node, log]) => [...findTraces(log)].map((error) => ({ node, error })));
   if (traces.length === 0) return [];

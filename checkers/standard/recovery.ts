@@ -112,14 +112,10 @@ function explainStuck(mark: Marked<Wait>, history: History): Finding {
   const onset = mark.value.isOwed ? findOnset(failures, history) : '';
   const outage = onset && ` The errors: ${errorWords(failures)}.${onset}`;
   const wait = { from: healed, to: time };
+  const attempts = `${plural(calls.length, 'attempt')}: ${errorWords(failures)}`;
   const lanes: Lane[] = [
     { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
-    {
-      name: 'clients',
-      marks: [
-        { ...wait, label: `${plural(calls.length, 'attempt')}: ${errorWords(failures)}`, look: 'wrong' },
-      ],
-    },
+    { name: 'clients', marks: [{ ...wait, label: attempts, look: 'wrong' }] },
   ];
   const problem = {
     title: excuse === undefined ? 'The system did not recover' : `No ${what} succeeds`,

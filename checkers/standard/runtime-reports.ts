@@ -62,7 +62,6 @@ function summarizeGoRace(lines: readonly string[]): string {
   return goFunction === undefined ? 'DATA RACE' : `DATA RACE in ${goFunction}`;
 }
 
-/** The reports of race detectors and sanitizers in a node's log. */
 export function* findBugReports(log: readonly LogEntry[]): Generator<BugReport> {
   for (const [position, entry] of log.entries()) {
     const text = readOutput(entry);

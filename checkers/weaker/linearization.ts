@@ -30,7 +30,7 @@ export function linearization(
 ): readonly ClientCall[] | undefined {
   const { model, init } = started;
   const { memoryBytes, remainingMs } = limits;
-  if (remainingMs() < 0 || !followIndices(calls)) return undefined;
+  if (remainingMs() < 0 || !hasConsistentIndices(calls)) return undefined;
   const encoded = inColumns(calls);
   requireKnown(encoded, model);
   const byInvocation = new Map(calls.map((call) => [call.invoked, call]));
@@ -65,7 +65,7 @@ export function merged(orders: readonly (readonly ClientCall[])[]): readonly Cli
 }
 
 /** Whether indices tell the order of the calls. They may not in a history that a program has pieced together. */
-export function followIndices(calls: readonly ClientCall[]): boolean {
+export function hasConsistentIndices(calls: readonly ClientCall[]): boolean {
   const rises = ({ invoked, returned = NEVER }: ClientCall, at: number): boolean =>
     invoked > (at === 0 ? -1 : calls[at - 1].invoked) && invoked < returned && returned <= NEVER;
   const isSerial = (session: readonly ClientCall[]): boolean =>

@@ -38,7 +38,6 @@ const SESSION_ORDER: Reason = { why: 'session order' };
 const READS_FROM: Reason = { why: 'reads from' };
 const VERSION_ORDER: Reason = { why: 'version order' };
 
-/** The conclusions from the values that were read. */
 export interface Saturation {
   /** A cycle of calls, each of which must come before the next. Undefined if none was found. */
   readonly cycle: readonly Constraint<Reason>[] | undefined;
@@ -137,7 +136,6 @@ function matchReads(problem: SequentialProblem): {
   return { known, garbage };
 }
 
-/** Applies the two rules until nothing new follows. */
 class Saturator {
   readonly #problem: SequentialProblem;
   readonly #known: ReadsFrom;

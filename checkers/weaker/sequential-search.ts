@@ -67,7 +67,6 @@ class Progress {
     return this.#order.length;
   }
 
-  /** Number of completed calls in the order. */
   get completed(): number {
     return this.#completed;
   }
@@ -137,7 +136,6 @@ class Progress {
     return true;
   }
 
-  /** Undoes calls until `depth` are left. */
   backTo(depth: number): void {
     while (this.#order.length > depth) {
       const call = this.#order.pop() ?? 0;
@@ -203,7 +201,6 @@ class Progress {
 interface Frame {
   /** Number of calls in the order before the call that led here. */
   readonly depth: number;
-  /** Next calls that were not tried yet. */
   readonly candidates: number[];
 }
 
@@ -252,7 +249,6 @@ class Search {
     this.#progress.backTo(depth);
   }
 
-  /** Remembers the current order if it has more completed calls than any before. */
   #rememberLongest(): void {
     const { completed, order } = this.#progress;
     if (completed <= this.#longestCompleted) return;

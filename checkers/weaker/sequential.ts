@@ -23,7 +23,7 @@ import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { plural } from '../../harness/base/words.ts';
 import { byKey, clientCalls, evidenceOf, type ClientCall } from './client-calls.ts';
-import { followIndices, linearization, merged } from './linearization.ts';
+import { hasConsistentIndices, linearization, merged } from './linearization.ts';
 import { saturate, type OrderReason, type Saturation } from './saturation.ts';
 import { sequentialProblem, sessionCount, type SequentialProblem } from './sequential-problem.ts';
 import { searchSequential, type SequentialLimits, type SequentialOutcome } from './sequential-search.ts';
@@ -135,7 +135,6 @@ function mergeSessionSteps(cycle: readonly Step[]): Step[] {
   return steps;
 }
 
-/** Decides these calls as one history. */
 function decide(
   calls: readonly ClientCall[],
   { model, init }: SequentialOptions,
@@ -179,7 +178,7 @@ function decideInTurns(
       if (order === undefined && remainingMs() <= 0) return false;
       orders.push(order);
     }
-    if (orders.every((order) => order !== undefined) && followIndices(calls))
+    if (orders.every((order) => order !== undefined) && hasConsistentIndices(calls))
       found = { ...NOTHING_FOUND, valid: true, order: merged(orders).map(({ invoked }) => invoked) };
     return true;
   };

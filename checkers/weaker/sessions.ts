@@ -83,7 +83,6 @@ export interface SessionResult {
   readonly garbage: readonly OperationEvidence[];
 }
 
-/** Why one version comes before another. */
 interface Reason {
   readonly guarantee: Guarantee | null;
   readonly operations: readonly ClientCall[];
@@ -191,7 +190,6 @@ class SessionWalk {
   }
 }
 
-/** All constraints between the versions of a key. */
 function constraintsOf(versions: readonly Version[]): ConstraintGraph<Reason> {
   const graph = new ConstraintGraph<Reason>(versions.length);
   const accesses = new Map<ClientCall, Access>();

@@ -134,7 +134,6 @@ class Order {
     return this.#left === 0;
   }
 
-  /** The remaining zones, by number. */
   remaining(): number[] {
     const zones: number[] = [];
     for (let zone = this.#byReturn.first; zone < this.#size; zone = this.#byReturn.after(zone))
@@ -142,7 +141,6 @@ class Order {
     return zones.sort((a, b) => a - b);
   }
 
-  /** The zones that may be the last of the remaining ones. */
   candidates(): number[] {
     const found: number[] = [];
     for (let zone = this.#byReturn.first; zone < this.#size; zone = this.#byReturn.after(zone)) {

@@ -35,7 +35,6 @@ export interface BankOptions {
   readonly negativeBalances?: boolean;
 }
 
-/** A read of all balances. */
 interface Statement {
   readonly read: Answered;
   readonly isEmpty: boolean;

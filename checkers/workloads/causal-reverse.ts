@@ -106,7 +106,6 @@ class ReadComparison {
     if (shownBefore < this.#finishedBefore(begunAt)) this.lacking.push({ value: later.value, read, later });
   }
 
-  /** How many writes had finished before this entry of the history. */
   #finishedBefore(index: number): number {
     return firstIndexWhere(0, this.#finished.length, (at) => this.#finished[at].finishedAt >= index);
   }

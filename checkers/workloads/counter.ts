@@ -23,7 +23,7 @@ import type { Call, Operation } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { plural } from '../../harness/base/words.ts';
-import { hasAnswer, moments, readsExamined, type Answered } from '../common/elements.ts';
+import { hasAnswer, listInvokesAndReturns, readsExamined, type Answered } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
@@ -149,7 +149,7 @@ function judge(calls: readonly Call[], init: Decimal): Verdict {
   const wrong: WrongRead[] = [];
   let reads = 0;
   let lastRight: Answered | undefined;
-  for (const { call, isReturn } of moments(calls)) {
+  for (const { call, isReturn } of listInvokesAndReturns(calls)) {
     const amount = amountOf(call.invoke);
     if (amount !== undefined) {
       if (call.completion?.type === 'fail') continue;

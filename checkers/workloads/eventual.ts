@@ -18,7 +18,7 @@ import { FinalReads } from './final-reads.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import type { Rules, WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
-import { ADDS, addsIn, membersOf, type Member } from './set-full.ts';
+import { ADDS, addsIn, collectMembers, type Member } from './set-full.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export { FINAL_READ };
@@ -101,7 +101,7 @@ export const eventualSet: WorkloadChecker = eventualSetTimed();
 function judgeElements(calls: readonly Call[], finals: readonly Answered[], timing?: Timing): Verdict {
   const adds = addsIn(calls);
   const latestFirst = calls.filter(isRead).filter(hasAnswer).reverse();
-  const elements = membersOf(adds, latestFirst);
+  const elements = collectMembers(adds, latestFirst);
   const proved = elements.all().filter(({ proof }) => proof !== undefined);
   const lastFinal = finals.at(-1)?.completion.index ?? -1;
   const unexpectedMembers = elements.all().filter(({ unexpectedIn }) => unexpectedIn !== undefined);
@@ -184,10 +184,6 @@ export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, fin
     mismatch: { expected: sums.words, got: String(value) },
   }));
   const checked = `${plural(adds.length, 'addition')}, ${plural(finals.length, 'final read')}`;
-  return verdictOn(
-    checked,
-    [impossible],
-    { additions: adds.length },
-    { judged: finals.length, what: 'final reads', remedy: END_WITH_READS },
-  );
+  const examined = { judged: finals.length, what: 'final reads', remedy: END_WITH_READS };
+  return verdictOn(checked, [impossible], { additions: adds.length }, examined);
 });

@@ -61,7 +61,6 @@ export interface Absence {
   readonly showing: number;
 }
 
-/** Compares the elements of a set with its final reads. */
 export class FinalReads {
   readonly absences: readonly Absence[];
   readonly #reads: readonly Answered[];
@@ -74,9 +73,13 @@ export class FinalReads {
       const { value, proof, unexpectedIn } = element;
       const read = this.#lacking(element, proof).at(-1);
       if (proof === undefined || read === undefined || unexpectedIn !== undefined) return [];
-      return [
-        { value, element, proof, read, showing: this.#shown.filter((shown) => shown.has(element)).length },
-      ];
+      return {
+        value,
+        element,
+        proof,
+        read,
+        showing: this.#shown.filter((shown) => shown.has(element)).length,
+      };
     });
   }
 
@@ -95,7 +98,12 @@ export class FinalReads {
   }
 
   #explain({ element, proof, read, showing }: Absence): Problem {
-    const missed = missedBy(read, element, proof, showing === 0 ? 'lost element' : 'missing element');
+    const missed = explainMissedElement(
+      read,
+      element,
+      proof,
+      showing === 0 ? 'lost element' : 'missing element',
+    );
     const name = `Element ${show(element.value)}`;
     if (showing === 0) {
       return {
@@ -118,7 +126,7 @@ export class FinalReads {
 }
 
 /** Explains a read that lacks an element, though it began after the proof. */
-export function missedBy(
+export function explainMissedElement(
   read: Answered,
   element: Element,
   proof: Call,

@@ -60,7 +60,6 @@ class Consumer {
   }
 }
 
-/** The logs in which a poll found messages. */
 function listPolled(polled: Json = null): (readonly [log: string, pairs: readonly Pair[]])[] {
   return Object.entries(isJsonObject(polled) ? polled : {}).flatMap(([log, pairs]) =>
     arePairs(pairs) && pairs.length > 0 ? [[log, pairs] as const] : [],

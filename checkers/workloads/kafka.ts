@@ -81,7 +81,6 @@ interface Anomaly {
   readonly witness: Call | undefined;
 }
 
-/** A message at an offset, as one call showed it. */
 interface Sighting {
   readonly offset: number;
   readonly message: Message;
@@ -151,12 +150,8 @@ class Log {
     const backwards = offsets.findIndex((offset, place) => offset < leastAt(place));
     if (backwards >= 0) {
       const why = backwards === 0 ? `though it began at ${from}` : `after offset ${offsets[backwards - 1]}`;
-      this.#report(
-        'nonmonotonic poll',
-        offsets[backwards],
-        call,
-        `returned ${this.#describeOffset(offsets[backwards])} ${why}`,
-      );
+      const did = `returned ${this.#describeOffset(offsets[backwards])} ${why}`;
+      this.#report('nonmonotonic poll', offsets[backwards], call, did);
       return;
     }
     for (const [place, offset] of offsets.entries()) {
@@ -284,10 +279,8 @@ function explain({ kind, value, culprit, did, witness = culprit }: Anomaly): Pro
 }
 
 function verdictOnLogs(logs: readonly Log[]): Verdict {
-  const found = Map.groupBy(
-    logs.flatMap(({ anomalies }) => [...anomalies.values()]),
-    ({ kind }): string => kind,
-  );
+  const anomalies = logs.flatMap((log) => [...log.anomalies.values()]);
+  const found = Map.groupBy(anomalies, ({ kind }): string => kind);
   const messages = logs.flatMap((log) => log.messages.all());
   const polled = messages.filter(({ isPolled }) => isPolled).length;
   const unpolled = messages.filter(({ isPolled, confirmed }) => !isPolled && confirmed !== undefined).length;

@@ -219,18 +219,12 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
   }
   const fork = forkIn(snapshots, keys);
   const forks = fork === undefined ? [] : [{ value: fork.map(({ shown }) => shown), fork }];
+  const impossibleWrites = unexpectedWrites(calls, reads, keys);
   const findings = [
     finding('long fork', forks, explainFork),
-    finding('unexpected', unexpectedWrites(calls, reads, keys), (write) =>
-      unexpected('Key and value', write),
-    ),
+    finding('unexpected', impossibleWrites, (write) => unexpected('Key and value', write)),
   ];
-  const verdict = verdictOn(
-    plural(snapshots.length, 'read'),
-    findings,
-    { reads: snapshots.length },
-    examined,
-  );
+  const verdict = verdictOn(plural(reads.length, 'read'), findings, { reads: reads.length }, examined);
   const remedy =
     'These transactions succeeded without the results of their reads. Record the steps with the values that were ' +
     'read, or else record the transaction as failed.';

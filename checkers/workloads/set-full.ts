@@ -1,11 +1,8 @@
 /**
  * A set that clients read again and again: `add` puts an element into it, and `read` returns all elements. No operation
  * removes one. So an element is certainly there from the return of its add on, or from the return of the first read
- * that shows it. If a read that begins later lacks it, the element is
- *
- * - lost or missing, if that read is a final one (final-reads.ts),
- * - stale otherwise: it came back. That is no violation unless the caller sets a limit, because many systems only
- *   promise that reads catch up at some time.
+ * that shows it. If a read that begins later lacks it, the element is lost or missing if that read is a final one
+ * (final-reads.ts). Otherwise it is stale, which is a violation only if the caller sets a limit.
  *
  * A read must not show an element twice, nor one that no client had begun to add, nor one whose add failed.
  *
@@ -33,7 +30,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame, labelRead } from '../common/blame.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
-import { FinalReads, finalReads, missedBy } from './final-reads.ts';
+import { FinalReads, finalReads, explainMissedElement } from './final-reads.ts';
 
 /** The functions that add an element. Maelstrom's word is `broadcast`. */
 export const ADDS = ['add', 'broadcast'];
@@ -58,7 +55,6 @@ interface Gap {
   readonly ns: number;
 }
 
-/** An element of a set, with the reads that show it. */
 export class Member extends Element {
   /** The first read to return that shows the element. */
   firstShown: Answered | undefined;
@@ -99,7 +95,7 @@ export class Member extends Element {
 function explainOverdue(member: Member, latestFirst: readonly Answered[]): Problem {
   const gap = member.gap(latestFirst);
   assert(gap !== undefined, 'an overdue element must have a read that missed it');
-  const missed = missedBy(gap.read, member, gap.proof, 'stale read');
+  const missed = explainMissedElement(gap.read, member, gap.proof, 'stale read');
   return {
     ...missed,
     title: `Element ${show(member.value)} was overdue`,
@@ -120,7 +116,7 @@ function explainDuplicate({ value, doubled }: Member): Problem {
   };
 }
 
-export function membersOf(adds: readonly Call[], latestFirst: readonly Answered[]): Elements<Member> {
+export function collectMembers(adds: readonly Call[], latestFirst: readonly Answered[]): Elements<Member> {
   const elements = new Elements(Member);
   for (const add of adds) elements.of(add.invoke.value).attempt(add);
   for (const [number, read] of latestFirst.entries()) {
@@ -137,7 +133,7 @@ export function judgeSet(
   { maxStalenessNs = Infinity }: SetFullOptions = {},
 ): Verdict {
   const latestFirst = reads.toReversed();
-  const elements = membersOf(adds, latestFirst);
+  const elements = collectMembers(adds, latestFirst);
   const members = elements.all();
   const finalReadCheck = new FinalReads(elements, finals);
   const absent = new Set(finalReadCheck.absences.map(({ element }) => element));

@@ -24,7 +24,7 @@ import {
   Element,
   Elements,
   hasAnswer,
-  moments,
+  listInvokesAndReturns,
   returnOf,
   unexpected,
   type Answered,
@@ -71,12 +71,8 @@ const EMPTY = /^(empty|exhausted)$|queue (empty|exhausted)|empty queue/;
 
 function meansEmpty(reason: Json): boolean {
   const words = JSON.stringify(reason).split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/);
-  return EMPTY.test(
-    words
-      .map((word) => word.toLowerCase())
-      .filter((word) => !FILLER.test(word))
-      .join(' '),
-  );
+  const meaningful = words.map((word) => word.toLowerCase()).filter((word) => !FILLER.test(word));
+  return EMPTY.test(meaningful.join(' '));
 }
 
 function foundEmpty(call: Call, batches: Batches): boolean {
@@ -91,7 +87,7 @@ function foundEmpty(call: Call, batches: Batches): boolean {
 
 function countMessages(calls: readonly Call[], batches: Batches, emptyFrom: number): readonly Message[] {
   const messages = new Elements(Message);
-  for (const { call, isReturn } of moments(calls)) {
+  for (const { call, isReturn } of listInvokesAndReturns(calls)) {
     if (call.invoke.f === 'enqueue') {
       if (!isReturn)
         for (const element of batches.listAdded(call)) messages.of(element).enqueue(call, emptyFrom);

@@ -1,7 +1,4 @@
-/**
- * A source of unique ids: `generate` returns an id, and no two calls may return the same one. Calls that crashed may
- * have used up ids, which does not matter.
- */
+/** A source of unique ids: `generate` returns an id, and no two calls may return the same one. */
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';

@@ -4,7 +4,7 @@
  * done is never compensated, and a repeated request has no second effect (repeats.ts).
  *
  * The evidence is an `audit` after the faults are healed (evidence.ts). It waits until no saga is under way. Sagas that
- * do not end although all nodes answer are a violation: a saga must not stay half done.
+ * do not end although all nodes respond are a violation: a saga must not stay half done.
  */
 import { NANOS_PER_SECOND } from '../../../harness/base/time.ts';
 import type { CheckContext, Checker, Problem, Verdict } from '../../../harness/history/checker.ts';
@@ -17,16 +17,15 @@ import { lastTimeOf } from '../../common/sketch.ts';
 import { plural } from '../../../harness/base/words.ts';
 import { finding, undecided, verdictOn } from '../../common/findings.ts';
 import { auditsIn, readLedgers, requestsIn, type Account, type Ledgers, type Request } from './evidence.ts';
-import { drawSaga, requestLane, stepLines } from './figures.ts';
+import { drawSaga, requestLane, groupStepEntries } from './figures.ts';
 import { FLAWS } from './legality.ts';
-import { periodOf } from './period.ts';
-import { flawOfId, memoryOf } from './repeats.ts';
-import { wrongTickets } from './tickets.ts';
+import { findPeriod } from './period.ts';
+import { findFlawOfId, makeIsRemembered } from './repeats.ts';
+import { findWrongTickets } from './tickets.ts';
 
 /** Time that sagas have to end after the faults, in nanoseconds. */
 const END_NS = 8e9;
 
-/** The requests for each id. */
 type Sagas = ReadonlyMap<string, readonly Request[]>;
 
 /** Judges the sagas that clients requested. Other sagas in the ledgers count only towards the amounts. */
@@ -39,15 +38,15 @@ function judge(
 ): Verdict {
   const { accounts, missing, kept } = ledgers;
   const effects = Map.groupBy(ledgers.effects, ({ saga }) => saga);
-  const isRemembered = memoryOf([...sagas.values()].flat(), kept);
+  const isRemembered = makeIsRemembered([...sagas.values()].flat(), kept);
   // Without complete ledgers, a correct saga would seem to lack effects.
   const results = (missing > 0 ? [] : [...sagas]).map(([id, requests]) =>
-    flawOfId(requests, effects.get(id) ?? [], isRemembered(requests)),
+    findFlawOfId(requests, effects.get(id) ?? [], isRemembered(requests)),
   );
   const flawed = results
     .filter((result) => typeof result === 'object')
     .map(({ saga, flaw }) => ({ value: saga.id, saga: { ...saga, call: flaw.call ?? saga.call }, flaw }));
-  const lines = stepLines(flawed.length === 0 ? {} : logs);
+  const lines = groupStepEntries(flawed.length === 0 ? {} : logs);
   const findings = Object.entries(FLAWS).map(([kind, words]) =>
     finding(
       kind,
@@ -59,7 +58,7 @@ function judge(
         kind: `saga ${kind}`,
         sentence: `Saga "${saga.id}" ${words}: ${flaw.clause}.`,
         // The problem has a period and no culprit, because a saga can continue after its request has returned.
-        window: periodOf({ saga, flaw }, lines.get(saga.id) ?? [], audit, startedMs),
+        window: findPeriod({ saga, flaw }, lines.get(saga.id) ?? [], audit, startedMs),
         ...drawSaga(saga, flaw, lines.get(saga.id)),
       }),
     ),
@@ -73,7 +72,7 @@ function judge(
     [
       ...findings,
       finding('with a wrong amount', unbalanced, ({ account, text }) => wrongAmount(account, text, audit)),
-      wrongTickets(history, sagas, effects),
+      findWrongTickets(history, sagas, effects),
     ],
     { sagas: sagas.size, items: accounts.length },
   );

@@ -12,6 +12,7 @@ import { pairCalls, type Call, type History, type Operation } from '../../../har
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 import { isPlan, type Plan } from './plan.ts';
+import { listLogged } from '../../common/logs.ts';
 
 /** A change of an amount by a saga, as the service has recorded it. */
 export interface Effect {
@@ -30,7 +31,6 @@ export interface Effect {
   readonly clock: number;
 }
 
-/** A client's request for a saga. */
 export interface Request {
   readonly id: string;
   readonly plan: Plan;
@@ -79,12 +79,11 @@ export function auditsIn(history: History): readonly Call[] {
 }
 
 export function readLedgers(audit: Operation, logs: CheckContext['logs']): Ledgers {
-  const archives = Map.groupBy(
-    Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'archived')),
-    ({ service }) => service,
-  );
+  const archives = Map.groupBy(listLogged(logs, 'archived'), ({ entry }) => entry['service']);
   const ledgers = Object.entries(objectIn(audit, audit.value)).map(([at, ledger]) => {
-    const logged = (archives.get(at) ?? []).flatMap(({ entries = null }) => effectsIn(audit, at, entries));
+    const logged = (archives.get(at) ?? []).flatMap(({ entry }) =>
+      effectsIn(audit, at, entry['entries'] ?? null),
+    );
     return readLedger(audit, at, objectIn(audit, ledger), logged);
   });
   return {

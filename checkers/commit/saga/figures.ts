@@ -3,7 +3,7 @@
  * there were, but have only logical clocks. A service can log `step`, with the `saga`, `step`, `kind` and `clock` of
  * an entry in its ledger, and so give the effect its node and time. Without that, the steps are shown as a table.
  */
-import type { CheckContext, LogEntry, Problem } from '../../../harness/history/checker.ts';
+import type { CheckContext, Problem } from '../../../harness/history/checker.ts';
 import { callMark, type Figure, type Lane, type Mark } from '../../../harness/history/figure.ts';
 import type { Call } from '../../../harness/history/operation.ts';
 import { nodeOf } from '../../../harness/history/words.ts';
@@ -12,22 +12,14 @@ import { lastTimeOf } from '../../common/sketch.ts';
 import type { Effect } from './evidence.ts';
 import { PARTICIPLES, type Flaw, type Saga } from './legality.ts';
 import { transactionsOf } from './plan.ts';
+import { listLogged, type LoggedEntry } from '../../common/logs.ts';
 
 /** The most steps that are drawn, and the most effects that are drawn for one step. */
 const STEPS_MAX = 5;
 const EFFECTS_MAX = 4;
 
-export interface Line {
-  readonly node: string;
-  readonly entry: LogEntry;
-}
-
-/** The `step` entries of all nodes, by saga. */
-export function stepLines(logs: CheckContext['logs']): Map<Json, Line[]> {
-  const lines = Object.entries(logs).flatMap(([node, log]) =>
-    log.filter(({ event }) => event === 'step').map((entry) => ({ node, entry })),
-  );
-  return Map.groupBy(lines, ({ entry }) => entry['saga']);
+export function groupStepEntries(logs: CheckContext['logs']): Map<Json, LoggedEntry[]> {
+  return Map.groupBy(listLogged(logs, 'step'), ({ entry }) => entry['saga']);
 }
 
 const REQUEST_LABELS: Partial<Record<string, string>> = { ok: 'answers "done"', fail: 'answers "failed"' };
@@ -52,13 +44,16 @@ function stepsShown({ plan, effects }: Saga, { wrong, absent }: Flaw): string[] 
 }
 
 /** A crash can undo an entry after it was logged, so the last matching line is the one in the ledger. */
-export function lineOf({ step, kind, clock }: Effect, lines: readonly Line[]): Line | undefined {
+export function lineOf(
+  { step, kind, clock }: Effect,
+  lines: readonly LoggedEntry[],
+): LoggedEntry | undefined {
   return lines.findLast(
     ({ entry }) => entry['step'] === step && entry['kind'] === kind && entry['clock'] === clock,
   );
 }
 
-function stepLane(saga: Saga, flaw: Flaw, step: string, lines: readonly Line[]): Lane {
+function stepLane(saga: Saga, flaw: Flaw, step: string, lines: readonly LoggedEntry[]): Lane {
   const stepEntries = lines.filter(({ entry }) => entry['step'] === step);
   const timed = (saga.effects.get(step) ?? []).flatMap((effect) => {
     const line = lineOf(effect, stepEntries);
@@ -90,11 +85,10 @@ function ledgerTable(saga: Saga, flaw: Flaw, title: string): Figure {
   return { shape: 'table', title, columns: ['step', 'in the ledger (logical time)'], rows };
 }
 
-/** @param lines the `step` entries of this saga */
 export function drawSaga(
   saga: Saga,
   flaw: Flaw,
-  lines: readonly Line[] = [],
+  lines: readonly LoggedEntry[] = [],
 ): Pick<Problem, 'nodes' | 'figures'> {
   const title = `The steps of saga "${saga.id}"`;
   const request = requestLane(saga.call, flaw.kind === 'reported wrongly');

@@ -55,7 +55,7 @@ export interface Flaw {
 }
 
 /** The first flaw of a saga. Each check may assume that those before it have passed. */
-export function flawOf(saga: Saga): Flaw | undefined {
+export function findFlaw(saga: Saga): Flaw | undefined {
   const transactions = transactionsOf(saga.plan);
   const wrongEffect =
     findUnplannedEffect(saga, transactions) ??
@@ -78,7 +78,6 @@ function effectsOf({ effects }: Saga, { step }: Transaction): readonly Effect[] 
   return effects.get(step) ?? [];
 }
 
-/** Finds an effect that is neither a planned change nor its compensation. */
 function findUnplannedEffect({ effects }: Saga, transactions: readonly Transaction[]): Flaw | undefined {
   const unplanned = [...effects.values()].flat().find(({ kind, at, step, item, add }) => {
     const planned = transactions.find((transaction) => transaction.step === step);
@@ -218,10 +217,10 @@ function explainDisorder(saga: Saga, effect: Effect, other: Plan, wanted: Effect
 
 /** Finds a response that contradicts the saga's final state, or the amount that one of its steps left. */
 function findMisreport(saga: Saga, state: State): Flaw | undefined {
-  const flaw = (call: Call, told: string, truth: string, longTruth = truth): Flaw => ({
+  const flaw = (call: Call, claimed: string, truth: string, longTruth = truth): Flaw => ({
     kind: 'reported wrongly',
-    text: `The saga's client was told that ${told}, but ${longTruth}.`,
-    clause: `its client was told that ${told}, but ${truth}`,
+    text: `The saga's client was told that ${claimed}, but ${longTruth}.`,
+    clause: `its client was told that ${claimed}, but ${truth}`,
     wrong: [],
     call,
   });
@@ -235,13 +234,13 @@ function findMisreport(saga: Saga, state: State): Flaw | undefined {
   const failed = fails.find((call) => fails.length === saga.calls.length || wasAdmitted(call));
   if (failed !== undefined) return flaw(failed, 'it failed', 'all of its steps are done');
   for (const call of oks) {
-    const answer = call.completion?.value;
-    for (const [step, told] of Object.entries(isJsonObject(answer) ? answer : {})) {
+    const response = call.completion?.value;
+    for (const [step, claimed] of Object.entries(isJsonObject(response) ? response : {})) {
       const effect = saga.effects.get(step)?.at(-1);
-      if (effect === undefined || effect.left === null || (effect.kind === 'done' && effect.left === told))
+      if (effect === undefined || effect.left === null || (effect.kind === 'done' && effect.left === claimed))
         continue;
       const truth = effect.kind === 'done' ? `it left ${show(effect.left)}` : 'it was compensated';
-      return flaw(call, `"${step}" left ${show(told)}`, truth);
+      return flaw(call, `"${step}" left ${show(claimed)}`, truth);
     }
   }
   return undefined;

@@ -6,32 +6,37 @@ import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import type { Call } from '../../../harness/history/operation.ts';
 import { hasUnknownOutcome } from '../../common/calls.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
-import { lineOf, type Line } from './figures.ts';
+import { lineOf } from './figures.ts';
 import type { Flawed } from './repeats.ts';
+import type { LoggedEntry } from '../../common/logs.ts';
 
-/** @param lines the `step` entries of this saga */
-export function periodOf(
+export function findPeriod(
   flawed: Flawed,
-  lines: readonly Line[],
+  lines: readonly LoggedEntry[],
   audit: Call,
   startedMs: number | undefined,
 ): readonly [number, number] {
   const from = flawed.saga.call.invoke.time;
   const to = lastTimeOf(audit);
   if (startedMs === undefined || lines.length === 0) return [from, to];
-  const toHistoryTime = (line?: Line): number => ((line?.entry.time ?? Infinity) - startedMs) * NANOS_PER_MS;
+  const toHistoryTime = (line?: LoggedEntry): number =>
+    ((line?.entry.time ?? Infinity) - startedMs) * NANOS_PER_MS;
   const end = findEnd(flawed, lines, toHistoryTime);
   // Only a wrong clock logs an effect before its request.
   return [from, end < from ? to : Math.min(end, to)];
 }
 
 /** The time at which the flaw was complete. Infinity if the logs do not tell. */
-function findEnd({ saga, flaw }: Flawed, lines: readonly Line[], timeOf: (line?: Line) => number): number {
+function findEnd(
+  { saga, flaw }: Flawed,
+  lines: readonly LoggedEntry[],
+  timeOf: (line?: LoggedEntry) => number,
+): number {
   const { kind, wrong } = flaw;
   const effects = [...saga.effects.values()].flat();
-  const isInLedger = ({ entry }: Line): boolean =>
+  const isInLedger = ({ entry }: LoggedEntry): boolean =>
     effects.some((effect) => effect.step === entry['step'] && effect.kind === entry['kind']);
-  const isRefusal = (line?: Line): boolean => line?.entry['kind'] === 'refused';
+  const isRefusal = (line?: LoggedEntry): boolean => line?.entry['kind'] === 'refused';
   // If a ledger lacks an effect that was logged, it can have lost it at any time.
   if (lines.some((line) => !isRefusal(line) && !isInLedger(line))) return Infinity;
 

@@ -9,7 +9,7 @@
 import { canonical, equal } from '../../../harness/base/json.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import type { Effect, Request } from './evidence.ts';
-import { flawOf, type Flaw, type Saga } from './legality.ts';
+import { findFlaw, type Flaw, type Saga } from './legality.ts';
 
 export interface Flawed {
   readonly saga: Saga;
@@ -23,12 +23,15 @@ type Run = readonly Effect[];
 const MATCHES_MAX = 10_000;
 
 /** Tells whether a node must have remembered an id from the first of its requests to the last. */
-export function memoryOf(all: readonly Request[], kept: number): (requests: readonly Request[]) => boolean {
+export function makeIsRemembered(
+  allRequests: readonly Request[],
+  kept: number,
+): (requests: readonly Request[]) => boolean {
   const startOf = ({ call }: Request): number => call.invoke.index;
   const endOf = ({ call: { completion } }: Request): number =>
     completion === undefined || completion.type === 'info' ? Infinity : completion.index;
-  const starts = Float64Array.from(all, startOf).sort();
-  const ends = Float64Array.from(all, endOf).sort();
+  const starts = Float64Array.from(allRequests, startOf).sort();
+  const ends = Float64Array.from(allRequests, endOf).sort();
   // A node forgets an outcome once `kept` more sagas have ended. Only sagas that overlap these requests can do that.
   return (requests) => {
     const begunBeforeEnd = lowerBound(starts, Math.max(...requests.map(endOf)));
@@ -38,7 +41,7 @@ export function memoryOf(all: readonly Request[], kept: number): (requests: read
 }
 
 /** The flaw in the best match. `unjudged` if there are too many matches. */
-export function flawOfId(
+export function findFlawOfId(
   requests: readonly Request[],
   effects: readonly Effect[],
   isRemembered: boolean,
@@ -56,7 +59,7 @@ export function flawOfId(
       return buildSagas(sameContent, ownedRuns, isRemembered);
     });
     const flawed = sagas.flatMap((saga, at) => {
-      const flaw = flawOf(saga) ?? (isRemembered ? findIdClash(saga, sagas.slice(0, at)) : undefined);
+      const flaw = findFlaw(saga) ?? (isRemembered ? findIdClash(saga, sagas.slice(0, at)) : undefined);
       return flaw === undefined ? [] : { saga, flaw };
     });
     if (flawed.length === 0) return undefined;
@@ -88,7 +91,7 @@ function buildSagas(copies: readonly Request[], runs: readonly Run[], isRemember
   if (isOneSaga) return [sagaOf(runs.flat(), copies)];
   const unexplained = copies
     .filter((copy) => copy.call.completion?.type === 'ok')
-    .filter((copy) => runs.every((run) => flawOf(sagaOf(run, [copy])) !== undefined));
+    .filter((copy) => runs.every((run) => findFlaw(sagaOf(run, [copy])) !== undefined));
   return [
     ...runs.map((run) => sagaOf(run, [])),
     ...unexplained.map((copy) => sagaOf(runs.at(0) ?? [], [copy])),

@@ -8,7 +8,7 @@ import { show } from '../../../harness/history/words.ts';
 import { finding, type Finding } from '../../common/findings.ts';
 import type { Effect, Request } from './evidence.ts';
 
-export function wrongTickets(
+export function findWrongTickets(
   history: History,
   sagas: ReadonlyMap<string, readonly Request[]>,
   effects: ReadonlyMap<string, readonly Effect[]>,
@@ -36,12 +36,7 @@ export function wrongTickets(
   }
   return finding('with a wrong ticket', wrong.reverse(), ({ index, value, why }): Problem => {
     const sentence = `The ticket ${show(value)} ${why}.`;
-    return {
-      title: 'Wrong ticket',
-      explanation: sentence,
-      sentence,
-      kind: 'wrong ticket',
-      operations: [index],
-    };
+    const operations = [index];
+    return { title: 'Wrong ticket', explanation: sentence, sentence, kind: 'wrong ticket', operations };
   });
 }

@@ -34,7 +34,6 @@ function* changesOf({ jobs, schedules }: Evidence): Generator<Change> {
 
 const keyOf = ({ request, id, moment }: Change): string => `${request} ${moment.index} ${id}`;
 
-/** Finds changes of this kind beyond the number of requests that may have made them. */
 function* findUnrequested(request: string, evidence: Evidence): Generator<Flaw> {
   const { decided, unknownDecisions, requests } = evidence;
   const accepted = decided.filter(({ call, result }) => call.invoke.f === request && result.accepted);
@@ -97,12 +96,8 @@ function controlChecker(
         if (why === undefined) continue;
         const did = decisionWords({ call, result });
         const focus = { calls: [call], at: [call], marks: [wrongAt(moment.time, did)] };
-        yield flaw(
-          accepted ? 'wrongly accepted' : 'wrongly refused',
-          id,
-          `The queue ${did}, but ${why}.`,
-          focus,
-        );
+        const kind = accepted ? 'wrongly accepted' : 'wrongly refused';
+        yield flaw(kind, id, `The queue ${did}, but ${why}.`, focus);
       }
       for (const request of functions) yield* findUnrequested(request, evidence);
       yield* findOtherFlaws(evidence);

@@ -99,7 +99,7 @@ function markWaiting(dispatches: readonly Dispatch[], waits: readonly Wait[]): v
 }
 
 /** All known dispatches. Jobs with a function have workers of their own, and compete only with each other. */
-export function dispatchesOf(evidence: Evidence): Dispatch[] {
+export function listDispatches(evidence: Evidence): Dispatch[] {
   const { accepted, worked, shifts, horizon } = evidence;
   const acceptedAt = new Map(
     accepted.map(({ call, result }) => [(call.invoke.value as { id: string }).id, result.submitted.index]),

@@ -2,7 +2,7 @@
  * Checks the order in which jobs start. It compares positions in the queue's order of commands, so concurrent
  * operations leave no ambiguity.
  */
-import { byUrgency, dispatchesOf, indexOfDone } from './dispatches.ts';
+import { byUrgency, listDispatches, indexOfDone } from './dispatches.ts';
 import { countAttempts, flaw, queueChecker, quoted, requestOf } from './evidence.ts';
 import { failuresOf, phaseAt } from './lives.ts';
 import { wrongAt } from './picture.ts';
@@ -58,7 +58,7 @@ export const jobPriority = queueChecker({
   subjects: 'job attempts',
   count: countAttempts,
   *flaws(evidence) {
-    for (const { job, waiting, moment, call } of dispatchesOf(evidence)) {
+    for (const { job, waiting, moment, call } of listDispatches(evidence)) {
       if (job === undefined || waiting === undefined || byUrgency(waiting.job, job) >= 0) continue;
       const { priority } = waiting.job.spec;
       const rival =

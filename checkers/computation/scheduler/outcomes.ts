@@ -11,7 +11,6 @@ import { period } from './picture.ts';
 import type { Job, Moment, Shift, Submission } from './records.ts';
 import { lastTimeOf } from '../../common/sketch.ts';
 
-/** Compares the accepted requests with the records. */
 function* findUnkept(evidence: Evidence): Generator<Flaw> {
   const { accepted, jobs, byId, horizon, fullAt } = evidence;
   const byRequest = Map.groupBy(jobs, ({ id }) => requestOf(id, evidence));
@@ -161,12 +160,8 @@ function* findWrongEffect(job: Job, evidence: Evidence): Generator<Flaw> {
     const focus = { wrong: [attempt] };
     if (attempt !== attempts.length || attempt !== committed) {
       const recorded = `the job records ${String(committed)} as committed`;
-      yield flaw(
-        'not fenced',
-        id,
-        `Attempt ${attempt} of ${attempts.length} committed, and ${recorded}.`,
-        focus,
-      );
+      const explanation = `Attempt ${attempt} of ${attempts.length} committed, and ${recorded}.`;
+      yield flaw('not fenced', id, explanation, focus);
     }
     const produced = findProducedEffect(job, token, evidence);
     if (produced !== undefined && equal(produced, effect)) continue;

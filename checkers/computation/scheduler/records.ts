@@ -112,7 +112,7 @@ export type Shift = {
 
 /** The result of `work`. */
 export type Worked = {
-  /** When the queue answered the request for a job. */
+  /** When the queue responded to the request for a job. */
   readonly moment: Moment;
   readonly job: { readonly id: string; readonly attempt: number } | null;
   /** When the queue granted an extension. */

@@ -5,7 +5,7 @@
  */
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import type { Call } from '../../../harness/history/operation.ts';
-import { dispatchesOf, dueAfter } from './dispatches.ts';
+import { listDispatches, dueAfter } from './dispatches.ts';
 import { countAttempts, flaw, queueChecker, quoted, type Evidence, type Flaw } from './evidence.ts';
 import { period, wrongAt } from './picture.ts';
 import type { Job } from './records.ts';
@@ -44,7 +44,7 @@ function* findIgnoredExtensions({ worked, byId }: Evidence): Generator<Flaw> {
 }
 
 function* findLate(evidence: Evidence): Generator<Flaw> {
-  for (const { job, waiting, moment, call } of dispatchesOf(evidence)) {
+  for (const { job, waiting, moment, call } of listDispatches(evidence)) {
     if (job !== undefined || waiting === undefined) continue;
     const lateMs = moment.time - waiting.dueAt;
     const explanation = `A worker got no job at command ${moment.index}, ${lateMs} ms after this job was due.`;

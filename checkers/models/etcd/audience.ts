@@ -25,9 +25,7 @@ interface Spans {
 }
 
 export class Audience {
-  /** The number of events that the watches got. */
   readonly events: number;
-  /** The watch that got furthest. */
   readonly furthest: Watch | undefined;
   /** Whether the report says which events created their key. */
   readonly knowsCreation: boolean;

@@ -26,7 +26,6 @@ interface Change {
   readonly modified: number;
 }
 
-/** The changes that a response proves. */
 function changesIn(operation: ModelOperation): readonly Change[] {
   const request = requestOf(operation);
   const response = responseOf(operation);
@@ -80,7 +79,6 @@ export function foresee(allOperations: readonly ModelOperation[]): Foresight<Sto
   };
 }
 
-/** Finds the first response that contradicts an earlier one. */
 function refute(calls: Calls): MonitorVerdict {
   const { invoked, returned } = calls.columns;
   /** The responses that were the first to reach their revision, in order. */

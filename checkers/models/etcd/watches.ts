@@ -87,7 +87,6 @@ export function describeChange({ key, value, revision }: Change): string {
   return `${value === undefined ? `delete ${key}` : `put ${key} ${value}`} of revision ${revision}`;
 }
 
-/** The first guarantee that the watch breaks by itself, as a sentence. */
 export function findBrokenGuarantee(watch: Watch): string | undefined {
   const seen = new Set<string>();
   let latest = 0;

@@ -1,0 +1,13 @@
+import type { CheckContext, LogEntry } from '../../harness/history/checker.ts';
+
+export interface LoggedEntry {
+  readonly node: string;
+  readonly entry: LogEntry;
+}
+
+/** The entries with this event in the logs of all nodes, node by node. */
+export function listLogged(logs: CheckContext['logs'], event: string): LoggedEntry[] {
+  return Object.entries(logs).flatMap(([node, log]) =>
+    log.filter((entry) => entry.event === event).map((entry) => ({ node, entry })),
+  );
+}
