@@ -91,7 +91,13 @@ export class Ignored {
 
 /** In an entry of `ignore`, `*` matches any text, and every other character matches only itself. */
 function compileWildcards(entry: string): RegExp {
-  return new RegExp(`^${entry.split('*').map(RegExp.escape).join('.*')}$`, 's');
+  return new RegExp(
+    `^${entry
+      .split('*')
+      .map((part) => RegExp.escape(part))
+      .join('.*')}$`,
+    's',
+  );
 }
 
 function isUpdatedByTimer(change: Change, column: string, timerWrites: TimerWrites | undefined): boolean {
