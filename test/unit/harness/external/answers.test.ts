@@ -198,6 +198,8 @@ describe('lost answers', () => {
     const { perform, begin } = await proxied(address, POSTING, { http: { tls: { ca: pem } } });
     await begin('cut');
     assert.deepEqual([(await perform('post')).type, (await perform('post')).type], ['info', 'ok']);
+    const distrustful = await proxied(address, POSTING, { http: { tls: {} } });
+    assert.equal((await distrustful.perform('post')).type, 'fail');
     assert.deepEqual(hosts, [address, address]);
   });
 
