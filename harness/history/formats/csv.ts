@@ -24,6 +24,7 @@ const TITLE_MAX = 20;
 /** The length of the largest exact integer. */
 const SHORT_MAX = 16;
 const HEADER_LENGTH_MAX = 4096;
+const ZERO = 0x30;
 /** The fields that say what a call asked for. */
 const REQUEST = ['process', 'start', 'f', 'key', 'value', 'input', 'expected', 'next'] as const;
 
@@ -127,7 +128,7 @@ class CsvParser implements HistoryParser {
   }
 
   #toCells(row: readonly string[]): Cell[] {
-    return row.map((text, column) => (SHORT_INTEGER.test(text) ? Number(text) : this.#toCell(text, column)));
+    return row.map((text, column) => parseShortInteger(text) ?? this.#toCell(text, column));
   }
 
   #toCell(cell: string, column: number): Cell {
@@ -245,7 +246,18 @@ function countLines(row: readonly string[]): number {
   return row.reduce((lines, cell) => lines + (cell.includes('\n') ? cell.split('\n').length - 1 : 0), 1);
 }
 
-const SHORT_INTEGER = /^(?:0|[1-9]\d{0,14})$/;
+/** Most cells are whole numbers, for which this loop is several times faster than a pattern and `Number`. */
+function parseShortInteger(text: string): number | undefined {
+  if (text === '' || text.length >= SHORT_MAX || (text.length > 1 && text.startsWith('0'))) return undefined;
+  let number = 0;
+  for (let at = 0; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - ZERO;
+    if (digit < 0 || digit > 9) return undefined;
+    number = 10 * number + digit;
+  }
+  return number;
+}
+
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/;
 /** The beginning of every cell that is more than text. */
 const TYPED = /^(?:[-\d[{"]|#\{|="|(?:true|false|null|nil|none|<nil>|\\N)$)/i;
