@@ -1,6 +1,6 @@
 /**
- * Formats a scenario, which is the complete description of a run, for the messages about a failure. The text has a
- * heading, and a table of what the clients and the nemesis (which injects the faults) plan to do, in order:
+ * Formats a scenario for the messages about a failure. The text has a heading, and a table of what the clients and the
+ * nemesis plan to do, in order:
  *
  *     raft, variant early-ack: workload kv, 3 nodes, 1 client, seed 7
  *         0.250 s  client 0   write 3, key 1, at n1

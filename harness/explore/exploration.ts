@@ -27,7 +27,6 @@ export interface FailureGroup {
 /** Sums over all counted runs. */
 interface Totals {
   runs: number;
-  /** The number of client operations. */
   operations: number;
   /** Undefined if no node was seen to lead. */
   leaderChanges?: number;
@@ -97,9 +96,11 @@ export class ExplorationTally {
       totals.leaderChanges = (totals.leaderChanges ?? 0) + outcome.leaderChanges;
     totals.simulatedMs += outcome.simulatedMs;
     for (const hash of outcome.features) this.#behaviourHashes.add(hash);
-    if (hasKnownFailure(scenario, outcome))
+    if (hasKnownFailure(scenario, outcome)) {
       for (const name of listFailureNames(outcome)) totals.known.set(name, (totals.known.get(name) ?? 0) + 1);
-    else if (outcome.failure !== undefined) this.#addFailure(scenario, outcome.failure, outcome);
+    } else if (outcome.failure !== undefined) {
+      this.#addFailure(scenario, outcome.failure, outcome);
+    }
     for (const property of outcome.tested ?? []) {
       const claim = totals.tested.getOrInsert(property, { runs: 0, under: new Set() });
       claim.runs++;

@@ -1,7 +1,6 @@
 /**
- * The main loop of `splitbrain explore`, which tasks/search/search.ts starts. For one seed after another, it gets a
- * *scenario*, which describes a run completely, has the *evaluator* make and check that run, and adds the outcome to
- * the totals (exploration.ts). As many runs are in progress as the evaluator can take.
+ * The main loop of `splitbrain explore`. For one seed after another, it has the evaluator run and check the scenario,
+ * and adds the outcome to the totals. As many runs are in progress as the evaluator can take.
  *
  * No further run begins once the runs or the time budget are used up, or once the search is *stopped*: by a failure
  * (unless it is told to keep going), by a bug in the target's client, or by a harness that cannot make any run. Runs in
@@ -15,7 +14,6 @@ import { type Exploration, ExplorationTally, type FailurePolicy } from './explor
 import type { Rerun, Triage } from '../findings/search/triage.ts';
 
 export interface ExploreRequest extends FailurePolicy {
-  /** Returns the scenario for a seed. */
   readonly draw: (seed: string) => Scenario;
   readonly evaluator: Evaluator;
   /** The seed of the first run. Each further run has the next integer. */
@@ -41,7 +39,6 @@ export interface ExploreRequest extends FailurePolicy {
 
 /** Observing the behaviours of a run slows it down, so only one run in this many is observed. */
 const OBSERVE_EVERY_RUNS = 16;
-/** By default, the search gives up if the harness has failed in this many runs from the start. */
 const HARNESS_FAILURES_TO_GIVE_UP = 10;
 /** A simulated run may take this share of the budget, but at least `minMs`, so that others get time too. */
 const SHARE_OF_RUN = { ofBudget: 1 / 3, minMs: 30_000 };
@@ -111,8 +108,11 @@ export class Explorer {
   async #work(): Promise<void> {
     const { signal, triage } = this.#request;
     try {
-      while (this.#mayStartRun() && (await this.#makeRun()))
+      while (this.#mayStartRun()) {
+        const wasCounted = await this.#makeRun();
+        if (!wasCounted) return;
         if (triage !== undefined && this.#isSimulated) await this.#makeReruns(triage);
+      }
     } catch (error) {
       if (signal.aborted) return;
       this.#isStopped = true;
@@ -133,7 +133,8 @@ export class Explorer {
   async #makeRun(): Promise<boolean> {
     const { draw, triage, ended, hasSlowRuns = false } = this.#request;
     const seed = this.#nextSeed;
-    const isObserved = this.#startedRuns++ % OBSERVE_EVERY_RUNS === 0;
+    const isObserved = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
+    this.#startedRuns++;
     const scenario = draw(String(seed));
     this.#inProgress.set(seed, scenario);
     const startedAtMs = performance.now();
@@ -156,12 +157,16 @@ export class Explorer {
     return true;
   }
 
-  /** The two limits of a simulated run that begins now. Both are infinite without a budget. */
+  /**
+   * The two limits of a simulated run that begins now: its share of the budget, and the time until the budget ends.
+   * Both are infinite without a budget.
+   */
   #findLimits(): { shareMs: number; untilEndMs: number } {
     const { budgetMs = Infinity, hasSlowRuns = false } = this.#request;
+    const leastMs = this.#tally.totals.runs === 0 ? FIRST_RUN_MS_MIN : 0;
     return {
       shareMs: hasSlowRuns ? Infinity : Math.max(SHARE_OF_RUN.ofBudget * budgetMs, SHARE_OF_RUN.minMs),
-      untilEndMs: Math.max(this.#remainingMs + GRACE_MS, this.#tally.totals.runs > 0 ? 0 : FIRST_RUN_MS_MIN),
+      untilEndMs: Math.max(this.#remainingMs + GRACE_MS, leastMs),
     };
   }
 
@@ -184,10 +189,8 @@ export class Explorer {
     if (!keepGoing && tally.hasAwaitedFailure) return true;
     // A client that reports wrong outcomes would spoil further runs too.
     if (outcome.hasClientBug === true) return true;
-    return (
-      tally.totals.runs === harnessFailuresMax &&
-      tally.unknownRuns.state.harnessFailures === harnessFailuresMax
-    );
+    const hasHarnessAlwaysFailed = tally.unknownRuns.state.harnessFailures === tally.totals.runs;
+    return tally.totals.runs === harnessFailuresMax && hasHarnessAlwaysFailed;
   }
 
   /**

@@ -1,7 +1,6 @@
 /**
  * The runs of `splitbrain cap`, which shows what a fault costs a system in availability and in its claims. Such a run
- * is a *measurement*: clients work, one fault is injected and healed, and the clients go on. plan/cap.ts creates the
- * scenarios, the evaluators call `measure` on each finished run, and tasks/cap builds the table.
+ * is a *measurement*: clients work, one fault is injected and healed, and the clients go on.
  *
  * All measurements have the same phases and load, so their numbers can be compared between targets and between faults.
  * Each client is located at one node, and a partition cuts it off together with that node. If clients reached all nodes

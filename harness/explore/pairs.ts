@@ -1,6 +1,6 @@
 /**
  * Keeps track of which pairs of workload and fault type a search has tested, such as `kv` under `partition`. A search
- * that passes says nothing about the pairs that it has missed, so its report lists them (tasks/search/search.ts).
+ * that passes says nothing about the pairs that it has missed, so its report lists them.
  *
  * A pair is tested once a run of that workload has passed in which a probe confirmed a fault of that type.
  */
@@ -37,7 +37,6 @@ export class PairTally {
     this.#planned = new Map(workloads.map((workload) => [workload, new Set(listFaultTypes(workload))]));
   }
 
-  /** Records a finished run of this workload. */
   add(workload: string, outcome: Outcome): void {
     if (!countsAsPassed(outcome)) return;
     for (const family of outcome.confirmed ?? []) this.confirmed.getOrInsert(family, new Set()).add(workload);

@@ -1,7 +1,6 @@
 /**
- * Keeps track of the runs whose verdict is unknown, and decides whether a search (explore.ts) or an entry of a suite
- * can pass in spite of them. A run is unknown if it neither passed nor failed, for example because too few operations
- * succeeded.
+ * Keeps track of the runs whose verdict is unknown, and decides whether a search or an entry of a suite can pass in
+ * spite of them.
  *
  * A few unknown runs are normal. But they must not hide something: if every run with a certain workload or fault type
  * is unknown, that workload or fault type was never tested, however many other runs passed.
@@ -28,9 +27,7 @@ export interface UntestedPart extends SomeRuns {
   readonly part: string;
 }
 
-/** A summary of the unknown runs. */
 export interface UnknownRunSummary {
-  /** The number of unknown runs. */
   readonly runs: number;
   /** The number of runs that are unknown only because too little happened, or because no probe confirmed a fault. */
   readonly thin: number;
@@ -105,7 +102,8 @@ export class UnknownRunTally {
     const key = generalizeReason(reason);
     const earlier = this.#reasons.get(key);
     const runs = addRun(earlier, seed);
-    this.#reasons.set(key, { reason: earlier && runs.seeds[0] !== seed ? earlier.reason : reason, ...runs });
+    const isLowestSeed = earlier === undefined || runs.seeds[0] === seed;
+    this.#reasons.set(key, { reason: isLowestSeed ? reason : earlier.reason, ...runs });
   }
 }
 

@@ -1,4 +1,3 @@
-/** The settings of a run in steps (run/drive/loop/steps.ts), as its plan stores them. */
 import { z } from 'zod';
 
 const share = z.number().min(0).max(1);

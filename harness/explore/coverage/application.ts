@@ -1,6 +1,5 @@
 /**
- * Lists the code of a simulated application or server without running it, so that a search can report which parts it
- * has never reached. program.ts calls this. The result is a list of *points*: lines, functions and branches.
+ * Lists the points of a simulated application or server without running it.
  *
  * The *entries* are the files at which the nodes start. The code is that of all the user's files which the entries lead
  * to by `import` or `require`. Packages are left out, and a file that is loaded only by a computed name is not found.
@@ -31,7 +30,6 @@ const FILE_PATH = /^[./]/;
 /** The files at which the nodes start, without duplicates. Throws a UsageError if a command does not start Node. */
 export function findEntries(system: Service | Roles, targetModule: string): string[] {
   const targetFile = fileURLToPath(targetModule);
-  // A role is a group of nodes that run the same program.
   const roles = placeRoles(system);
   // Database servers (which have `findServer`), mocks and migrations are not the code under test.
   const testedRoles = roles.filter(({ spec }) => spec.findServer === undefined && !isBystander(spec));

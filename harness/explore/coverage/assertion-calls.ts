@@ -1,8 +1,6 @@
 /**
- * Finds the calls of splitbrain's assertions in the bundle of a node program, for scan-bundle.ts.
- * `always(condition, name)` must hold whenever it is evaluated, and `sometimes(condition, name)` should be true in at
- * least one run. An assertion that no run reaches leaves no trace in the logs, so only the source can tell that it
- * exists.
+ * Finds the calls of splitbrain's assertions in the bundle of a node program. An assertion that no run reaches leaves
+ * no trace in the logs, so only the source can tell that it exists.
  */
 import type { AnyNode, CallExpression, Program } from 'acorn';
 import { fromHere } from '../../base/shell.ts';

@@ -1,7 +1,6 @@
 /**
- * Bundles a node program into one text, so that program.ts can scan it for assertions and for the points of code
- * coverage. The bundle has the user's files that the `node` export of the program's module leads to. It leaves out
- * splitbrain and installed packages, and it never runs.
+ * Bundles a node program into one text, to be scanned for assertions and points. The bundle has the user's files that
+ * the `node` export of the program's module leads to. It leaves out splitbrain and installed packages, and never runs.
  */
 import { dirname, resolve, sep } from 'node:path';
 import { keepLocations } from '../../base/loading/compile.ts';

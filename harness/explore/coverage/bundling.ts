@@ -1,8 +1,4 @@
-/**
- * Settings for esbuild with which bundle-program.ts and application.ts follow the imports of the code under test.
- * They must know all of its code before it runs, to report which parts a search has never reached. The bundles are only
- * read, and never run.
- */
+/** Settings with which esbuild follows the imports of the code under test. The bundles are only read, and never run. */
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildOptions, OnResolveResult, Plugin } from 'esbuild';
 import { TARGET } from '../../base/loading/compile.ts';
@@ -50,7 +46,7 @@ export function excludeFiles(isExcluded: (file: string) => boolean): Plugin {
           const path = kind === 'require-call' ? resolved.path : pathToFileURL(resolved.path).href;
           return { path, external: true };
         }
-        // esbuild applies tsconfig.json and package.json only to files that it resolves itself. Undefined lets it.
+        // esbuild applies tsconfig.json and package.json only to files that it resolves itself, so it gets undefined.
         return specifier === written ? undefined : { path: resolved.path };
       });
     },

@@ -1,8 +1,5 @@
 /**
- * Measures the code coverage of simulated runs, inside a process that makes them (evaluate/pool-worker.ts). The code
- * has *points*: lines, functions and branches (program.ts). Each point has a *probe*, which is a position in the code
- * whose execution shows that the point was reached. This file reads V8's block counters, and probes.ts looks up
- * each probe in them.
+ * Measures the code coverage of simulated runs with V8's block counters, inside the process that makes the runs.
  *
  * The counters are read after each run, so a process that is killed loses only the run that had not ended. V8 still
  * optimises while it counts blocks, and optimised and inlined code keeps its counters. But code that was compiled
@@ -81,8 +78,8 @@ interface LoadedProgram {
   /**
    * Whether only clients run the script with this URL. What clients run does not count as coverage.
    *
-   * Simulated nodes get their own copies of the user's modules. If a module has such a *twin*, only the clients run the
-   * original. Built-in targets have no twins, so there a function that only a client has called also counts as reached.
+   * Simulated nodes get their own copies of the user's modules. If a module has a copy (a *twin*), only the clients
+   * run the original. Built-in targets have no twins, so there a function that only a client called counts as reached.
    */
   readonly isClientScript: (url: string) => boolean;
 }

@@ -1,9 +1,6 @@
 /**
- * Finds the *points* of code coverage in a parsed script: its lines, functions and branches. program.ts and
- * application.ts list all points before a search, and probes.ts finds them again in the scripts that V8 runs. The
- * points come from the syntax and not from V8, because V8 knows nothing of code that it has never compiled.
- *
- * In this file, a *node* is a node of the syntax tree.
+ * Finds the points in a parsed script. They come from the syntax and not from V8, because V8 knows nothing of code that
+ * it has never compiled. In this file, a *node* is a node of the syntax tree.
  */
 import type { AnyNode, Function as FunctionNode } from 'acorn';
 import { childrenOf } from '../../base/loading/syntax-tree.ts';

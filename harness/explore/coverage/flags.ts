@@ -1,7 +1,6 @@
 /**
- * The form in which a run reports its code coverage: one flag for each line, function and branch of the program, which
- * says whether the run has reached it. counters.ts packs the flags, and tally.ts adds them up. They are packed because
- * they are sent between processes, and the journal of a suite stores them for every run.
+ * The form in which a run reports its code coverage: one flag for each point, which says whether the run has reached
+ * it. The flags are packed because they are sent between processes, and a suite's journal stores them for every run.
  */
 
 const BITS_PER_BYTE = 8;

@@ -1,20 +1,17 @@
 /**
- * Turns V8's block counters into the reached *points* (lines, functions and branches) of a program, for counters.ts.
- * Each point has a *probe*, which is a position in the code whose execution shows that the point was reached.
+ * Turns V8's block counters into the reached points of a program.
  *
  * A scan knows a probe by its line and column in the user's file. V8 reports ranges of character offsets in the script
  * that it runs, which may be compiled. So each probe's offset is found first, and then looked up in the ranges.
  */
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
-import { getOrInsert } from '../../base/collections.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
 import { pathOf } from '../../base/stack.ts';
 import { type ProbedPoint, findScriptPoints } from './find-points.ts';
 import { createPointKey } from './tally.ts';
 import { ParsedScript } from './syntax.ts';
 
-/** Everything that ends a line in JavaScript. */
 const LINE_BREAK = /\r\n|[\n\r\u2028\u2029]/g;
 
 interface ScriptProbe {
@@ -48,7 +45,7 @@ export function createProbeFinder(
     });
     return probes.sort((a, b) => a.offset - b.offset);
   };
-  return (url) => (isClientScript(url) ? [] : getOrInsert(probesByUrl, url, () => locateProbes(url)));
+  return (url) => (isClientScript(url) ? [] : probesByUrl.getOrInsertComputed(url, locateProbes));
 }
 
 /** Returns a function that finds a point's probe in the script as V8 runs it, or undefined if the script lacks it. */

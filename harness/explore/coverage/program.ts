@@ -1,17 +1,11 @@
 /**
  * Scans the source of the code under test without running it, so that tests, searches and suites can report what their
- * runs have never reached. A scan finds two things:
+ * runs have never reached. A scan finds the assertions, and on request the points of code coverage.
  *
- * - the *assertions*, which are the calls of `sometimes` and `always` (assertion-calls.ts);
- * - on request, the *points* of code coverage, which are its lines, functions and branches (find-points.ts).
- *
- * A node program is the code that the `node` export of its module can reach, without splitbrain and installed packages.
- * application.ts finds the points of an external system. esbuild and the parser are imported only when a scan needs
- * them, because they slow down the start of every command.
+ * esbuild and the parser are imported only when a scan needs them, because they slow down the start of every command.
  */
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { createDerivedCache } from '../../base/loading/cache.ts';
 import { fromHere } from '../../base/shell.ts';
@@ -67,7 +61,7 @@ const assertionsByModule = new Map<string, Promise<Assertion[]>>();
 
 /** Scans a node program, once for each process. Rejects with a UsageError if the program cannot be read. */
 export function scanProgram(nodeModule: string, { withPoints }: ScanOptions): Promise<ScannedProgram> {
-  return getOrInsert(scans, `${String(withPoints)} ${nodeModule}`, () =>
+  return scans.getOrInsertComputed(`${String(withPoints)} ${nodeModule}`, () =>
     scanUncached(nodeModule, { withPoints }).catch((cause: unknown) => {
       throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(cause)}`, { cause });
     }),
@@ -124,7 +118,7 @@ export async function listSourceAssertions(
       ({ assertions, inputs }) => cache.write(assertions, [fileURLToPath(import.meta.url), ...inputs]),
       () => [],
     );
-  return getOrInsert(assertionsByModule, nodeModule, async () => cache.read() ?? scanAndCache());
+  return assertionsByModule.getOrInsertComputed(nodeModule, async () => cache.read() ?? scanAndCache());
 }
 
 async function scanUncached(nodeModule: string, { withPoints }: ScanOptions): Promise<ScannedProgram> {

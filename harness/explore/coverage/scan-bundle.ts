@@ -1,7 +1,7 @@
 /**
- * Finds the assertions and the points of code coverage in the bundle of a node program (bundle-program.ts), for
- * program.ts. Only the code that the program's `node` export can reach counts. The bundle has more than that, such as
- * the target's clients: esbuild cannot drop `export default defineTarget(…)`, because a call may have effects.
+ * Finds the assertions and the points in the bundle of a node program. Only the code that the program's `node` export
+ * can reach counts. The bundle has more than that, such as the target's clients: esbuild cannot drop
+ * `export default defineTarget(…)`, because a call may have effects.
  *
  * In this file, a *node* is a node of the syntax tree.
  */

@@ -1,8 +1,6 @@
 /**
- * Parses JavaScript, and tells where each *node* of its syntax tree comes from. The scans for code coverage
- * (find-points.ts) and for assertions (assertion-calls.ts) work on the result.
- *
- * The text is usually the output of esbuild, and its inline source map leads back to the user's files.
+ * Parses JavaScript, and tells where each node of its syntax tree comes from. The text is usually the output of
+ * esbuild, and its inline source map leads back to the user's files.
  */
 import module, { type SourceMapPayload, type SourceMapping } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -41,7 +39,6 @@ export class ParsedScript {
     return this.program.body.filter(({ type }) => !type.startsWith('Import') && !type.startsWith('Export'));
   }
 
-  /** The node's part of the parsed text. */
   getText({ start, end }: AnyNode): string {
     return this.#text.slice(start, end);
   }

@@ -1,15 +1,8 @@
 /**
- * Adds up what many runs have reached in the code under test. It counts two things:
+ * Adds up the points and assertions that many runs have reached in the code under test.
  *
- * - *Points* are the lines, functions and branches of code coverage. A scan lists them in a fixed order (program.ts),
- *   and each run reports one flag for each point.
- * - *Assertions* are the program's calls of `always(condition, name)`, which must always hold, and of
- *   `sometimes(condition, name)`, which should be true in some run. A run reports them in the logs of its nodes. An
- *   external system may also *declare* its assertions there, so that those which it never reaches are known too.
- *
- * Tests, searches, suites and `splitbrain merge` all add up with this code. The types here are plain data, because
- * journals store them and reports show them. All counts are numbers of runs, and not of executions, so they do not
- * depend on how the runs were spread over processes.
+ * The types here are plain data, because journals store them and reports show them. All counts are numbers of runs, and
+ * not of executions, so they do not depend on how the runs were spread over processes.
  */
 import { sum } from '../../base/collections.ts';
 import { assertionsIn, isDeclaration } from '../../history/assertions.ts';
@@ -143,12 +136,10 @@ function createAssertionKey({ kind, name }: Assertion): string {
   return `${kind} ${name}`;
 }
 
-/** Identifies a point within its file. */
 export function createPointKey([kind, line, column]: Point): string {
   return `${kind} ${line}:${column}`;
 }
 
-/** Sorts the points of a file by line and column. */
 export function comparePoints([, lineA, columnA]: Point, [, lineB, columnB]: Point): number {
   return lineA - lineB || columnA - columnB;
 }

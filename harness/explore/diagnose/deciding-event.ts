@@ -1,11 +1,9 @@
 /**
  * Finds the *deciding event* of a simulated failure: the event, such as the arrival of a message, after which the
- * failure is nearly certain. diagnose.ts calls this with a shrunk run. Reports and `replay --debug` point to the event.
+ * failure is nearly certain. Reports and `replay --debug` point to the event.
  *
- * The simulator can repeat a run up to any event, and then continue in one of several *futures*, in which other
- * messages, timers and disk operations are lost or delayed (evaluate/future.ts). A future *escapes* if it does not show
- * the failure. Before the deciding event several futures escape, and after it at most one does. A binary search over
- * the events in which the code under test ran finds that point.
+ * A future (evaluate/future.ts) *escapes* if it does not show the failure. Before the deciding event several futures
+ * escape, and after it at most one does. A binary search over the events of the code under test finds that point.
  *
  * Two cases are special:
  * - If the failure shows in the logs, no client has to see it, so events may be lost until the end of the run. The
@@ -66,7 +64,7 @@ export async function findDecidingEvent(
     futures.countFailures(eventNumber - 1),
     futures.countFailures(eventNumber),
   ]);
-  // This can happen if the search has asked only the worst future.
+  // With `isEndless`, the binary search has run only the worst future, so the other futures may still escape.
   if (FUTURE_COUNT - after > ESCAPES_MAX) return undefined;
   if (hasOnlyStalls) {
     const slowFutures = createFutures({ isSlow: true });

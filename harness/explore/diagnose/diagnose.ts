@@ -1,5 +1,5 @@
 /**
- * Explains a simulated failure by experiment, for tasks/failure/shrink.ts. It has three stages:
+ * Explains a simulated failure by experiment, in three stages:
  *
  * 1. Shrink the failing run, and prove each remaining fault necessary by a rerun without it (shrink/shrink.ts).
  * 2. Repeat the shrunk run with an observer, to describe its problem and its faults for the report.
@@ -66,9 +66,9 @@ export async function diagnose(
 
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
   const isOpaque = options.runtime?.isOpaque === true;
-  // The report already has this run, and another run of it in a guest can take a minute.
-  const hasNoNews = isOpaque && shrunk.unchanged === true && shrunk.isProved !== true;
-  if (endsProcess || hasNoNews || signal?.aborted === true) return shrunk;
+  // The report already describes an unchanged run, and another run of it in a guest can take a minute.
+  const hasNothingToAdd = isOpaque && shrunk.unchanged === true && shrunk.isProved !== true;
+  if (endsProcess || hasNothingToAdd || signal?.aborted === true) return shrunk;
   const isTimeOver = (): boolean => signal?.aborted === true || now() > deadlineMs;
   const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver, isOpaque);
   return { ...shrunk, ...(diagnosis && { diagnosis }) };
@@ -84,7 +84,7 @@ function planShrinkTimes(totalMs: number): Pick<ShrinkOptions, 'enoughMs' | 'bud
   };
 }
 
-/** An evaluator that rejects with a HarnessError if a run does not end by the deadline. Half a run proves nothing. */
+/** An evaluator that rejects with a HarnessError if the deadline cuts a run short, since such a run proves nothing. */
 function withDeadline(evaluator: Evaluator, deadlineMs: number, now: Clock): Evaluator {
   return {
     width: evaluator.width,
@@ -110,11 +110,12 @@ async function explainShrunkRun(
   isOpaque: boolean,
 ): Promise<Diagnosis | undefined> {
   const observed = await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError);
-  // The checksums differ if the program is not deterministic, or if its `status()` throws or has side effects.
-  // An outcome that was read from a stored run has none.
-  if (observed?.witnessed === undefined || !['', observed.checksum].includes(outcome.checksum))
-    return undefined;
-  const description = observed.witnessed;
+  const description = observed?.witnessed;
+  if (description === undefined) return undefined;
+  // The checksums differ if the program is not deterministic, or if its `status()` throws or has side effects. An
+  // outcome that was read from a stored run has no checksum.
+  const hasChecksum = outcome.checksum !== '';
+  if (hasChecksum && outcome.checksum !== observed?.checksum) return undefined;
   // Besides its scheduled faults, the run may need settings of the simulator, such as lost messages.
   const neededSettings = listUnscheduledTroubles(scenario).map(({ words }) => ({ words }));
   const neededFaults = [...description.faults, ...neededSettings];

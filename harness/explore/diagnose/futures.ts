@@ -1,10 +1,7 @@
 /**
- * Runs the futures of a failing simulated run, for deciding-event.ts. A *future* repeats the first events of the run,
- * and then continues in another way (evaluate/future.ts). It *escapes* if it does not show the failure.
- *
- * Each future costs a whole run. So a future is run at most once from each event, and only if an answer needs it.
+ * Runs the futures of a failing simulated run. A future *escapes* if it does not show the failure. Each future costs a
+ * whole run, so it is run at most once from each event, and only if an answer needs it.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { FUTURE_COUNT } from '../evaluate/future.ts';
 
 /** The failure counts as certain after an event if no more than this many futures escape it. */
@@ -52,6 +49,6 @@ export class Futures {
 
   fails(keptEvents: number, futureNumber: number): Promise<boolean> {
     const key = `${keptEvents} ${futureNumber}`;
-    return getOrInsert(this.#results, key, () => this.#runFuture(keptEvents, futureNumber));
+    return this.#results.getOrInsertComputed(key, () => this.#runFuture(keptEvents, futureNumber));
   }
 }

@@ -1,8 +1,7 @@
 /**
  * Observes a simulated run, and reduces it to a set of numbers, its *features*. Each feature is the hash of a behaviour
- * and of roughly how often it occurred, such as "a `vote` message reached a leader, a few times". A search (explore.ts)
- * collects the features of all its runs. If no new feature has appeared for a long time, the search has probably seen
- * everything that its scenarios can show.
+ * and of roughly how often it occurred, such as "a `vote` message reached a leader, a few times". If no run has had a
+ * new feature for a long time, the search has probably seen everything that its scenarios can show.
  *
  * Nothing here knows a particular target. The behaviours come from what any program reveals: the types of its messages,
  * the roles in its status, the order of its log events, and the outcomes of its operations.
@@ -19,7 +18,6 @@ import type { SimulatedRun } from './simulate.ts';
 const BUCKET_MINIMUMS = [1, 4, 32];
 /** The first characters of an error identify its kind. The names and values further on vary. */
 const ERROR_PREFIX_LENGTH = 24;
-/** The values of `NodeStatus.role` that mean that a node is the leader. */
 const LEADER_ROLES: ReadonlySet<string> = new Set(['leader', 'primary']);
 
 export class Behaviours implements SimObserver {
@@ -99,7 +97,6 @@ export class Behaviours implements SimObserver {
     return this.#statuses.get(node)?.role ?? '';
   }
 
-  /** Returns the type of a message that is no longer in flight, and forgets the message. */
   #takeMessageType(id: number): string {
     const type = this.#messageTypes.get(id) ?? '';
     this.#messageTypes.delete(id);

@@ -9,8 +9,7 @@
  * - The client must keep the keys of different runs apart. A short *key test* (key-test.ts) checks that once for each
  *   workload, after its first run. A workload whose test does not pass gets a fresh cluster for each run.
  *
- * A client that mixes keys up fails every key test. So if a key test fails and its repetition passes, the system is to
- * blame.
+ * A client that mixes keys up fails every key test. So a failure that does not repeat is a bug of the system.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -124,7 +123,7 @@ export class ClusterReuse {
   async #keepOrRelease(scenario: Scenario, { directory, record }: WrittenRun): Promise<void> {
     const hasPassed = record.results.valid === true;
     if (!hasPassed) await this.#saveDisks({ directory, record });
-    const mayKeep = hasPassed && this.#leavesNoTraces(scenario, record);
+    const mayKeep = hasPassed && this.#isSafeToReuse(scenario, record);
     if (mayKeep && this.#kept.runs < RUNS_PER_CLUSTER_MAX)
       this.#previousRun = { scenario, keys: listFirstKeys(record.history) };
     else await this.#release();
@@ -139,10 +138,10 @@ export class ClusterReuse {
     for (const note of removeSecretData(directory)) await saveRun(directory, withNote(record, note), []);
   }
 
-  /** Whether nothing that this run has done can make the next run fail falsely. */
-  #leavesNoTraces(scenario: Scenario, record: RunRecord): boolean {
-    // A claim is a guarantee of the system, which may hold only under some faults. A fault can have effects during the
-    // next run, such as a failover. A claim that excludes the fault must not be judged under those effects.
+  /** Whether no effect of this run can make the next run fail falsely. */
+  #isSafeToReuse(scenario: Scenario, record: RunRecord): boolean {
+    // A fault can have effects during the next run, such as a failover. A claim that does not hold under that fault
+    // must not be judged under those effects.
     const families = scenario.faults.map(({ plan }) => plan.family);
     const claimsCoverFaults = this.#request.testbed.target.claims.every((claim) =>
       isClaimed(claim, families, scenario.claims),
@@ -168,11 +167,16 @@ export class ClusterReuse {
     this.#keyTests.set(workload, result.kind === 'passed' ? 'passed' : 'not-passed');
     if (result.kind === 'passed') return;
 
+    // A test without a directory could not be run at all, so it is not repeated.
     const repetition = result.directory === undefined ? undefined : await runKeyTest(previous, context);
-    if (repetition?.kind !== 'passed') this.notes.push(describeNoReuse(workload, result));
-    else if (result.kind === 'violation') this.unknownReason ??= describeRareBug(workload, result);
-    // The first test lacked only a verdict, as after a stall.
-    else this.#keyTests.set(workload, 'passed');
+    if (repetition?.kind !== 'passed') {
+      this.notes.push(describeNoReuse(workload, result));
+    } else if (result.kind === 'violation') {
+      this.unknownReason ??= describeRareBug(workload, result);
+    } else {
+      // The first test lacked only a verdict, as after a stall.
+      this.#keyTests.set(workload, 'passed');
+    }
     await this.#release();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Checks that a simulated run is repeatable, which replays and shrinking rely on. It runs one scenario (the description
- * of a run) twice in the same process, and compares all events and the two histories.
+ * Checks that a simulated run is repeatable, which replays and shrinking rely on. It runs one scenario twice in the
+ * same process, and compares all events and the two histories.
  *
  * The simulator refuses the sources of nondeterminism that it can intercept, such as real I/O. This comparison finds
  * the others, above all state that outlives a run, such as a module-level counter in a workload.

@@ -1,8 +1,4 @@
-/**
- * The tools for examining a simulated run, where they differ between kinds of system. A node program is written against
- * splitbrain's API. An external system is an unchanged server or application. local-evaluator.ts and witness.ts use
- * these tools to find the cause of a failure, and determinism.ts to explain why two runs of one scenario differ.
- */
+/** The tools for examining a simulated run that differ between node programs and external systems. */
 import type { Testbed } from '../../run/testbed.ts';
 import type { EventLog } from './events.ts';
 import { type EventLogOptions, ExternalEventLog } from './external-events.ts';
@@ -10,9 +6,7 @@ import { createExternalFuture, createProgramFuture } from './future.ts';
 import { ProgramEventLog } from './program-events.ts';
 
 interface Diagnostics {
-  /** Creates the log of the messages, requests and timers that the nodes handle (events.ts). */
   readonly createLog: (options: EventLogOptions) => EventLog;
-  /** Creates a *future*: a continuation of the run, from one of its events on, with other delays (future.ts). */
   readonly createFuture: typeof createProgramFuture;
   /** Whether the futures only stall connections for a while, and never lose an event. */
   readonly hasOnlyStalls: boolean;

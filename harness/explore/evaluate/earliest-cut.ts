@@ -1,7 +1,6 @@
 /**
- * Finds the earliest point at which a failing simulated run can be stopped. local-evaluator.ts calls it for a run that
- * was *cut*: stopped because its real time was up. Such a run has often spent most of that time in a wait after its
- * failure, and every rerun for the report or for shrinking would wait again.
+ * Finds the earliest point at which a failing simulated run can be cut. A run that was cut has often spent most of its
+ * time in a wait after its failure, and every rerun for the report or for shrinking would wait again.
  *
  * A run that was cut fails only for violations that no continuation can undo. So a binary search over the prefixes of
  * its history finds the point, and the scenario need not run again.
@@ -13,7 +12,7 @@ import type { Testbed } from '../../run/testbed.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { type Judgement, type SimulatedRun, judge } from './simulate.ts';
 
-/** The run is over its time already, so the search settles for the best prefix that it has found after this long. */
+/** The run has exceeded its time already, so the binary search stops after this long, with its best prefix so far. */
 const SEARCH_LIMIT_MS = 2000;
 
 /** The run's scenario, with an `eventLimit` that is as low as possible while the same failures still show. */

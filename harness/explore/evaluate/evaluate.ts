@@ -1,10 +1,6 @@
 /**
- * The contract of an *evaluator*, which runs a scenario, checks it, and returns an `Outcome`. A scenario describes a
- * run completely, as plain data (repro/run/scenario.ts). An outcome is a summary that is small enough to send between
- * processes.
- *
- * Searches and shrinking see only this interface. local-evaluator.ts implements it for simulations in the current
- * thread, pool.ts for simulations in other processes, and real-evaluator.ts for real clusters.
+ * The contract of an evaluator, which runs a scenario, checks it, and returns an `Outcome`. An outcome is a summary
+ * that is small enough to send between processes.
  */
 import type { Validity } from '../../history/checker.ts';
 import { fatalName } from '../../history/failure-name.ts';
@@ -42,7 +38,7 @@ export interface Outcome {
   readonly notes?: readonly string[];
   /** The abilities of the runtime, such as disk faults, that turned out to have no effect on this system. */
   readonly lacks?: SimulatedRun['lacks'];
-  /** The claims (the target's guarantees) that held or were violated. Absent if the verdict is unknown. */
+  /** The claims that held or were violated. Absent if the verdict is unknown. */
   readonly tested?: readonly string[];
   /** The assertions in the nodes' code that the run has reached. */
   readonly asserted?: AssertionsReached;
@@ -180,5 +176,4 @@ export interface Evaluator {
   close(): Promise<void>;
 }
 
-/** The default time limit for each checker. */
 export const CHECKER_LIMIT_MS = 10_000;

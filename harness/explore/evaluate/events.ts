@@ -1,14 +1,9 @@
 /**
  * Observes a simulated run, and logs each event that a node handles (a message, a request, a timer or its own start)
- * with the event that caused it. witness.ts and witness-event.ts read the log to tell the user how a failure came
- * about.
+ * with the event that caused it, so that a report can tell how a failure came about.
  *
- * The simulator runs one small event at a time. Here such an event is called a *turn*, and turns are numbered from 1.
- * A handler that waits for the disk continues in a later turn, so one `HandledEvent` can span several turns.
- *
- * Node programs (program-events.ts) and servers or applications (external-events.ts) each have their own subclass,
- * because they differ in what counts as the cause of an event. All times are virtual nanoseconds since the simulation
- * began.
+ * Node programs and external systems each have their own subclass, because they differ in what counts as the cause of
+ * an event. All times are virtual nanoseconds since the simulation began.
  */
 import { basename, isAbsolute } from 'node:path';
 import { type Json, isJsonObject } from '../../base/json.ts';
@@ -62,7 +57,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
   readonly stops: Entry<'life'>[] = [];
   /** The messages and responses that nodes have sent, each with a description such as `vote to n2`. */
   readonly outputs: { readonly time: number; readonly node: string; readonly description: string }[] = [];
-  /** Whether a node's first output after a restart tells the user anything. */
+  /** Whether a report should quote a node's first output after a restart. */
   abstract readonly describesRestarts: boolean;
   protected readonly messagesById = new Map<number, SentMessage>();
   protected currentTurn = 0;
@@ -75,7 +70,7 @@ export abstract class EventLog implements SimObserver, SimJournal {
     lastTurn: number,
     nodes: readonly string[],
   ): Sighting['states'];
-  /** Whether the event says so little that a report leaves it out of a chain of causes. */
+  /** Whether the event is so uninformative that a report leaves it out of a chain of causes. */
   abstract isRoutine(event: Pick<HandledEvent, 'what' | 'name'>): boolean;
   /** What the log keeps about a message besides its type and its cause. */
   protected abstract describeMessage(

@@ -1,7 +1,6 @@
 /**
- * The event log (events.ts) of an external system: an unchanged server or application. A database counts as a node
- * here, and statements and their replies are messages. Successive requests to an instance have nothing to do with each
- * other, so only a message has a cause. A *turn* is one numbered event of the simulator.
+ * The event log of an external system. A database counts as a node here, and statements and their replies are messages.
+ * Successive requests to an instance have nothing to do with each other, so only a message has a cause.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { stackHere } from '../../base/stack.ts';
@@ -11,7 +10,6 @@ import { EVENT } from '../../simulator/world.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { type Entry, type HandledEvent, type SentMessage, EventLog, isUserCode } from './events.ts';
 
-/** The types of the messages that only open or close a connection of an external system. */
 const CONNECTION_MESSAGES: readonly string[] = ['connect', 'login', 'close'];
 
 export interface EventLogOptions {

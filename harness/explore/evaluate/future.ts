@@ -1,12 +1,10 @@
 /**
- * A *future* is another continuation of a simulated run: the first events happen as they did, and later events are
- * delayed or lost. diagnose/deciding-event.ts uses futures to find the event that decides a failure. If some futures
- * that begin just before an event pass, and nearly all that begin just after it fail, then that event did the damage.
+ * Creates the futures of a simulated run, which diagnose/deciding-event.ts uses to find the event that decides a
+ * failure. If some futures that begin just before an event pass, and nearly all that begin just after it fail, then
+ * that event did the damage.
  *
- * Wherever it begins, a future is one of the same `FUTURE_COUNT` disturbances. Node programs and external systems
- * (servers and applications) are disturbed in different ways, so each has its own function here.
+ * Wherever it begins, a future is one of the same `FUTURE_COUNT` disturbances.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -16,7 +14,7 @@ import type { SimEvent } from '../../simulator/event-queue.ts';
 import { type SimFuture, EVENT, TURN } from '../../simulator/world.ts';
 import { isProbe } from './events.ts';
 
-/** The number of futures of each starting point. Each costs a run, and more of them make the diagnosis surer. */
+/** The number of futures of each starting point. Each costs a run, and more make the diagnosis more reliable. */
 export const FUTURE_COUNT = 8;
 /** With `isEndless`, the future with this number loses every event. It fails only if the damage is done already. */
 export const WORST_FUTURE = 0;
@@ -58,8 +56,8 @@ const STALL_MAX_MS = 800;
  * half of the futures. A disturbed disk is slow, and the events of the other sources are lost. Ordinary delays would
  * not be enough, because a shrunk run often fails under all of them.
  *
- * Damage shows only if a client looks at it. So the disturbance ends before the wrong read and the final operations.
- * The read itself may still be delayed: if that makes the run pass, nothing was damaged before the read.
+ * A failure shows only if a client can read the damaged data, so the disturbance ends before the wrong read and the
+ * final operations. The read itself may still be delayed: if that makes the run pass, nothing was damaged before it.
  */
 export function createProgramFuture(
   { kept, number, isEndless, wrongRead }: FuturePlan,
@@ -74,7 +72,7 @@ export function createProgramFuture(
     delay(event) {
       if (!canBeDisturbed(event)) return 0;
       const source = `${event.kind} ${event.subject.name}`;
-      const severity = getOrInsert(severityBySource, source, () => pickSeverity(source, number));
+      const severity = severityBySource.getOrInsertComputed(source, () => pickSeverity(source, number));
       const isDisturbed = severity >= DISTURBED_SEVERITY_MIN;
       if (isEndless) return isDisturbed || number === WORST_FUTURE ? NEVER_NS : 0;
       if (!isDisturbed) return 0;
@@ -90,8 +88,8 @@ export function createProgramFuture(
 
 /**
  * A future of an external system loses nothing. Losing the last COMMIT would avoid any failure, so that COMMIT would
- * always get the blame. Instead, each connection stalls once, so that the requests go on in another order. In every
- * second future, the faults also stop breaking statements and interrupting instances.
+ * always seem to be the deciding event. Instead, each connection stalls once, which changes the order of the requests.
+ * In every second future, the faults also stop breaking statements and interrupting instances.
  */
 export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimFuture {
   const stallMaxNs = (isSlow === true ? 2 : 1) * STALL_MAX_MS * NANOS_PER_MS;
@@ -99,7 +97,6 @@ export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimF
   let haveClientsFinished = false;
   return {
     kept,
-    // This turns the faults off from the starting point on.
     isSparing: number % 2 === 1,
     calmDown: () => (haveClientsFinished = true),
     delay({ time, content }) {
@@ -107,7 +104,7 @@ export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimF
       const { connection } = (content ?? {}) as PacketLabel;
       if (connection === undefined || haveClientsFinished) return 0;
       const pickStallEnd = (): number => time + pickSeverity(connection, number) * stallMaxNs;
-      return Math.max(0, getOrInsert(stallEndByConnection, connection, pickStallEnd) - time);
+      return Math.max(0, stallEndByConnection.getOrInsertComputed(connection, pickStallEnd) - time);
     },
   };
 }

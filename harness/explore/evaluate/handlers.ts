@@ -1,6 +1,6 @@
 /**
- * Finds the functions of the program under test that run in chosen turns of a simulation, so that witness-event.ts can
- * show the code that handled an event. A *turn* is one numbered event of the simulator.
+ * Finds the functions of the program under test that run in chosen turns of a simulation, so that a report can show the
+ * code that handled an event.
  *
  * It reads V8's call counters before and after each chosen turn. A stack trace would not do: when a message arrives, a
  * stack shows only the dispatcher, and after an `await` it shows nothing. V8 has one mode of counting for the whole
@@ -8,7 +8,6 @@
  */
 import { readFileSync } from 'node:fs';
 import { type Profiler, Session } from 'node:inspector';
-import { getOrInsert } from '../../base/collections.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
 import { pathOf, sourceOf } from '../../base/stack.ts';
 import type { CodePlace } from '../../history/code-place.ts';
@@ -29,7 +28,6 @@ export class CallCounter implements SimJournal {
   readonly #session = new Session();
   /** Every function that has run, by its script and offset. */
   readonly #functions = new Map<string, CalledFunction>();
-  /** The functions that ran in each chosen turn. */
   readonly #functionsByTurn: Map<number, CalledFunction[]>;
   #currentTurn = 0;
   #isInChosenTurn = false;
@@ -89,13 +87,8 @@ export class CallCounter implements SimJournal {
         // The first range is the whole function.
         const { startOffset: start, endOffset: end, count } = ranges[0];
         if (count === 0 || isGenerated(url, name, start)) continue;
-        const func = getOrInsert(this.#functions, `${url} ${start}`, () => ({
-          url,
-          name,
-          start,
-          end,
-          calls: 0,
-        }));
+        const newFunction = { url, name, start, end, calls: 0 };
+        const func = this.#functions.getOrInsert(`${url} ${start}`, newFunction);
         func.calls += count;
         called.push(func);
       }

@@ -1,7 +1,7 @@
 /**
  * Keeps a real cluster of an external system running from one run to the next, because its start may take longer than a
- * run. `KeptCluster` wraps a runtime. A run starts and stops its cluster as usual, but gets a stand-in that leaves the
- * nodes running, and that gives the run its own part of the logs (kept-files.ts).
+ * run. A run starts and stops its cluster as usual, but gets a stand-in that leaves the nodes running, and that gives
+ * the run its own part of the logs (kept-files.ts).
  *
  * A run must not see the data of earlier runs. On a server, each run therefore gets a new prefix for its keys. An
  * application's invariants read all data, so its data is restored instead (snapshot.ts). Neither is certain to work: a
@@ -81,7 +81,7 @@ export class KeptCluster {
     for (const running of clusters) await stopAndRemove(running);
   }
 
-  /** An error here must not lose the caller's result. The next start of splitbrain removes what is left running. */
+  /** Ignores errors, so that the caller keeps its result. The next start of splitbrain removes what is left running. */
   releaseQuietly(): Promise<void> {
     return this.release().catch(() => undefined);
   }
@@ -104,7 +104,8 @@ export class KeptCluster {
     const isReused = running.runs > 1;
     const closers: Closer[] = [];
     // Only a server needs a key prefix. An application's data is restored.
-    const server = cluster.system?.application === undefined ? cluster.system : undefined;
+    const isApplication = cluster.system?.application !== undefined;
+    const server = isApplication ? undefined : cluster.system;
     let hasStarted = false;
     return withOverrides(cluster, {
       start: async () => {

@@ -9,7 +9,6 @@ import type { Cluster, ClusterPlan } from '../../cluster/cluster.ts';
 import { OutputLog } from '../../external/output-log.ts';
 import { collectWithDisks } from '../../store/stored-disks.ts';
 
-/** Matches the lines of a node's log which say that an `always` assertion has held. */
 const HELD_ALWAYS_LINES = /^\{"time":\d+,"level":"debug","event":"always",.*\n/gm;
 
 export interface KeptFiles {

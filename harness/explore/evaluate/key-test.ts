@@ -1,6 +1,6 @@
 /**
- * A *key test* checks that runs on one cluster do not see each other's data, before a search relies on that
- * (cluster-reuse.ts). Each run has its own prefix for its keys, but the user's client may ignore the prefix.
+ * A *key test* checks that runs on one cluster do not see each other's data, before a search relies on that. Each run
+ * has its own prefix for its keys, but the user's client may ignore the prefix.
  *
  * The test is a short run without faults. It reads some keys of the previous run, under a new prefix, before it writes
  * anything. If the client ignores the prefix, the reads return old data, and the checkers reject them.
@@ -31,7 +31,7 @@ const KEY_TEST = {
   timeLimitMs: 20_000,
 };
 
-/** These checks only count errors. One stall can fill so short a run, so their failure shows no bug. */
+/** These checks only count errors. A single stall can fail them in so short a run, so their failure shows no bug. */
 const COUNTING_CHECKS: readonly string[] = ['errors', 'stats'];
 
 /** The latest run on the kept cluster, with a few keys that it has used. */
@@ -44,7 +44,6 @@ interface KeyTestContext {
   readonly testbed: Testbed;
   /** Gives the test the cluster of the previous run. */
   readonly runtime: Runtime;
-  /** The test runs in this directory. */
   readonly scratchDirectory: string;
   /** The directory of stored runs. The test's run is copied there only if it did not pass. */
   readonly store: string;

@@ -1,8 +1,4 @@
-/**
- * An evaluator (evaluate.ts) that simulates and checks scenarios in this thread, one at a time, and in memory. A
- * scenario is the complete description of a run. Each worker process of a pool uses this evaluator, and so does the
- * API for users' tests.
- */
+/** An evaluator that simulates and checks scenarios in this thread, one at a time, and in memory. */
 import { defined } from '../../base/json.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
 import { findKind } from '../../run/kind.ts';
@@ -61,17 +57,20 @@ export function createLocalEvaluator(
     const judgement = await judge(run, testbed, Math.min(checkMs, remainingMs));
     const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
     if (outcome.valid === true && options.mustFail?.seed === scenario.seed) {
-      const changed = await listChanges(
-        options.mustFail.setup,
-        await findSimRuntime(testbed, scenario.variant),
-      );
-      if (changed?.length === 0) throw new InexactReplay('it has passed');
+      // A replay may pass if the setup of its runtime has changed. With the same setup, it is not repeatable.
+      const runtime = await findSimRuntime(testbed, scenario.variant);
+      const setupChanges = await listChanges(options.mustFail.setup, runtime);
+      if (setupChanges?.length === 0) throw new InexactReplay('it has passed');
     }
     const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
+
+    // If the run has ended early, the caller needs a scenario that also ends early without a limit on real time.
     const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
-    const hasEndedEarly = run.scenario.steps?.stepsMax !== scenario.steps?.stepsMax;
-    const shortened = hasEndedEarly ? run.scenario : undefined;
-    const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : shortened;
+    const tookFewerSteps = run.scenario.steps?.stepsMax !== scenario.steps?.stepsMax;
+    let cut: Scenario | undefined;
+    if (failedBeforeCut) cut = await findEarliestCut(run, judgement, testbed);
+    else if (tookFewerSteps) cut = run.scenario;
+
     const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
     const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
     const evidence = wantsEvidence ? await collectEvidence(run, failedCheck, testbed) : undefined;

@@ -1,11 +1,4 @@
-/**
- * Builds the `Outcome` (evaluate.ts) of a run that has been checked: its verdict, its counts, and the reason if the
- * verdict is unknown. `summarizeRun` computes what simulated and real runs share. `toOutcome` adds the rest for a
- * simulated run, and real-evaluator.ts for a real run.
- *
- * A *claim* is a guarantee that the target makes, such as linearizability. A checker *decides* the verdict unless it
- * tests only what the target does not claim under the run's faults.
- */
+/** Builds the `Outcome` of a run that has been checked: its verdict, its counts, and why the verdict is unknown. */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findClientBug } from '../../history/external/misreports.ts';
@@ -29,7 +22,6 @@ import { type EvaluateOptions, type Outcome, NO_MEASUREMENTS } from './evaluate.
 import { withListedFinalOperations, withListedOperations } from './recorded.ts';
 import type { Judgement, SimulatedRun } from './simulate.ts';
 
-/** The outcome of a simulated run that has been checked. */
 export function toOutcome(
   run: SimulatedRun,
   judgement: Judgement,
@@ -61,9 +53,9 @@ export function toOutcome(
  * failures, so it is enough to look at the first symptom.
  */
 export function markKnown(outcome: Outcome, knownFailures: readonly string[] = []): Outcome {
-  return outcome.symptoms && isKnownFailure(knownFailures, outcome.symptoms.names[0], outcome.faultKinds)
-    ? { ...outcome, isKnown: true }
-    : outcome;
+  const firstName = outcome.symptoms?.names[0];
+  const isKnown = firstName !== undefined && isKnownFailure(knownFailures, firstName, outcome.faultKinds);
+  return isKnown ? { ...outcome, isKnown } : outcome;
 }
 
 type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
@@ -81,12 +73,16 @@ export function summarizeRun(run: JudgedRun): Outcome {
   return {
     ...NO_MEASUREMENTS,
     valid,
-    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: findReachedAssertions(logs) }),
-    ...defined({ leaderChanges: countLeaderChanges(run) }),
-    ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
+    ...defined({
+      failure,
+      symptoms: symptomsOf(run),
+      shown,
+      asserted: findReachedAssertions(logs),
+      leaderChanges: countLeaderChanges(run),
+    }),
     ...(notes.length > 0 && { notes }),
     ...(findCut(history) !== undefined && { wasCutShort: true }),
-    ...(valid === 'unknown' && classifyUnknown(run)),
+    ...(valid === 'unknown' ? classifyUnknown(run) : { tested: listTestedClaims(run) }),
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
     faults: faults.map(({ description }) => description),
     families: faults.map(({ family }) => family),

@@ -1,12 +1,11 @@
 /**
- * Decides which of the user's functions a report shows for an event of a simulated run, such as a message. handlers.ts
- * has counted the functions that ran. One of them is the event's *handler*, and the others are dispatchers and helpers.
- * A program does not declare its handlers, so the handler is recognised by its name, or else by how often it ran.
+ * Decides which of the user's functions a report shows for an event of a simulated run, such as a message. One of the
+ * functions that ran is the event's *handler*, and the others are dispatchers and helpers. A program does not declare
+ * its handlers, so the handler is recognised by its name, or else by how often it ran.
  */
 import type { HandledEvent } from './events.ts';
 
 export interface CalledFunction {
-  /** The URL of the script. */
   readonly url: string;
   /** Empty for an anonymous function. */
   readonly name: string;

@@ -1,7 +1,6 @@
 /**
- * One slot of the pool of simulators (pool.ts). It sends one scenario (the description of a run) at a time to its
- * worker process, and turns the response, or the death of the process (death.ts), into an outcome. After a death, the
- * base class starts another process for the next scenario.
+ * One slot of the pool of simulators (pool.ts). It sends one scenario at a time to its worker process, and turns the
+ * response, or the death of the process, into an outcome. After a death, the base class starts another process.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -75,14 +74,13 @@ export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
   }
 
   async evaluate(modules: TestbedModules, scenario: Scenario, options: EvaluateOptions): Promise<Outcome> {
-    // An application's databases are migrated once, here, and not in every worker process.
+    // An application's databases are migrated once, in the parent, and not in every worker process.
     const migrating = findMigrated(nameMigration('process', modules.targetModule, scenario.variant));
     const migrated = migrating && (await migrating);
     const request = { kind: 'evaluate', modules, scenario, options, migrated } as const;
-    const firstEnd = await this.#runOnce(request);
+    let end = await this.#runOnce(request);
     // A crash counts only when it happens twice. But a directory holds one run, so a written run gets no second try.
-    const end =
-      firstEnd.hasCrashed && options.written === undefined ? await this.#runOnce(request) : firstEnd;
+    if (end.hasCrashed && options.written === undefined) end = await this.#runOnce(request);
     const plannedFaults = scenario.faults.map(({ plan }) => `${plan.family} ${plan.kind}`);
     return { ...NO_MEASUREMENTS, faults: plannedFaults, ...end.outcome };
   }

@@ -1,6 +1,5 @@
 /**
- * Notices when a worker process of pool.ts takes too long for one scenario (the description of a run). There are two
- * limits, both in real time:
+ * Notices when a worker process takes too long for one scenario. There are two limits, both in real time:
  *
  * - The process is *silent* if it has reported no progress for a while, as in an endless loop. Each report restarts
  *   this limit.
@@ -16,10 +15,7 @@ import { timerMs } from '../../base/time.ts';
 const LOAD_MS = 60_000;
 /** A process that uses `cpuMs` of CPU time within `withinMs` is still computing, and not blocked. */
 const BUSY = { cpuMs: 20, withinMs: 2000 } as const;
-/**
- * The time beyond `realLimitMs` in which a process must end its run and check it. It is long enough
- * for the process's own guard to report an endless loop first.
- */
+/** The time beyond `realLimitMs` for ending and checking a run. The process's own guard reports a loop within it. */
 const OVERTIME_MS = 8000;
 
 interface WatchdogOptions {

@@ -1,7 +1,6 @@
 /**
- * The main module of a worker process of pool.ts. It gets scenarios (descriptions of runs) from its parent, simulates
- * and checks them one after another, and sends back their outcomes. It works in its main thread, because a simulation
- * needs the event loop for itself. The process lives as long as the channel to its parent is open.
+ * The main module of a worker process of pool.ts. It simulates and checks the scenarios that its parent sends, one
+ * after another, and sends back their outcomes. The process lives as long as the channel to its parent is open.
  */
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
@@ -59,7 +58,7 @@ const { loadTestbed } = await import('../../run/testbed.ts');
 
 /** How often the process looks whether simulated time has advanced. */
 const PROGRESS_INTERVAL_MS = 250;
-/** A smaller advance is not reported, so that a run whose time only creeps still counts as hanging. */
+/** A smaller advance is not reported, so that a run whose time hardly advances still counts as hanging. */
 const PROGRESS_MIN_NS = 100 * NANOS_PER_MS;
 /** Matches the innermost frame of a stack trace, such as `at parse (file:///app/a.ts:3:7)`. */
 const FIRST_STACK_FRAME = /\n\s+(at .*)/;

@@ -2,7 +2,7 @@
  * An evaluator that simulates scenarios in worker processes (pool-worker.ts), by default one per core. If a scenario
  * kills its process, hangs or uses up all memory, that is a failure of the scenario. The process is replaced, and the
  * search goes on. A checker that runs out of memory, or a call of `process.exit()`, says nothing about the system under
- * test, and is not such a failure (death.ts).
+ * test, and is not such a failure.
  *
  * The workers are processes and not threads for three reasons: a simulation needs the event loop of a main thread, a
  * heap that overflows takes all threads with it, and only a process can be ended whatever it does.

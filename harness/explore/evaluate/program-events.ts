@@ -1,10 +1,9 @@
 /**
- * The event log (events.ts) of a node program, which is a system written against splitbrain's API. Besides the events,
- * it records each node's *status*: the fields that the program reports about itself, such as its role. A *turn* is one
- * numbered event of the simulator.
+ * The event log of a node program. Besides the events, it records each node's *status*: the fields that the program
+ * reports about itself, such as its role.
  *
- * A node keeps its state from event to event. So if no other event has sent an event, as with a timer, its cause is the
- * node's latest input: its last message, request or start.
+ * A node keeps its state from event to event. So an event without a sender, such as a timer, gets the node's latest
+ * input as its cause: its last message, request or start.
  */
 import type { Json } from '../../base/json.ts';
 import type { SimEntry } from '../../simulator/observer.ts';

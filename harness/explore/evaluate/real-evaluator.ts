@@ -1,7 +1,6 @@
 /**
- * An evaluator (evaluate.ts) for runs that leave a directory in the store, as after `splitbrain test`. It runs one
- * scenario at a time. Every run on a real cluster has such a directory, and a pool can ask for one in the simulator.
- * Searches and shrinking on real clusters make their runs themselves, and use only `summarizeRecord`.
+ * An evaluator for runs that leave a directory in the store, as after `splitbrain test`. It runs one scenario at a
+ * time. Every run on a real cluster has such a directory, and a pool can ask for one in the simulator.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';

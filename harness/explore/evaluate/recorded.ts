@@ -1,7 +1,7 @@
 /**
- * Rewrites the scenario of a finished simulated run so that it lists what the run actually did. A scenario (the
- * description of a run, as data) can leave the operations to the workload's generator, and the time of a fault to a
- * trigger such as "when a node becomes leader". Shrinking can remove or move only what is listed explicitly.
+ * Rewrites the scenario of a finished simulated run so that it lists what the run actually did. A scenario can leave
+ * the operations to the workload's generator, and the time of a fault to a trigger such as "when a node becomes
+ * leader". Shrinking can remove or move only what is listed explicitly.
  */
 import { defined } from '../../base/json.ts';
 import { pairCalls } from '../../history/operation.ts';
@@ -14,9 +14,9 @@ type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;
 
 /** The scenario with the operations of its run in place of the generator, and times in place of triggers. */
 export function withListedOperations({ scenario, history }: FinishedRun): Scenario {
-  return scenario.operations === undefined || scenario.faults.some(({ trigger }) => trigger !== undefined)
-    ? withRecordedOperations(scenario, history)
-    : scenario;
+  const hasTriggers = scenario.faults.some(({ trigger }) => trigger !== undefined);
+  const isListed = scenario.operations !== undefined && !hasTriggers;
+  return isListed ? scenario : withRecordedOperations(scenario, history);
 }
 
 /**

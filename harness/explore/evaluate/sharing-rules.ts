@@ -1,8 +1,4 @@
-/**
- * The conditions under which several runs may use one real cluster, one after another (kept-cluster.ts). A search
- * (cluster-reuse.ts) and shrinking (shrink/cluster-evaluator.ts) both ask them. A run must not see the data of earlier
- * runs. So on a server each run gets a new prefix for its keys, and an application has its data restored.
- */
+/** The conditions under which several runs may use one real cluster, one after another (kept-cluster.ts). */
 import { type Ability, listAbilities } from '../../cluster/abilities.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { findFunctions } from '../../external/clients/client.ts';
@@ -14,9 +10,8 @@ import { type Target, findSystem } from '../../run/target/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 
 /**
- * An *ability* is something that a cluster must be able to do for a fault. A cluster with one of these abilities serves
- * only one run. Their faults destroy data or replace nodes, or they need the program on a small disk or under
- * libfaketime.
+ * A cluster with one of these abilities serves only one run. Their faults destroy data or replace nodes, or they need
+ * the program on a small disk or under libfaketime.
  */
 export const SINGLE_USE_ABILITIES: readonly Ability[] = [
   ...listAbilities('files', 'reshaping'),

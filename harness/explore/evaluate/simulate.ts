@@ -1,9 +1,6 @@
 /**
- * Runs one scenario (the complete description of a run, as data) in the simulator. The cluster, the clients and the
- * nemesis work as in `splitbrain test`, but the history and the logs stay in memory: a search makes thousands of runs,
- * and only a failing run needs a directory. `simulate` makes the run, and `judge` checks it in the same thread.
- *
- * A run is *cut* if its real time is up before its end. The history so far is then still checked.
+ * Runs one scenario in the simulator. The cluster, the clients and the nemesis work as in `splitbrain test`, but the
+ * history and the logs stay in memory: a search makes thousands of runs, and only a failing run needs a directory.
  */
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -53,8 +50,8 @@ export interface SimulatedRun extends DriveOutcome {
   /** The log of each node, by its name. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
   /**
-   * For each entry of the history before a cut, the number of events that had run. earliest-cut.ts needs these numbers.
-   * Empty unless the run had `timeUp` and the system is a server or an application.
+   * For each entry of the history before a cut, the number of events that had run. Empty unless the run had `timeUp`
+   * and the system is a server or an application.
    */
   readonly eventCounts: readonly number[];
   /** What the run has noted beside its history, such as violated invariants. */
@@ -131,18 +128,20 @@ export async function simulate(
     // An interrupted run must still have a result, except for a debugger, whose user should not wait for a slow start.
     const signal = onlooker === undefined ? timeUp : options.signal;
     const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal }) };
-    const cutStart = await startCluster(cluster, start).catch((error: unknown) => {
+    const cutOutcome = await startCluster(cluster, start).catch((error: unknown) => {
       const ranOutOfTime = timeUp?.aborted === true && error instanceof HarnessError;
       if (!ranOutOfTime) throw error;
       if (isExternalSystem) cluster.world.freeze();
       return recordCutStart(cluster.world, recorder, cluster.time);
     });
-    if (cutStart === undefined) {
+    if (cutOutcome !== undefined) {
+      outcome = cutOutcome;
+    } else {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
       onlooker?.started();
       outcome = await drive(request, cluster, recorder);
-    } else outcome = cutStart;
+    }
     // Read the checksum before the cluster stops, because stopping uses random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
     onlooker?.ended();

@@ -1,10 +1,6 @@
 /**
- * Describes one event of a shrunk failure for the report: what a node handled, the events that led to it, and the
- * user's code that ran for them. diagnose/deciding-event.ts has found that this event decides the failure, and an
- * `EventLog` (events.ts) has observed the run. witness.ts describes the run as a whole.
- *
- * A *turn* is one numbered event of the simulator (events.ts). The log counts time from the start of the simulation,
- * and reports count it from the start of the test. `SimulatedRun.startedNs` is the difference.
+ * Describes the deciding event of a shrunk failure for the report: what a node handled, the events that led to it, and
+ * the user's code that ran for them.
  */
 import { defined } from '../../base/json.ts';
 import type { CodePlace } from '../../history/code-place.ts';

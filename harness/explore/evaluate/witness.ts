@@ -1,10 +1,6 @@
 /**
- * Describes a shrunk failure for the report: its problem, its operations, and what each fault interrupted. diagnose/
- * asks an evaluator for this description, and the evaluator has the run observed by an `EventLog` (events.ts).
- * witness-event.ts then describes the one event that decides the failure.
- *
- * A *turn* is one numbered event of the simulator (events.ts). The log counts time from the start of the simulation,
- * and reports count it from the start of the test. `SimulatedRun.startedNs` is the difference.
+ * Describes a shrunk failure for the report: its problem, its operations, and what each fault interrupted. The run has
+ * been observed by an `EventLog`.
  */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -42,7 +38,6 @@ export interface Witnessed {
 
 /** A report shows up to this many operations. Of a longer run, it shows only the operations that the problem cites. */
 const SHOWN_CALLS_MAX = 30;
-/** The names of the operations that count as reads. */
 const READ_FUNCTIONS = ['read', 'get'];
 
 /** Undefined if no failed check names a problem. */
@@ -86,7 +81,7 @@ export async function witnessRun(
 
 /** The check's first problem, with its places in the user's code, and without the parts that a diagnosis omits. */
 async function locateFirstProblem(check: CheckResult, { target, modules }: Testbed): Promise<Problem> {
-  // A run in memory has no real start time. Its code was loaded after this process began, so that time stands in.
+  // A run in memory has no real start time. Its code was loaded after this process began, so that time is used instead.
   const plan = { started: new Date(performance.timeOrigin).toISOString() };
   const [locatedCheck] = await addCodeLocations([check], { target, ...modules, plan });
   const { linearization: _linearization, unlisted: _unlisted, ...problem } = locatedCheck.problems[0];

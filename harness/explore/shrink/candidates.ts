@@ -1,7 +1,6 @@
 /**
- * Lists the tries of one round (effort.ts) for a failing scenario, in order. The caller stops at the first that fails
- * too, and goes on from there. Each try carries its position. So shrinking continues from the same place in the same
- * pass, and not from the beginning.
+ * Lists the tries of one round (effort.ts) for a failing scenario, in order. The caller stops at the first try that
+ * fails too. Each try carries its position, so that shrinking continues from the same place in the same pass.
  */
 import { createRandom } from '../../base/random.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
@@ -19,7 +18,6 @@ const LISTED_PER_TRY = 2;
 const RESEED_STEPS_EVERY = 3;
 const SEED_BOUND = 2 ** 30;
 
-/** One run of a candidate. */
 export interface Try {
   readonly scenario: Scenario;
   /** Counts the tries of this candidate, from 0. */
@@ -52,16 +50,16 @@ export function reseed(scenario: Scenario, index: number): Scenario {
 }
 
 /**
- * For a guest: a seed that follows from the candidate, and not from the run that has suggested it. Candidates that
- * begin alike then do not repeat each other's events, and a candidate that comes up again is not run again.
+ * For a guest: a seed that is a hash of the candidate. Candidates with the same beginning then do not repeat each
+ * other's events, and a candidate that is proposed again has the same seed, so its run comes from the cache.
  */
-export function withOwnSeed(scenario: Scenario, index: number): Scenario {
+export function withDerivedSeed(scenario: Scenario, index: number): Scenario {
   const { faults, operations, timeLimitMs } = scenario;
   const random = createRandom(JSON.stringify([faults, operations, timeLimitMs, index]));
   return { ...scenario, seed: String(random.int(SEED_BOUND)) };
 }
 
-/** Goes once around all passes. It ends with the pass at which it began, because it may have begun in mid-pass. */
+/** Goes once around all passes. It ends with the pass at which it began, to try the candidates before the cursor. */
 export function* listRound(
   scenario: Scenario,
   start: Position,
@@ -76,18 +74,20 @@ export function* listRound(
     if (kind === 'cosmetic' && countListed(scenario) > round.cosmeticMax) continue;
     if (allowsOnlyRemovals(scenario, rules) && !REMOVING_PASSES.includes(pass)) continue;
 
-    const offers = pass(scenario, offset === 0 ? start.cursor : [], { ...rules, partsMax: round.partsMax });
-    for (const { scenario: offer, cursor = [] } of offers) {
-      if (!isProgress(offer, scenario, rules)) continue;
-      // After any accepted candidate, the candidates that have passed are run again. For a server or an application,
-      // saving a little simulated time is not worth that.
-      const onlySavesTime = kind !== 'cosmetic' && countListed(offer) === countListed(scenario);
-      const needsLargeGain =
-        round.skipsSmallGains === true || (rules.costLimits !== undefined && onlySavesTime);
-      if (needsLargeGain && isSmallGain(offer, scenario)) continue;
-      const extraTries = Math.min(round.extraTries[kind] ?? 0, countAffordableTries(offer, rules));
-      // Less load must fail every time (session.ts), so its first pass rules it out.
-      for (const next of listTries(offer, kind, kind === 'load' ? 1 : triesMin + extraTries))
+    const cursorInPass = offset === 0 ? start.cursor : [];
+    for (const offer of pass(scenario, cursorInPass, { ...rules, partsMax: round.partsMax })) {
+      const { scenario: candidate, cursor = [] } = offer;
+      if (!isProgress(candidate, scenario, rules)) continue;
+      // Each accepted candidate causes all rejected candidates to be run again. For a server or an application, saving
+      // a little simulated time is not worth that.
+      const onlySavesTime = kind !== 'cosmetic' && countListed(candidate) === countListed(scenario);
+      const hasCostlyRuns = rules.costLimits !== undefined;
+      const needsLargeGain = round.skipsSmallGains === true || (hasCostlyRuns && onlySavesTime);
+      if (needsLargeGain && isSmallGain(candidate, scenario)) continue;
+      const extraTries = Math.min(round.extraTries[kind] ?? 0, countAffordableTries(candidate, rules));
+      // A candidate with less load must fail every time (session.ts), so one passing try is enough to reject it.
+      const tryCount = kind === 'load' ? 1 : triesMin + extraTries;
+      for (const next of listTries(candidate, kind, tryCount))
         yield { ...next, position: { ...start, passIndex, cursor } };
     }
   }
@@ -99,12 +99,12 @@ function allowsOnlyRemovals(scenario: Scenario, { costLimits }: ShrinkRules): bo
 }
 
 /** Having fewer faults that real processes cannot replay counts for more than any other simplification. */
-function isProgress(offer: Scenario, scenario: Scenario, { processes, effort }: ShrinkRules): boolean {
-  const portabilityGain = countPortabilityGain(offer, scenario, processes);
-  return portabilityGain === 0 ? effort.isWorthTrying(offer, scenario) : portabilityGain > 0;
+function isProgress(candidate: Scenario, scenario: Scenario, { processes, effort }: ShrinkRules): boolean {
+  const portabilityGain = countPortabilityGain(candidate, scenario, processes);
+  return portabilityGain === 0 ? effort.isWorthTrying(candidate, scenario) : portabilityGain > 0;
 }
 
-/** The most extra tries for a candidate. Generated operations use up its whole budget. */
+/** The most extra tries for a candidate. A recipe gets none, because its generated operations make each try costly. */
 function countAffordableTries(candidate: Scenario, { costLimits }: ShrinkRules): number {
   const { timeLimitMs, operations } = candidate;
   if (operations === undefined) return 0;

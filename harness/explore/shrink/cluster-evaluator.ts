@@ -4,7 +4,7 @@
  *
  * Starting a cluster often takes longer than a run, so runs share a cluster (evaluate/kept-cluster.ts). On a server,
  * each gets a new prefix for its keys. An application has its data restored after each, but not what its instances keep
- * in memory. Node programs never share a cluster. Sharing ends for good at any of these signs:
+ * in memory. Node programs never share a cluster. Sharing ends permanently in each of these cases:
  *
  * - Nothing succeeds on a used server, which probably refuses the keys with their longer prefix.
  * - An application's data cannot be restored.
@@ -87,14 +87,12 @@ export class ClusterEvaluator implements TryEvaluator {
 
   #runOnSuitableCluster(scenario: Scenario, needsFresh: boolean): Promise<TryOutcome> {
     const { target } = this.#testbed;
-    if (!this.#mayShare) return this.#runAlone(scenario);
-    if (this.#kind === 'application')
-      return canRestoreApplication(target, scenario) && !needsFresh
-        ? this.#runOnSharedApplication(scenario)
-        : this.#runAlone(scenario);
-    return canShareServer(target, scenario.variant)
-      ? this.#runOnSharedServer(scenario, needsFresh)
-      : this.#runAlone(scenario);
+    const isApplication = this.#kind === 'application';
+    if (this.#mayShare && isApplication && !needsFresh && canRestoreApplication(target, scenario))
+      return this.#runOnSharedApplication(scenario);
+    if (this.#mayShare && !isApplication && canShareServer(target, scenario.variant))
+      return this.#runOnSharedServer(scenario, needsFresh);
+    return this.#runAlone(scenario);
   }
 
   async #runAlone(scenario: Scenario): Promise<TryOutcome> {
@@ -118,11 +116,12 @@ export class ClusterEvaluator implements TryEvaluator {
     return this.#runAlone(scenario);
   }
 
+  /** The first run that changes data is made twice, to test that restoring the data is enough to repeat a run. */
   async #runOnSharedApplication(scenario: Scenario): Promise<TryOutcome> {
     const first = await this.#runAndRestore(scenario);
     if (this.#isRestoreTested || first.effect === undefined) return first.outcome;
     const repetition = await this.#runAndRestore(scenario);
-    // A repetition that fails is what shrinking looks for. It has no effect to compare, so a later run is tested.
+    // A failure is what shrinking looks for. The failed run has no effect to compare, so a later run makes the test.
     if (repetition.outcome.valid === false) return repetition.outcome;
     this.#isRestoreTested = true;
     if (!isDeepStrictEqual(repetition.effect, first.effect)) this.#mayShare = false;
@@ -141,7 +140,8 @@ export class ClusterEvaluator implements TryEvaluator {
       if (isRestorable) this.#mayShare = false;
       await this.#kept.releaseQuietly();
     }
-    return changedTables?.length ? { outcome, effect: [changedTables, record.results.counts] } : { outcome };
+    if (changedTables === undefined || changedTables.length === 0) return { outcome };
+    return { outcome, effect: [changedTables, record.results.counts] };
   }
 
   async #run(scenario: Scenario, runtime: Runtime): Promise<{ outcome: TryOutcome; record: RunRecord }> {

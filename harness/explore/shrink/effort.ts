@@ -2,8 +2,8 @@
  * How much effort shrinking spends on which candidates. That depends on what a run costs: milliseconds in the
  * simulator, and seconds on a real cluster or in a guest.
  *
- * Each round makes finer cuts, or gives its candidates more tries, than the round before. It can afford that, because
- * the earlier rounds have made the runs short.
+ * Each round removes smaller parts, or gives its candidates more tries, than the round before. It can afford that,
+ * because the earlier rounds have made the runs short.
  */
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
@@ -36,8 +36,7 @@ export interface Effort {
   readonly triesMin: number;
   /** Whether a candidate gains enough. No endless series of candidates may meet this, so that shrinking ends. */
   readonly isWorthTrying: (candidate: Scenario, best: Scenario) => boolean;
-  /** Whether a guess gains enough. */
-  readonly isJump: (guess: Scenario, best: Scenario) => boolean;
+  readonly isGuessWorthTrying: (guess: Scenario, best: Scenario) => boolean;
   readonly isSameFailure: (outcome: Outcome, original: { scenario: Scenario; outcome: Outcome }) => boolean;
 }
 
@@ -65,7 +64,7 @@ export const CHEAP_RUNS: Effort = {
   ],
   triesMin: 1,
   isWorthTrying: isSimpler,
-  isJump: (guess, best) => isSimpler(guess, best) && !isSmallGain(guess, best),
+  isGuessWorthTrying: (guess, best) => isSimpler(guess, best) && !isSmallGain(guess, best),
   isSameFailure: (outcome, original) => failsAlike(outcome, original.outcome),
 };
 
@@ -78,19 +77,19 @@ export const COSTLY_RUNS: Effort = {
   ],
   triesMin: 2,
   isWorthTrying: isClearlySmaller,
-  isJump: isMuchSmallerList,
+  isGuessWorthTrying: isMuchSmallerList,
   isSameFailure: failsSameCheck,
 };
 
-/** A guest does not measure how often its failure shows, because no rerun is needed to confirm it. */
+/** A guest repeats exactly, so it never measures how often a failure shows, and has a fixed number of tries instead. */
 export const GUEST_RUNS: Effort = { ...COSTLY_RUNS, triesMin: 3 };
 
 /** Whether the candidate lists less, takes much less time, or has fewer phases or less load. */
 function isClearlySmaller(candidate: Scenario, best: Scenario): boolean {
-  // Without its setup, a correct system could fail too.
+  // Without the operations that set the system up, a correct system could fail too.
   const losesSetup =
     listSetupOperations(candidate.operations).length < listSetupOperations(best.operations).length;
-  // A run in steps keeps its load, and loses faults only by its guesses.
+  // A run in steps is shrunk only by its guesses.
   if (losesSetup || best.steps !== undefined) return false;
   if (countListed(candidate) !== countListed(best)) return countListed(candidate) < countListed(best);
   return (

@@ -1,6 +1,6 @@
 /**
- * The stages of shrinking (reduce.ts) that write into a simulated scenario what it has left to the run. Shrinking can
- * remove only what a scenario lists, and a repro with lists and fixed times is easier to read.
+ * The stages of shrinking that write into a simulated scenario what it has left to the run. Shrinking can remove only
+ * what a scenario lists, and a repro with lists and fixed times is easier to read.
  *
  * The explicit version does not always repeat the run exactly. So each function offers it to the session as a
  * candidate, and the best scenario stays as it is if that candidate does not fail.
@@ -33,10 +33,7 @@ async function offer(session: ShrinkSession, explicit: Scenario | undefined): Pr
   return explicit !== undefined && session.acceptIfFailing({ scenario: explicit, index: 0, kind: 'fine' });
 }
 
-/**
- * Lists the *final operations*, which a workload makes after the faults, such as a read of each key. Returns whether
- * the best scenario has changed.
- */
+/** Lists the workload's final operations too. Returns whether the best scenario has changed. */
 export async function listFinalOperations(session: ShrinkSession, target: Target): Promise<boolean> {
   if (session.rules.isChaotic || session.isStopped) return false;
   const { scenario, outcome } = session.best;

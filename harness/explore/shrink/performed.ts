@@ -1,7 +1,7 @@
 /**
- * Counts the operations and faults that a run has *performed*. That can be less than its scenario (the description of
- * the run) plans, because a run may stop at its failure. The user sees these counts before and after shrinking, so the
- * result of shrinking must not exceed those of the original run. size.ts measures what scenarios plan.
+ * Counts the operations and faults that a run has *performed*. That can be less than its scenario plans, because a run
+ * may stop at its failure. The user sees these counts before and after shrinking, so the result of shrinking must not
+ * exceed those of the original run. size.ts measures what scenarios plan.
  */
 import type { ScheduledFault } from '../../run/script/schedule.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
@@ -11,7 +11,6 @@ interface FinishedRun {
   readonly outcome: { readonly operations: number; readonly faults: readonly string[] };
 }
 
-/** The numbers of client operations and of faults that a run has performed. */
 interface Performed {
   readonly operations: number;
   readonly faults: number;
@@ -47,7 +46,7 @@ function isDelay({ plan }: ScheduledFault): boolean {
  * because dropping what was planned for the time after the failure removes nothing from the run.
  */
 export function hasDoneLess(run: FinishedRun, original: Scenario, originalCounts: Performed): boolean {
-  // If the original run killed its process, its operations were not counted, and a shorter time has to stand in.
+  // If the original run killed its process, its operations were not counted, so the time limits are compared instead.
   if (originalCounts.operations === 0 && run.scenario.timeLimitMs < original.timeLimitMs) return true;
   if (run.scenario.nodes.length < original.nodes.length) return true;
   const { operations, faults } = countPerformed(run);

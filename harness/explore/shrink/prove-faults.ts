@@ -1,6 +1,6 @@
 /**
- * The last stage of shrinking (shrink.ts). It proves that the failure needs each remaining fault, by running the
- * scenario without that fault. In the simulator, other disturbances count too, such as lost messages (troubles.ts).
+ * The last stage of shrinking. It proves that the failure needs each remaining fault, by running the scenario without
+ * that fault. In the simulator, other disturbances count too, such as lost messages (troubles.ts).
  *
  * The earlier stages have tried to remove each fault too, but that is no proof. They treat an unknown verdict like a
  * pass, and the scenario has changed since.
@@ -24,25 +24,28 @@ const GUEST_PROOF = { reruns: 4, passesMax: 1, firstIndex: 1000, seeds: 5 };
 export async function proveFaultsNeeded(session: ShrinkSession): Promise<boolean> {
   const { runner, original, rules } = session;
   if (!rules.isExact && !canProveByRepetition(session)) return false;
-  const removals = (rules.isExact ? listWithoutEachTrouble : listWithoutEachFault)(session.best.scenario);
+  const { scenario } = session.best;
+  const removals = rules.isExact ? listWithoutEachTrouble(scenario) : listWithoutEachFault(scenario);
   const isInGuest = rules.isExact && rules.isChaotic;
   if (isInGuest && removals.length > 0 && !(await failsUnderMostSeeds(session))) return false;
-  const exactTries = isInGuest ? GUEST_PROOF.seeds : PROOF_SEEDS;
+  let tryCount = session.triesMin;
+  if (rules.isExact) tryCount = isInGuest ? GUEST_PROOF.seeds : PROOF_SEEDS;
   let isProved = true;
   for (const withoutFault of removals) {
-    const tries = listTries(withoutFault, 'proof', rules.isExact ? exactTries : session.triesMin);
+    const tries = listTries(withoutFault, 'proof', tryCount);
     if (await session.acceptFirst(tries)) {
       // The fault is not needed. The proofs so far were about a scenario with that fault, so all begin again.
       await session.measureResult();
       return proveFaultsNeeded(session);
     }
     if (session.isStopped) return false;
-    // These runs are cached. One of them may have failed, and have been passed over because it was too large.
+    // These runs come from the cache. A run may have failed although it was not accepted, because it was too large.
     const runs = await Promise.all(tries.map((next) => runner.run(next)));
     const anyFails = runs.some(({ outcome }) => rules.effort.isSameFailure(outcome, original));
+    // Outside a guest, the further tries only look for the failure, and may have an unknown verdict.
     const mustPass = isInGuest ? runs : runs.slice(0, 1);
-    if (anyFails || !mustPass.every(({ outcome }) => passesCheck(outcome, original.outcome.failure?.kind)))
-      isProved = false;
+    const allPass = mustPass.every(({ outcome }) => passesCheck(outcome, original.outcome.failure?.kind));
+    if (anyFails || !allPass) isProved = false;
   }
   return isProved;
 }
@@ -50,13 +53,13 @@ export async function proveFaultsNeeded(session: ShrinkSession): Promise<boolean
 async function failsUnderMostSeeds(session: ShrinkSession): Promise<boolean> {
   const { runner, best, original, rules } = session;
   const { reruns, passesMax, firstIndex } = GUEST_PROOF;
+  const tries = listTries(best.scenario, 'proof', firstIndex + reruns).slice(firstIndex);
   let passes = 0;
-  for (const next of runner.prefetch(
-    listTries(best.scenario, 'proof', firstIndex + reruns).slice(firstIndex),
-  )) {
+  for (const next of runner.prefetch(tries)) {
     if (!session.mayBegin(next)) return false;
     const { outcome } = await runner.run(next);
-    if (!rules.effort.isSameFailure(outcome, original) && ++passes > passesMax) return false;
+    if (!rules.effort.isSameFailure(outcome, original)) passes++;
+    if (passes > passesMax) return false;
   }
   return true;
 }
@@ -66,7 +69,8 @@ function canProveByRepetition({ best: { scenario, fails }, original, isRecipe }:
   // A guess may add a delay to widen a race. The original run has failed without that fault.
   const { families } = original.outcome;
   const hasAddedFault = scenario.faults.some(({ plan }) => families?.includes(plan.family) === false);
-  return !hasAddedFault && fails.times > 0 && (!isRecipe || fails.times === fails.of);
+  const failsReliably = fails.times > 0 && (!isRecipe || fails.times === fails.of);
+  return failsReliably && !hasAddedFault;
 }
 
 /** Whether the run was made as planned, and this checker has passed it. */

@@ -1,7 +1,6 @@
 /**
- * The main stage of shrinking (shrink.ts). It goes through the rounds (effort.ts), each of which tries the guesses of
- * the best run, and then the candidates of all passes (candidates.ts). A guess that fails is such a large jump that the
- * rounds start over.
+ * The main stage of shrinking. Each round (effort.ts) tries the guesses of the best run, and then the candidates of all
+ * passes. A guess that fails changes the scenario so much that the rounds start over. That is called a *jump*.
  */
 import { STARTUP } from '../../history/external/startup.ts';
 import type { Target } from '../../run/target/target.ts';
@@ -11,7 +10,7 @@ import { listFinalOperations, listLateMessages, listOperations } from './make-ex
 import type { ShrinkSession } from './session.ts';
 import { estimateCost } from './size.ts';
 
-/** The number of rounds that try hardly any other seeds. */
+/** The number of rounds that are made before the final operations are listed. They try hardly any other seeds. */
 const EARLY_ROUNDS = 2;
 /**
  * Within a round, guesses are tried again once the scenario's cost has fallen below this share of what it was at the
@@ -19,8 +18,9 @@ const EARLY_ROUNDS = 2;
  */
 const GUESS_AGAIN_SHARE = 0.6;
 /**
- * The share of the budget for the guesses of a costly recipe, which all pass if the failure needs load. A cluster can
- * take ten seconds to start, so the first guesses get at least `firstMs`, up to `firstMax` of the budget.
+ * The share of the budget for the guesses of a recipe on a real cluster or in a guest. It is limited because all these
+ * guesses pass if the failure needs load. A cluster can take ten seconds to start, so the first guesses get at least
+ * `firstMs`, up to `firstMax` of the budget.
  */
 const RECIPE_GUESSES = { first: 0.25, firstMs: 60_000, firstMax: 0.5, later: 0.1 };
 
@@ -30,14 +30,14 @@ export async function reduce(session: ShrinkSession, target: Target): Promise<vo
   await listLateMessages(session);
   // A failed start has no operations and no faults to remove, and each candidate may take a whole `readyTimeoutMs`.
   if (session.rules.isExact && session.original.outcome.failure?.kind === STARTUP) return;
-  // The later rounds try many seeds. They gain most once the final operations can be removed too, so they wait.
+  // The later rounds try many seeds, which gains most if the final operations can be removed too. So list those first.
   if (!session.rules.isChaotic) {
     await applyRounds(session, EARLY_ROUNDS);
     await listFinalOperations(session, target);
   }
   await applyRounds(session);
   if (await listFinalOperations(session, target)) await applyRounds(session);
-  // An oversized result is a dead end. Look for another path.
+  // An oversized run (session.ts) must not be the result, so go back and shrink again without accepting such runs.
   if (session.revertOversized()) await reduce(session, target);
 }
 
@@ -54,17 +54,18 @@ async function applyRounds(
 
 /** Returns whether a guess was accepted. */
 async function tryGuesses(session: ShrinkSession, roundIndex: number): Promise<boolean> {
-  const { rounds, isJump } = session.rules.effort;
+  const { rounds, isGuessWorthTrying } = session.rules.effort;
   const { scenario: best, guesses } = session.best;
   const tries = scheduleTries(guesses, rounds[roundIndex].guessEffort).filter(
-    ({ scenario }) => scenario.steps === undefined && isJump(scenario, best),
+    ({ scenario }) => scenario.steps === undefined && isGuessWorthTrying(scenario, best),
   );
-  if (!(await session.acceptFirst(tries, session.elapsedMs + planGuessesMs(session, roundIndex))))
-    return false;
+  const limitMs = session.elapsedMs + planGuessesMs(session, roundIndex);
+  if (!(await session.acceptFirst(tries, limitMs))) return false;
   await listOperations(session);
   return true;
 }
 
+/** How long the guesses of this round may take. */
 function planGuessesMs(
   { rules, isRecipe, best, state, budgetMs }: ShrinkSession,
   roundIndex: number,
@@ -89,6 +90,7 @@ async function applyPasses(session: ShrinkSession, roundIndex: number): Promise<
     );
     if (accepted === undefined) return false;
     position = accepted.position;
+    // If the accepted candidate was a recipe, the list of its operations is a jump too.
     if (await listOperations(session)) return true;
     if (estimateBestCost() >= GUESS_AGAIN_SHARE * guessedCost) continue;
     guessedCost = estimateBestCost();

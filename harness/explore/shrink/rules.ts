@@ -8,8 +8,8 @@ import { CHEAP_RUNS, COSTLY_RUNS, GUEST_RUNS, type Effort } from './effort.ts';
 import type { PassRules } from './simplify/pass.ts';
 
 /**
- * Even the smallest simulated run of a server or an application starts whole programs. Polishing such a run would use
- * up the time that the diagnosis of its cause needs, so these limits apply.
+ * Even the smallest simulated run of a server or an application starts whole programs. Shrinking such a run to the end
+ * would use up the time that the diagnosis of its cause needs, so these limits apply.
  */
 interface CostLimits {
   readonly extraTriesMax: number;
@@ -44,7 +44,7 @@ export function buildShrinkRules(
     return { isExact, isChaotic: true, effort, families: [], nodesMin: Infinity };
   }
   const { hasInterchangeableNodes, isSlowToSimulate: startsWholePrograms } = findKind(target);
-  // Unless any node can stand for any other, shrinking neither removes nodes nor picks other faults for them.
+  // Unless the nodes are interchangeable, shrinking neither removes nodes nor picks other faults for them.
   const nodeRules = hasInterchangeableNodes
     ? { families, nodesMin: target.nodesMin ?? 1 }
     : { families: [], nodesMin: Infinity };

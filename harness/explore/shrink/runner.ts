@@ -1,17 +1,16 @@
 /**
- * Makes the tries of one shrinking, on any runtime. It judges nothing; session.ts decides which candidate to keep.
+ * Runs the tries of one shrinking, on any runtime. session.ts decides which candidate to keep.
  *
  * Different stages often propose the same try, so each is run only once. The cache also lets the next tries start in
  * idle processes, while the session still looks at the results one by one, in a fixed order.
  */
 import { createHash } from 'node:crypto';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { EvaluateOptions, Outcome } from '../evaluate/evaluate.ts';
 import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
-import { type Try, reseed, withOwnSeed } from './candidates.ts';
+import { type Try, reseed, withDerivedSeed } from './candidates.ts';
 import { type RunEvidence, readClues } from './guess/clues.ts';
 import { listGuesses } from './guess/guesses.ts';
 import type { Guess } from './guess/schedule.ts';
@@ -33,7 +32,7 @@ export interface TryOptions extends EvaluateOptions {
   readonly needsFreshCluster?: boolean;
 }
 
-/** Any evaluator will do. That of real clusters (cluster-evaluator.ts) also knows the additional fields. */
+/** Any `Evaluator` fits. Only that of real clusters (cluster-evaluator.ts) uses the additional fields. */
 export interface TryEvaluator {
   readonly width: number;
   evaluate(scenario: Scenario, options?: TryOptions): Promise<TryOutcome>;
@@ -60,10 +59,10 @@ export function isImplicit({ operations, faults }: Scenario): boolean {
 export function toRun(scenario: Scenario, { evidence, ...outcome }: TryOutcome, runtime: Runtime): Run {
   if (evidence === undefined) return { scenario, outcome, guesses: [] };
   const clues = readClues(scenario, evidence);
-  // A real repetition may be faster, and must not go on to steps that this run has never taken.
-  const isRestated = scenario.steps !== undefined && !runtime.simulates;
+  // A repetition on real nodes may be faster, and must not go on to steps that this run has never taken.
+  const hasRealSteps = scenario.steps !== undefined && !runtime.simulates;
   return {
-    scenario: isRestated ? withStepsAsRun(clues) : scenario,
+    scenario: hasRealSteps ? withStepsAsRun(clues) : scenario,
     outcome,
     guesses: listGuesses(clues, runtime),
   };
@@ -72,7 +71,6 @@ export function toRun(scenario: Scenario, { evidence, ...outcome }: TryOutcome, 
 export class Runner {
   /** The number of runs that have ended, without those of the original scenario. */
   triedCount = 0;
-  /** Is called whenever a run has ended. */
   onTried: (() => void) | undefined;
 
   readonly #evaluator: TryEvaluator;
@@ -113,9 +111,13 @@ export class Runner {
   /** A simulated run repeats exactly, so there a further try needs another seed. Elsewhere it is a repetition. */
   run({ scenario: candidate, index }: Try): Promise<Run> {
     const { simulates, isOpaque } = this.#runtime;
-    const scenario = simulates && index > 0 ? (isOpaque ? withOwnSeed : reseed)(candidate, index) : candidate;
-    const runs = getOrInsert(this.#runs, hashScenario(scenario), () => []);
-    return (runs[simulates ? 0 : index] ??= this.#runCandidate(scenario));
+    let scenario = candidate;
+    if (simulates && index > 0)
+      scenario = isOpaque ? withDerivedSeed(candidate, index) : reseed(candidate, index);
+    const runs = this.#runs.getOrInsert(hashScenario(scenario), []);
+    const repetition = simulates ? 0 : index;
+    runs[repetition] ??= this.#runCandidate(scenario);
+    return runs[repetition];
   }
 
   /** Yields the same tries, but starts the next ones in advance, so that all processes of the evaluator have work. */
@@ -123,9 +125,14 @@ export class Runner {
     const { width } = this.#evaluator;
     const started: T[] = [];
     for (const next of tries) {
-      if (width > 1) void this.run(next);
+      if (width === 1) {
+        yield next;
+        continue;
+      }
+      void this.run(next);
       started.push(next);
-      while (started.length > 0 && (width === 1 || this.#runningCount >= width)) yield* started.splice(0, 1);
+      // While all processes are busy, hand the oldest try to the caller, who waits for its result.
+      while (started.length > 0 && this.#runningCount >= width) yield* started.splice(0, 1);
     }
     yield* started;
   }
@@ -143,6 +150,7 @@ export class Runner {
     const blamesHarness = (error: unknown): boolean => !(error instanceof UsageError);
     const options = this.#chooseOptions(scenario);
     let outcome = await this.#evaluate(scenario, options, blamesHarness);
+    // Data of earlier tries may have caused the failure, so only a failure on a fresh cluster counts.
     if (outcome.isShared === true && outcome.failure?.kind === this.#failedChecker)
       outcome = await this.#evaluate(scenario, { ...options, needsFreshCluster: true }, blamesHarness);
     return toRun(scenario, outcome, this.#runtime);
@@ -166,7 +174,8 @@ export class Runner {
     this.triedCount++;
     this.onTried?.();
     // A violation counts even if the harness had trouble too.
-    if (this.#runtime.simulates || outcome.harnessFailed !== true || outcome.valid === false) {
+    const mustRepeat = !this.#runtime.simulates && outcome.harnessFailed === true && outcome.valid !== false;
+    if (!mustRepeat) {
       this.#harnessFailures = [];
       return outcome;
     }

@@ -1,9 +1,9 @@
 /**
- * Decides whether a run repeats an earlier failure. Shrinking continues only from such runs, so that it does not wander
+ * Decides whether a run repeats an earlier failure. Shrinking continues only from such runs, so that it does not drift
  * from one bug to another.
  *
- * A failure has a *kind*, which is the name of the checker that failed. Its *symptoms* name each problem that the
- * checkers found, the most important first. The user can list such names as *known* failures.
+ * A failure's `kind` is the name of the checker that failed. Its `symptoms` name each problem that the checkers found,
+ * the most important first.
  */
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { isKnownFailure } from '../../findings/finding.ts';
@@ -14,7 +14,6 @@ import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 /** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */
 export type OriginalFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
 
-/** The name of the checker of linearizability. */
 const LINEARIZABLE = 'linearizable';
 /** The name of the problem that reads of one stream contradict each other. */
 const DIVERGING_READ = 'stream-order: diverging read';
@@ -30,7 +29,8 @@ export function failsAlike(
   if (symptoms.names[0] === originalName) return true;
   // The name may change in two cases, but a new failure must never turn into a failure that is listed as known.
   if (isKnown === true) return false;
-  // A run stops at reads that diverge. A smaller run may reach its final reads, and name their cause, a loss, first.
+  // A run stops early at reads that diverge. A smaller run may reach its final reads, and then reports the lost write
+  // that caused the divergence first.
   if (originalName === DIVERGING_READ) return symptoms.names.includes(DIVERGING_READ);
   // One violation of linearizability has several descriptions. A lost write shows as an impossible read among many
   // operations, and as a stale read among few. So any kind of problem that the original run had will do.

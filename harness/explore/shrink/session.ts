@@ -1,11 +1,10 @@
 /**
  * Keeps the best run of one shrinking, and watches its time. The stages (shrink.ts) propose tries, and the session
- * *accepts* the first that fails like the original run. It keeps all accepted runs, so that it can go back from two
- * kinds of dead end:
+ * *accepts* the first that fails like the original run. It keeps all accepted runs, because it may have to go back:
  *
  * - A run stops at its failure, so a simpler scenario can make a larger run, in which the failure comes later. A run is
  *   *oversized* if it performs more operations or faults than the original did. No result may be oversized.
- * - Unless runs repeat exactly, a failure can be luck. So the session *measures* the best scenario by reruns.
+ * - Unless runs repeat exactly, a run can fail by chance. So the session *measures* the best scenario by reruns.
  */
 import { countRunsToFail } from '../../repro/run/recipe.ts';
 import type { MeasuredFailureRate } from '../../repro/run/repro.ts';
@@ -21,16 +20,16 @@ import { countListed } from './size.ts';
 
 /** If unfinished shrinking has left more faults than this, most of them matter only by shifting the timing. */
 const FEW_FAULTS_MAX = 3;
-/** A measurement makes `runs` reruns. As long as none has failed, it goes on up to `runsWithoutFailure`. */
+/** The measurement during shrinking makes `runs` reruns. If none of them fails, it makes up to `runsWithoutFailure`. */
 const EARLY_MEASUREMENT = { runs: 3, runsWithoutFailure: 6, budgetShare: 0.2 };
-/** Gives the rate that the user sees. Candidates leave up to `budgetShare` of the time for it. */
+/** The measurement whose result the user sees. The tries of candidates leave up to `budgetShare` of the time for it. */
 const FINAL_MEASUREMENT = { runs: 5, runsWithoutFailure: 10, budgetShare: 0.3 };
 /**
- * A smaller scenario may still have the bug, and pass by luck. So it is run several times: often enough that the chance
- * of missing the bug is below `missChance`, judged by how often the best scenario fails, but `most` times at most.
+ * A smaller scenario may still have the bug, and pass by chance. So it is run several times: often enough that the
+ * chance of missing the bug is below `missChance`, judged by how often the best scenario fails, but at most `most`.
  */
 const MEASURED_TRIES = { missChance: 0.15, most: 6 };
-/** The replacement of a recipe must fail again: `failures` times, before it has passed `passes` times. */
+/** A candidate that replaces a recipe is rerun, and must fail `failures` times before it has passed `passes` times. */
 const CONFIRMATION = { usual: { failures: 1, passes: 5 }, withLessLoad: { failures: 2, passes: 1 } };
 
 export interface SessionOptions {
@@ -56,7 +55,7 @@ export interface ShrinkProgress extends Pick<Run, 'scenario' | 'outcome'> {
 interface AcceptedRun extends Run {
   /** How long one run of the scenario takes on a real cluster. */
   runMs: number;
-  /** How often the reruns have failed. The try that got the scenario accepted would be a bias, and is left out. */
+  /** How often the reruns have failed. The accepted try is not counted, because it was selected for failing. */
   fails: MeasuredFailureRate;
 }
 
@@ -76,7 +75,7 @@ export class ShrinkSession {
   readonly #whenAborted: Promise<undefined>;
   /** The original run, and then each accepted run. The last entry is the best. */
   readonly #path: AcceptedRun[] = [];
-  /** The hashes of the scenarios that have failed only by luck. */
+  /** The hashes of the scenarios that have failed once, but not in the reruns that should confirm that. */
   readonly #discarded = new Set<string>();
   #extendedLimitMs: number | undefined;
 
@@ -150,7 +149,6 @@ export class ShrinkSession {
     return this.#accept(run, next, this.elapsedMs - startMs);
   }
 
-  /** Makes an earlier best run the best again. */
   revertTo(run: AcceptedRun): void {
     this.#path.length = this.#path.indexOf(run) + 1;
   }
@@ -178,12 +176,16 @@ export class ShrinkSession {
   async measureResult(): Promise<void> {
     if (this.rules.isExact) return;
     const { runs, runsWithoutFailure } = FINAL_MEASUREMENT;
-    // The operations of a recipe vary from run to run, so a recipe always gets the larger number of reruns.
-    await this.#measure(({ times, of }) => of >= (times > 0 && !this.isRecipe ? runs : runsWithoutFailure));
-    const { times, of } = this.best.fails;
-    if (times > 0 || of < runsWithoutFailure || this.best === this.original) return;
+    await this.#measure(({ times, of }) => {
+      // The operations of a recipe vary from run to run, so a recipe always gets the larger number of reruns.
+      const needsFewRuns = times > 0 && !this.isRecipe;
+      return of >= (needsFewRuns ? runs : runsWithoutFailure);
+    });
+    const { fails } = this.best;
+    const neverFailsAgain = fails.times === 0 && fails.of >= runsWithoutFailure;
+    if (!neverFailsAgain || this.best === this.original) return;
     this.#path.pop();
-    // The previous scenario has candidates that were never tried.
+    // The previous scenario has candidates that were never tried, so shrinking does not count as finished.
     this.isStopped = true;
     await this.measureResult();
   }
@@ -201,11 +203,13 @@ export class ShrinkSession {
     }
   }
 
+  /** The elapsed time after which no try of this candidate may begin. */
   #findLatestStartMs(candidate: Scenario): number {
     const { budgetMs, enoughMs = budgetMs } = this.#options;
     if (this.rules.isExact) return this.#extendedLimitMs ?? (this.hasFewFaults ? enoughMs : budgetMs);
     const { runs, budgetShare } = FINAL_MEASUREMENT;
-    return budgetMs - Math.min(runs * this.best.runMs, budgetShare * budgetMs) - measureLengthMs(candidate);
+    const finalMeasurementMs = Math.min(runs * this.best.runMs, budgetShare * budgetMs);
+    return budgetMs - finalMeasurementMs - measureLengthMs(candidate);
   }
 
   #push(run: Run, runMs: number): void {
@@ -213,15 +217,15 @@ export class ShrinkSession {
     this.#options.progress?.(this.state);
   }
 
-  /** Less load makes a race rarer, and one lucky failure must not replace a recipe that fails reliably. */
+  /** A candidate that fails only rarely must not replace a recipe that fails reliably, so reruns must confirm it. */
   async #accept(run: Run, { kind }: Try, runMs: number): Promise<boolean> {
     const needsConfirmation = !this.rules.isExact && this.isRecipe && run.scenario.steps === undefined;
     this.#push(run, runMs);
     if (!needsConfirmation) return true;
     const { failures, passes } = kind === 'load' ? CONFIRMATION.withLessLoad : CONFIRMATION.usual;
-    const wasLucky = ({ times, of }: MeasuredFailureRate): boolean => of - times >= passes;
-    await this.#measure((fails) => fails.times >= failures || wasLucky(fails));
-    if (!wasLucky(this.best.fails)) return true;
+    const hasPassedTooOften = ({ times, of }: MeasuredFailureRate): boolean => of - times >= passes;
+    await this.#measure((fails) => fails.times >= failures || hasPassedTooOften(fails));
+    if (!hasPassedTooOften(this.best.fails)) return true;
     this.#discarded.add(hashScenario(run.scenario));
     this.#path.pop();
     return false;
@@ -236,9 +240,9 @@ export class ShrinkSession {
     if (!this.acceptsOversized && this.#isOversized(run)) return false;
     // A guess saves most of the time, and so is exempt from the remaining conditions.
     if (kind === 'guess') return true;
-    // A repro that leaves its check nothing to judge can never show that the bug is fixed.
-    if (!this.rules.isExact && this.best.outcome.hasJudged === true && outcome.hasJudged !== true)
-      return false;
+    // If the check has no operations to judge, the repro can never pass, and so cannot show that the bug is fixed.
+    const losesEvidence = this.best.outcome.hasJudged === true && outcome.hasJudged !== true;
+    if (!this.rules.isExact && losesEvidence) return false;
     return kind === 'proof' || !this.#onlyAddsOperations(run);
   }
 
@@ -253,8 +257,8 @@ export class ShrinkSession {
     const { best, rules } = this;
     if (rules.isChaotic || this.isRecipe || outcome.operations <= best.outcome.operations) return false;
     if (countPortabilityGain(scenario, best.scenario, rules.processes) > 0) return false;
-    // If operations name their nodes, removing an operation is no gain here: a single read at the right node must not
-    // give way to many final reads that search for that node.
+    // If operations name their nodes, only the removal of a fault justifies more operations. Otherwise a single read at
+    // the right node could be replaced by many final reads that search for that node.
     if (hasOperationsWithNodes(best.scenario)) return scenario.faults.length >= best.scenario.faults.length;
     return countListed(scenario) >= countListed(best.scenario);
   }

@@ -1,14 +1,14 @@
 /**
- * Shrinks a failing run, on any runtime. README.md defines the terms. The stages are:
+ * Shrinks a failing run, on any runtime. The stages are:
  *
  * 1. Start from a guess that fails, or else from the whole run.
- * 2. If the run is made of steps, drop steps (guess/steps.ts).
+ * 2. If the run is made of steps, drop steps (harness/steps/shrink).
  * 3. Jump to guesses, and remove or simplify one thing after another (reduce.ts).
  * 4. Unless runs repeat exactly, measure how often the result fails.
  * 5. If the result has faults that real processes cannot replay, try once more with other faults.
  * 6. Prove that the failure needs each remaining fault (prove-faults.ts).
  *
- * The best scenario so far has always failed on a fresh cluster. So it is a true result whenever the user interrupts.
+ * The best scenario so far has always failed on a fresh cluster, so it is a valid result whenever the user interrupts.
  */
 import { defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -88,7 +88,7 @@ export async function shrink(
   evaluator: TryEvaluator,
   options: ShrinkOptions,
 ): Promise<Shrunk> {
-  const session = await start(scenario, failure, evaluator, options);
+  const session = await startSession(scenario, failure, evaluator, options);
   const { isExact, isChaotic } = session.rules;
   await dropSteps(session);
   session.acceptsOversized = !isChaotic;
@@ -99,12 +99,15 @@ export async function shrink(
   session.revertOversized();
   session.acceptsOversized = false;
 
-  // In the simulator, the proof of a finished result is quick, and needs no time limit.
-  if (isExact)
-    session.extendTime(finished && !isChaotic ? Infinity : options.budgetMs + (options.proofMs ?? 0));
+  if (isExact) {
+    // In the simulator, the proof of a finished result is quick, and needs no time limit.
+    const isProofQuick = finished && !isChaotic;
+    session.extendTime(isProofQuick ? Infinity : options.budgetMs + (options.proofMs ?? 0));
+  }
   const isProved = (finished || session.hasFewFaults) && (await proveFaultsNeeded(session));
   const { state, original, best, runner } = session;
-  // The counts of a real recipe vary from run to run, so they prove nothing. But only a lighter one is ever accepted.
+  // On a real cluster, a recipe's number of operations varies from run to run. There, any accepted candidate counts as
+  // smaller, because only recipes with less load are accepted.
   const countsVary = !isExact && session.isRecipe;
   const hasShrunk = countsVary ? state.accepted > 0 : hasDoneLess(best, scenario, countPerformed(original));
   return {
@@ -118,7 +121,8 @@ export async function shrink(
   };
 }
 
-async function start(
+/** Creates the session from the stored run if possible, and otherwise from a repetition of the original scenario. */
+async function startSession(
   scenario: Scenario,
   failure: Failure,
   evaluator: TryEvaluator,
@@ -131,8 +135,8 @@ async function start(
   if (stored !== undefined) {
     const session = new ShrinkSession(stored, runner, rules, options, startMs);
     if (rules.isChaotic) return session;
-    // A simulated result must come from the evaluator, which adds what the later stages need. A run in steps first
-    // loses steps, which a guess with listed operations would prevent.
+    // In the simulator, the stored run lacks the recorded operations that the later stages need, so it can only supply
+    // guesses. A run in steps skips them, because its steps must be dropped before its operations are listed.
     const guesses = scenario.steps === undefined ? stored.guesses : [];
     if (await session.acceptFirst(scheduleTries(guesses, rules.effort.rounds[0].guessEffort))) return session;
   }

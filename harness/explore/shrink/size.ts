@@ -1,5 +1,5 @@
 /**
- * The measures by which shrinking compares scenarios (descriptions of runs), without running them:
+ * The measures by which shrinking compares scenarios, without running them:
  *
  * - `isSimpler` orders scenarios by what they plan. Each accepted candidate must be simpler, so shrinking always ends.
  * - `estimateCost` predicts the effort of simulating a scenario, so that cheap candidates can get more tries.

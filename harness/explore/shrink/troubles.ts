@@ -1,8 +1,8 @@
 /**
- * A *trouble* is anything in a scenario (the description of a run) that a user would call a fault. Besides the faults
- * in the schedule, a simulated network can lose, repeat and delay messages, clients can give up early, and the phases
- * at the end of a run can take nodes away. A report must not say that a failure occurs "without any fault" if it needs
- * one of these. So shrinking tries the scenario without each trouble, and reports name the troubles that remain.
+ * A *trouble* is anything in a scenario that a user would call a fault. Besides the faults in the schedule, a simulated
+ * network can lose, repeat and delay messages, clients can give up early, and the phases at the end of a run can take
+ * nodes away. A report must not say that a failure occurs "without any fault" if it needs one of these. So shrinking
+ * tries the scenario without each trouble, and reports name the troubles that remain.
  */
 import { plansRemoval, withoutRemoval } from '../../run/drive/closing/plan.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
@@ -27,17 +27,23 @@ export function listUnscheduledTroubles(scenario: Scenario): Trouble[] {
 
 function withoutSetting(scenario: Scenario, setting: FaultSetting): Scenario {
   const { settings, habits } = scenario;
-  if (setting.field === 'late')
-    return withLateRules(scenario, settings.late?.toSpliced(setting.index, 1) ?? []);
-  if (setting.field === 'startTrouble') {
-    const { startTrouble: _startTrouble, ...withUndisturbedStart } = scenario;
-    return withUndisturbedStart;
+  switch (setting.field) {
+    case 'late':
+      return withLateRules(scenario, settings.late?.toSpliced(setting.index, 1) ?? []);
+    case 'delays':
+      return { ...scenario, settings: { ...settings, delays: [] } };
+    case 'startTrouble': {
+      const { startTrouble: _startTrouble, ...withUndisturbedStart } = scenario;
+      return withUndisturbedStart;
+    }
+    case 'impatience': {
+      if (habits === undefined) return scenario;
+      const { impatience: _impatience, ...patientHabits } = habits;
+      return { ...scenario, habits: patientHabits };
+    }
+    default:
+      return { ...scenario, settings: { ...settings, [setting.field]: 0 } };
   }
-  if (setting.field !== 'impatience')
-    return { ...scenario, settings: { ...settings, [setting.field]: setting.field === 'delays' ? [] : 0 } };
-  if (habits === undefined) return scenario;
-  const { impatience: _impatience, ...patientHabits } = habits;
-  return { ...scenario, habits: patientHabits };
 }
 
 /** One scenario for each trouble, scheduled or not, that lacks just that trouble. */

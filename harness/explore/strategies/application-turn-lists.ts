@@ -1,6 +1,5 @@
 /**
- * The turns of a search of an application. A *turn* is a recipe for one run: which faults it has, how long it is, and
- * how hard its clients work. application-turns.ts goes through one of these lists, seed by seed.
+ * The turns of a search of an application. application-turns.ts goes through one of these lists, seed by seed.
  *
  * The turns differ because faults hide each other's bugs. For example, a lease expires seconds after its holder was
  * killed, and a slow leak drains a connection pool only if nothing restarts the instance. A real run costs its length,
@@ -12,7 +11,6 @@ import { type FaultFamily, requiredAbilities, splitKind } from '../../cluster/fa
 import { MILD_FAULTS } from '../../history/external/background.ts';
 import { classifyFault } from '../../run/script/stretches.ts';
 
-/** Says whether a turn allows this kind of fault. */
 type FaultSelection = (family: FaultFamily, kind: string, kindIndex: number) => boolean;
 
 const isOneOf =
@@ -22,7 +20,7 @@ const isOneOf =
 
 const anyFault: FaultSelection = () => true;
 /** A fault is *long* if its family declares `lastsMs`, as an outage of a database does. It takes half of a run. */
-const short: FaultSelection = ({ lastsMs }) => lastsMs === undefined;
+const shortFaults: FaultSelection = ({ lastsMs }) => lastsMs === undefined;
 /** The first kind of a long family is its most common. */
 const shortAndCommonLong: FaultSelection = ({ lastsMs }, _, index) => lastsMs === undefined || index === 0;
 /** The faults that only slow an instance down, such as delays of statements. */
@@ -34,14 +32,14 @@ const brokenConnections: FaultSelection = (...fault) => connections(...fault) &&
 const pauses = isOneOf(['pause:one', 'steps:pause']);
 const restarts: FaultSelection = (family, kind) =>
   requiredAbilities(family, kind).some((ability) => ability === 'kill' || ability === 'terminate');
-const shortRestarts: FaultSelection = (...fault) => short(...fault) && restarts(...fault);
+const shortRestarts: FaultSelection = (...fault) => shortFaults(...fault) && restarts(...fault);
 const noRestarts: FaultSelection = (...fault) => !restarts(...fault);
 
 export interface ApplicationTurn {
   readonly faults: FaultSelection;
   /** Whether the run has a single kind of these faults, again and again, so that a leak shows. */
   readonly repeatsOneKind?: boolean;
-  /** The share of the run before its first fault, in which nothing excuses a failure or slows clients. Default: 0. */
+  /** The share of the run before its first fault. An error in that time cannot be blamed on a fault. Default: 0. */
   readonly faultFreeShare?: number;
   /** While the instances start, statements are `delayed`, or connections are `broken` too. Default: neither. */
   readonly start?: 'delayed' | 'broken';
@@ -84,7 +82,7 @@ export const APPLICATION_TURNS: TurnLists = {
     { faults: shortRestarts },
     { ...LEAK_TEST, timeLimitMs: 18_000, start: 'broken' },
     { faults: anyFault },
-    { faults: short, start: 'delayed' },
+    { faults: shortFaults, start: 'delayed' },
   ],
   simulated: [
     { faults: delays, timeLimitMs: 1000, ...FREQUENT_FAULTS },
@@ -92,7 +90,7 @@ export const APPLICATION_TURNS: TurnLists = {
     { faults: shortAndCommonLong, ...LIGHT_LOAD },
     { faults: connections, timeLimitMs: 4000, ...FREQUENT_FAULTS },
     { faults: shortRestarts, ...LIGHT_LOAD },
-    { faults: short, timeLimitMs: 4000, ...FREQUENT_FAULTS },
+    { faults: shortFaults, timeLimitMs: 4000, ...FREQUENT_FAULTS },
     { faults: anyFault, ...LIGHT_LOAD },
     { faults: connections, timeLimitMs: 2000, ...FREQUENT_FAULTS },
     { faults: anyFault, rate: { low: 20, high: 60 } },
@@ -120,7 +118,7 @@ export const APPLICATION_TURNS: TurnLists = {
 
 /**
  * The turns for an application whose instances are *devices*, which keep their own data and synchronize it. Most of
- * these turns restart nothing: a restart excuses the loss of edits, and reconnects a device that has given up.
+ * these turns restart nothing: a restart may lose edits legitimately, and reconnects a device that has given up.
  */
 export const DEVICE_TURNS: TurnLists = {
   real: [
@@ -132,7 +130,7 @@ export const DEVICE_TURNS: TurnLists = {
     { faults: noRestarts, ...MINIMAL_LOAD },
     { faults: connections, timeLimitMs: 4000, ...FREQUENT_FAULTS, rate: { low: 30, high: 80 } },
     { faults: restarts, intervalMs: { low: 4000, high: 12_000 }, ...MINIMAL_LOAD },
-    { faults: short, timeLimitMs: 15_000, ...LIGHT_LOAD },
+    { faults: shortFaults, timeLimitMs: 15_000, ...LIGHT_LOAD },
     { faults: noRestarts, ...MINIMAL_LOAD },
   ],
 };

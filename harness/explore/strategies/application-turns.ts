@@ -1,13 +1,9 @@
 /**
- * The search strategy for applications, real or simulated: it turns a seed into a scenario, which describes one run.
- * The runs follow a fixed list of *turns* (application-turn-lists.ts). A turn says which faults a run has, how long the
- * run is, and how hard its clients work. The seed selects the turn and the workload, so that every workload gets every
- * turn, and it picks the details at random. run/script/stretches.ts schedules the faults.
+ * The search strategy for applications, real or simulated. The seed selects a turn (application-turn-lists.ts) and a
+ * workload, so that every workload gets every turn, and picks the details at random.
  *
  * Some turns use a single kind of broken connection, during the run or during the start of the instances. Each time
  * that such a turn comes up, it takes the next kind, so that a short search has tried them all.
- *
- * `parts` are the faults that the search may use: each part is a fault type (`family`) with its allowed kinds.
  */
 import { defined } from '../../base/json.ts';
 import { type Random, logBetween } from '../../base/random.ts';
@@ -91,21 +87,22 @@ function drawTurnFaults(
   nodes: readonly NodeId[],
   random: Random,
 ): Pick<Scenario, 'faults' | 'timeLimitMs'> {
-  // Here, all rare fault types together get the chance that the swarm (swarm.ts) gives to each of them.
+  // All rare fault types together get the chance that the swarm gives to each of them.
   const rareChance = WEIGHTS.faults.rare.chanceEach / rareParts.length;
   const available = [...regularParts, ...rareParts.filter(() => random.chance(rareChance))];
   const selected = filterKinds(available, turn.faults);
-  // The search may lack the turn's faults, for example because the user has named others. The run then uses those.
+  // The search may lack the turn's faults, because the user has named others. The run then uses the user's faults.
   const fallsBack = selected.length === 0;
   const repeats = turn.repeatsOneKind === true && !fallsBack;
   let parts = fallsBack ? available : selected;
   if (repeats) parts = [pickRepeatedKind(selected, earlierRepeats)];
 
-  // A leak needs all the time that there is.
+  // A run that repeats one kind looks for a leak, and needs the full time limit.
   const isShort = !repeats && hasLongFaults(available) && !hasLongFaults(parts);
   const defaultMs = Math.round(fixed.timeLimitMs * (isShort ? SHORT_RUN_SHARE : 1));
   // The turn's own times leave no room for long faults, so a run that falls back on long faults ignores them.
-  const { timeLimitMs = defaultMs, faultFreeShare = 0 } = fallsBack && hasLongFaults(parts) ? {} : turn;
+  const usesTurnTimes = !(fallsBack && hasLongFaults(parts));
+  const { timeLimitMs = defaultMs, faultFreeShare = 0 } = usesTurnTimes ? turn : {};
   const limitMs = Math.min(fixed.timeLimitMs, timeLimitMs);
   const intervalMs = logBetween(random, turn.intervalMs ?? DEFAULT_INTERVAL_MS);
   const times = { startMs: Math.floor(limitMs * faultFreeShare), limitMs, intervalMs };

@@ -1,18 +1,13 @@
 /**
- * Plans *attacks* on the leader, which make sure that a test has seen a failover. An attack is an ordinary partition,
- * pause, kill or power loss that is held until another node has taken over. So claims, reports and
- * shrinking treat it like any other fault. The clock of the schedule stops during that wait, which is why the planned
- * times here can be so short.
- *
- * Tests (plan/test.ts) and simulated searches (swarm.ts) begin with the *first attacks* of this file, because they
- * need a failover to pass (requirements.ts). A search on real clusters attacks in steps instead (draw-steps.ts).
+ * Plans the attacks on the leader with which tests and simulated searches begin, because a pass needs a failover. An
+ * attack is an ordinary partition, pause, kill or power loss, so claims, reports and shrinking treat it like any other
+ * fault. The schedule's clock stops until another node has taken over, which is why the planned times can be so short.
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import type { ScheduledFault } from '../../run/script/schedule.ts';
 
-/** The kinds of a fault that hit the leader, and any one node. */
 const LEADER_KIND = 'leader';
 const ANY_NODE_KIND = 'one';
 /** The fault types that can take the leader away. A partition is preferred, because its victim goes on serving. */
@@ -21,12 +16,10 @@ const ATTACK_FAMILIES = ['partition', 'pause', 'kill', 'power'];
 const SLOT_MS_MAX = 400;
 
 export interface AttackRequest {
-  /** The fault types that may be used, each with its allowed kinds. */
   readonly parts: readonly NemesisPart[];
   readonly nodes: readonly NodeId[];
   /** Whether the target has a `leads` function. If not, the leader may stay unknown, and each node is attacked. */
   readonly namesLeader?: boolean;
-  /** True if the system never replaces its leader. */
   readonly hasNoElections?: boolean | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Turns what a strategy (strategy.ts) has picked for a run into a scenario. The strategies differ in their faults and
- * in the sort of their clients. All other fields follow from those in the same way for each strategy.
+ * Turns what a strategy has picked for a run into a scenario. The strategies differ in their faults and in the sort of
+ * their clients. All other fields follow from these two in the same way for each strategy.
  */
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/service/stalls.ts';
@@ -14,7 +14,6 @@ import { drawClients } from './draw-clients.ts';
 import { type SearchSpace, listParts } from './strategy.ts';
 import { type ClientWeights, WEIGHTS } from './weights.ts';
 
-/** What happens in a run. */
 export interface DrawnRun extends Pick<Scenario, 'faults' | 'timeLimitMs' | 'steps' | 'startTrouble'> {
   /** How the simulated network and disks differ from the defaults. */
   readonly settings?: Partial<SimSettings>;

@@ -1,6 +1,5 @@
 /**
- * Picks a small set of network partitions that together separate the nodes in every way of a certain sort. The swarm
- * uses it for the partitions of some runs (draw-faults.ts).
+ * Picks a small set of network partitions that together separate the nodes in every way of a certain sort.
  *
  * Most bugs under partitions need only a few nodes to be separated, but the search cannot know which nodes. A *goal* is
  * a sort of separation, such as "any two nodes". A partition *covers* a separation if it keeps those nodes apart. For
@@ -65,7 +64,7 @@ export function drawCoveringPartitions(
   return chosen;
 }
 
-/** The partition as `--nemesis` takes it: `n1-n2/n3-n4-n5`. */
+/** The partition as `--nemesis` takes it, such as `n1-n2/n3-n4-n5`. */
 export function formatPartition(partition: Partition): string {
   return partition.map((group) => group.join('-')).join('/');
 }

@@ -1,7 +1,6 @@
 /**
- * Picks the clients of one run of a search: their number, their rate in operations per second, and their *habits*. A
- * habit is an unusual behaviour, such as working in bursts (history/habits.ts). Many runs lack any given habit, so that
- * it hides no bug that needs the opposite. A number or a rate that the user has given always takes precedence.
+ * Picks the clients of one run: their number, their rate in operations per second, and their habits. A number or a rate
+ * that the user has given always takes precedence.
  *
  * In the simulator the mean rate stays low, because every operation costs CPU time. Bursts move the same operations
  * closer together. A real server costs time whether it works or not, so its clients mostly run at full speed.
@@ -16,7 +15,7 @@ import { type ClientWeights, WEIGHTS } from './weights.ts';
 
 /** The least rate of one client. A slower client would lose every lease between two of its operations. */
 const RATE_EACH_MIN = 2;
-/** At full speed, a workload that limits its rate gets this multiple. Its final operations grow with the work. */
+/** At full speed, a workload that limits its rate gets this multiple of it. More would make its final reads slow. */
 const FULL_SPEED_FACTOR = 10;
 /** With the habit `mixMs`, even a short run has this many periods, each with its own mix of operations. */
 const MIX_PERIODS_MIN = 4;
@@ -34,8 +33,10 @@ export function drawClients(
   const countMax = Math.max(weights.counts[0], (space.rate ?? Infinity) / RATE_EACH_MIN);
   const counts = weights.counts.filter((count) => count <= countMax);
   const concurrency = space.concurrency?.(run.nodes.length) ?? random.pick(counts);
-  const drawRate = ({ low, high }: LogRange): number =>
-    Math.round(logBetween(random, { low: Math.min(high, Math.max(low, RATE_EACH_MIN * concurrency)), high }));
+  const drawRate = ({ low, high }: LogRange): number => {
+    const rateMin = Math.min(high, Math.max(low, RATE_EACH_MIN * concurrency));
+    return Math.round(logBetween(random, { low: rateMin, high }));
+  };
   const workloadRate = space.rates?.[run.workload];
   const fullSpeedRate = workloadRate && FULL_SPEED_FACTOR * workloadRate;
   const rate = space.rate ?? (weights.rate === undefined ? fullSpeedRate : drawRate(weights.rate));

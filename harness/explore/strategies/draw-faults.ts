@@ -1,11 +1,9 @@
 /**
- * Picks the fault schedule of a simulated run for the swarm strategy (swarm.ts). A *family* is a fault type such as
- * `partition`, and a *part* is a family with the kinds of it that the search may use.
+ * Picks the fault schedule of a simulated run for the swarm.
  *
  * Most schedules mix a random subset of the families. But some bugs need one fault that nothing else disturbs, so there
- * are also schedules with only a sequence of faults, or only long crashes. For example, such a sequence alone
- * reproduces figure 8 of the Raft paper in one run of two. Mixed with all families, a hundred runs do not. Finally,
- * every few seeds are *focus runs*, whose main family is not left to chance.
+ * are also *solo* schedules with only a sequence of faults, or only long crashes. For example, such a sequence alone
+ * reproduces figure 8 of the Raft paper in one run of two. Mixed with all families, a hundred runs do not.
  */
 import { type Random, logBetween } from '../../base/random.ts';
 import { type FaultFamily, requiredAbilities } from '../../cluster/fault.ts';
@@ -23,7 +21,6 @@ export const INTERVAL_PER_FAULT_DURATION = 2;
 /** A partition that is given by its sides, and not by the name of a kind. */
 const EXAMPLE_SIDES = 'n1/n2';
 
-/** Whether this seed is reserved for a *focus run*, which tests one workload with one family and little else. */
 export function isFocusSeed(seed: number): boolean {
   return seed % WEIGHTS.faults.focus.everyRuns === 0;
 }
@@ -72,6 +69,7 @@ export function drawSoloSchedule(
     // A family that cannot be aimed at nodes picks its own victims: one leader after another.
     if (family.aimed === undefined && hasNoElections === true) return undefined;
     if (takesMs < Infinity) return repeat(family, [kind], INTERVAL_PER_FAULT_DURATION * takesMs);
+    // This sequence never ends, so a single fault lasts until the time limit.
     const [firstFault] = repeat(family, [kind], limitMs / EARLY_START_DIVISOR);
     return [{ ...firstFault, end: limitMs }];
   }

@@ -1,8 +1,7 @@
 /**
- * Picks the simulator's settings for one run of a search: how slow and unreliable the network and the disks are while
- * no fault is active. swarm.ts and application-turns.ts call it. A setting that is not returned keeps its default
- * (simulator/options.ts). Each setting is changed in only some runs, because a bad network hides the bugs that need a
- * good network.
+ * Picks how slow and unreliable the simulated network and disks are while no fault is active. A setting that is not
+ * returned keeps its default (simulator/options.ts). Each setting is changed in only some runs, because a bad network
+ * hides the bugs that need a good network.
  */
 import { type Random, logBetween } from '../../base/random.ts';
 import type { Distribution, LateRule, SimSettings } from '../../simulator/options.ts';

@@ -1,7 +1,7 @@
 /**
- * The search strategy for servers in a guest. Most of its runs are those of the swarm (swarm.ts). But it has as few
- * runs as a search on real clusters, and would seldom come to a crash of the smallest cluster or to a long fault by
- * chance. So these runs of the round (plan-round.ts) take the places of the first focus runs.
+ * The search strategy for servers in a guest. Most of its runs are those of the swarm. But a guest has so few runs that
+ * chance would seldom give it a crash of the smallest cluster, or a long fault. So these two sorts of run from the
+ * round (plan-round.ts) replace the first focus runs.
  */
 import { interleave } from '../../base/collections.ts';
 import { countSeed } from '../../base/seeds.ts';
@@ -22,13 +22,13 @@ export function createGuestTurns(space: RoundSpace): Strategy {
   );
   // Each workload has both kinds of run. The kinds alternate, because a search may have only two focus runs.
   const recipes = interleave([smallCrashes, longFaults]);
-  const focusTurns = Array.from({ length: swarm.cycleLength }, (_, turn) => turn).filter(isFocusSeed);
-  // The seeds of a search begin at turn 1, so turn 0 is the last.
-  const recipesByTurn = new Map(focusTurns.slice(1).map((turn, index) => [turn, recipes.at(index)]));
+  const focusSeeds = Array.from({ length: swarm.cycleLength }, (_, seed) => seed).filter(isFocusSeed);
+  // A search begins at seed 1, so position 0 is the end of the cycle, and stays a focus run.
+  const recipesByPosition = new Map(focusSeeds.slice(1).map((seed, index) => [seed, recipes.at(index)]));
   return {
     ...swarm,
     draw(seed) {
-      const recipe = recipesByTurn.get(countSeed(seed) % swarm.cycleLength);
+      const recipe = recipesByPosition.get(countSeed(seed) % swarm.cycleLength);
       if (recipe === undefined) return swarm.draw(seed);
       const { workload, fewerNodes: nodes = space.nodes } = recipe;
       const random = createSearchRandom(seed);

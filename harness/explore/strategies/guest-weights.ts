@@ -1,7 +1,7 @@
 /**
  * The weights (weights.ts) for the nodes of a guest. An operation there costs about 20 ms of CPU time, and an idle
- * second 300 ms. So a search has only about a dozen runs, too few to leave their character to chance. Its runs in steps
- * take these *themes* in turn.
+ * second 300 ms. So a search has only about a dozen runs, too few to pick their weights at random. Its runs in steps
+ * take these *themes*, which are sets of weights, in turn.
  */
 import { type StepWeights, WEIGHTS } from './weights.ts';
 
@@ -87,8 +87,6 @@ export const GUEST_WEIGHTS = {
   rate: { low: 8, high: 30 },
   /** A shorter run in steps is not worth the start of its nodes. */
   stepShareMin: 0.2,
-  /**
-   * The run with the seed n has the theme at n modulo 4. One in four runs is a focus run, which has only its settings.
-   */
+  /** The run with the seed n has the theme at n modulo 4. Index 0 falls on focus runs, which use only its settings. */
   themes: [RESTARTS, MOMENTS, FAILOVERS, RESTARTS],
 } as const;

@@ -1,6 +1,5 @@
 /**
- * Plans the *round* of a search on real clusters: the fixed list of runs that rounds.ts goes through. A *recipe* says
- * which nodes and faults a run has, and each workload gets one run of every recipe. Nothing here is random.
+ * Plans the round of a search on real clusters. Each workload gets one run of every recipe. Nothing here is random.
  *
  * A search may end after a few runs, so the recipes that find the most bugs come first. Each workload has, in order:
  *
@@ -11,8 +10,7 @@
  * 5. one run for each rare fault type, under which the target makes only some of its claims;
  * 6. the *last* recipes, which have a single long fault.
  *
- * Steps attack the leader. A search that cannot do that has only *scheduled* runs, which consist of *stretches*:
- * periods with one fault type (*family*) each. A *part* is a family with the kinds of it that the search may use.
+ * Steps attack the leader. If a search cannot do that, all its runs consist of stretches.
  */
 import { interleave } from '../../base/collections.ts';
 import { type FaultFamily, requiredAbilities, splitKind } from '../../cluster/fault.ts';
@@ -103,7 +101,7 @@ function planSharedRecipes(space: RoundSpace): SharedRecipes {
   // Bits are flipped in steps, so that all keys are read back after each damage.
   const bitFlips = plan(bitFlipRun).map(({ stretches: [{ part }] }) => planSteps('damaging', [], [part]));
   const upgrades = plan(upgradeRun);
-  // The first run has tried the faults of these runs, so they can wait, and are needed only for their longer stretches.
+  // The opening deck has tried these faults already, so only the runs with a longer stretch of them are kept.
   const later = plan(fullCrashRun, stuckSyncRun).filter(({ stretches }) => stretches[0].length !== undefined);
   const unsuitedToSteps = filterKinds(parts, (family, kind) => !suitsSteps(family, kind));
   return {

@@ -1,12 +1,11 @@
 /**
- * Fits the runs of a search on real clusters into its time budget, for tasks/search/real.ts.
+ * Fits the runs of a search on real clusters into its time budget.
  *
  * A run has two phases. During its *work*, clients send operations and faults are injected. During its *closing*, the
  * system recovers, is audited, and the history is checked. A run that is aborted cannot pass. So the last run must end
  * its work early enough to close within the budget, and the slowest closing so far predicts how early that is.
  *
- * A run whose faults follow a schedule needs its full time limit. A run in *steps* (a fault, a wait, some operations)
- * can end its work at any moment, so it can use the rest of a budget.
+ * A run whose faults follow a schedule needs its full time limit. A run in steps can end its work at any moment.
  */
 import type { Scenario } from '../../repro/run/scenario.ts';
 
@@ -54,7 +53,6 @@ export class RealBudget {
     this.#deadlineMs = now() + budgetMs;
   }
 
-  /** Whether the rest of the budget is enough for this run. */
   fits(scenario: Run): boolean {
     return this.#deadlineMs - this.#closingMs - this.#now() > findLeastWorkMs(scenario);
   }

@@ -2,9 +2,6 @@
  * Decides what the runs of a search must show together before the search can pass. A run that tests nothing does not
  * fail either, so the absence of failures is not enough. A *requirement* is a string such as `workload kv`, and
  * run/checks/requirements.ts tells which requirements a run has met.
- *
- * One requirement is `FAILOVER`: the leader was taken away, to let another node take over. Only a run with an *attack*
- * on the leader (attacks.ts) can meet it, so it applies only if such a run is planned.
  */
 import {
   FAILOVER,

@@ -1,10 +1,7 @@
 /**
- * The tuning of the runs on real clusters whose faults follow a schedule. plan-round.ts puts these runs into the
- * *round*, which is the fixed list of runs of a search, and rounds.ts gives their faults times.
- *
- * Such a run is a list of *stretches*, which are periods with faults of one *family* (fault type). A `length` is a
- * share of the time limit, and `isLong` asks for a single fault that fills the stretch. A listed family or kind that
- * the search does not allow is left out. weights.ts explains how to read chances and ranges.
+ * The tuning of the runs on real clusters that consist of stretches. A `length` is a share of the time limit, and
+ * `isLong` asks for a single fault that fills the stretch. A listed family or kind that the search does not allow is
+ * left out. weights.ts explains how to read chances and ranges.
  */
 export const ROUND_WEIGHTS = {
   /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of its nodes lose power. */

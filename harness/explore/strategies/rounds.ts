@@ -1,10 +1,9 @@
 /**
- * The search strategy for node programs and servers on real clusters: it turns a seed into a scenario, which describes
- * one run. Five minutes hold about a dozen runs, which is too few to leave much to chance. So the runs follow a
- * *round*: a fixed list in which every workload meets every fault type (plan-round.ts). Seed 1 is the first run of the
- * round, and the round repeats after its last run. The seed also picks the details, such as times and nodes.
+ * The search strategy for node programs and servers on real clusters. Five minutes hold about a dozen runs, which is
+ * too few to leave much to chance. So the runs follow a round (plan-round.ts), which begins at seed 1 and repeats after
+ * its last run. The seed also picks the details, such as times and nodes.
  *
- * A run either goes in steps (draw-steps.ts), or is divided into *stretches* with one family (fault type) each:
+ * A run either goes in steps, or is divided into stretches:
  *
  *     | margin | one long fault of the disk | several pauses | margin |
  *
@@ -65,20 +64,21 @@ export function drawStretches(
   const { stretches, isPlain, fewerNodes } = recipe;
   const { spans, timeLimitMs } = layOutStretches(stretches, space.fixed.timeLimitMs);
   const hasStretch = (name: string): boolean => stretches.some(({ part }) => part.family.name === name);
-  const findAdded = (names: readonly string[]): NemesisPart[] =>
+  const listExtraParts = (names: readonly string[]): NemesisPart[] =>
     findParts(isPlain ? [] : names.filter((name) => !hasStretch(name)), space);
-  // Each stretch gets another family to nest, for as long as there are any.
+  // Each stretch nests a different family. If there are too few families, the last stretches nest none.
   const mayNest = fewerNodes === undefined && !fileDamageFamilies.some(hasStretch);
-  const nested = mayNest ? random.shuffle(findAdded(nestedFamilies)) : [];
+  const nested = mayNest ? random.shuffle(listExtraParts(nestedFamilies)) : [];
 
   const stretchFaults = stretches.flatMap(({ part, isLong }, index) => {
-    const outerFaults = (isLong ? planSingleFault : planRepeatedFaults)(part, spans[index], nodes, random);
+    const planFaults = isLong ? planSingleFault : planRepeatedFaults;
+    const outerFaults = planFaults(part, spans[index], nodes, random);
     const nests = index < nested.length && random.chance(ROUND_WEIGHTS.nested.chance);
     if (!nests) return outerFaults;
     const span = drawNestedSpan(random.pick(outerFaults), random);
     return [...outerFaults, ...planSingleFault(nested[index], span, nodes, random)];
   });
-  const backgroundFaults = findAdded(backgroundFamilies)
+  const backgroundFaults = listExtraParts(backgroundFamilies)
     .filter(() => random.chance(backgroundChance))
     .flatMap((part) =>
       planRepeatedFaults(part, { start: 0, end: spans[spans.length - 1].end }, nodes, random),

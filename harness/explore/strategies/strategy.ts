@@ -1,12 +1,4 @@
-/**
- * The contract between the planning of a search (plan/search.ts) and its strategies. The *search space* is everything
- * that the user's options leave open. A *strategy* picks a scenario from that space for each seed, and a *scenario*
- * describes one run completely. The strategies are swarm.ts for the simulator, guest-turns.ts for guests, rounds.ts
- * for real clusters, and application-turns.ts for applications. `mixStrategies` combines several strategies into one.
- *
- * The faults of a space are called `parts`, as in the parts of `--nemesis`. Each part is a fault type (`family`) with
- * the kinds of it that the search may use.
- */
+/** The contract between the planning of a search (plan/search.ts) and its strategies. */
 import { interleave } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { countSeed } from '../../base/seeds.ts';
@@ -15,6 +7,7 @@ import type { FixedFields, Scenario } from '../../repro/run/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
 import type { AttackRequest } from './attacks.ts';
 
+/** Everything that the user's options leave open. */
 export interface SearchSpace {
   /** The fields that the options set for all scenarios, such as the target and the time limit. */
   readonly fixed: FixedFields;
@@ -73,7 +66,6 @@ export interface Strategy {
   readonly listPlanned?: (workload: string) => readonly NemesisPart[];
 }
 
-/** All faults of a space, both regular and rare. */
 export function listParts({
   parts,
   rareParts = [],

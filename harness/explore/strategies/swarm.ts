@@ -1,10 +1,10 @@
 /**
- * The swarm is the search strategy for node programs and servers in the simulator: it turns a seed into a scenario,
- * which describes one run. Every run leaves out many features, such as fault types or a bad network. A feature that is
- * always there hides the bugs that show only without it (Groce and others, "Swarm testing", ISSTA 2012).
+ * The search strategy for node programs and servers in the simulator. Every run leaves out many features, such as fault
+ * types or a bad network. A feature that is always there hides the bugs that show only without it (Groce and others,
+ * "Swarm testing", ISSTA 2012).
  *
- * A run has a random schedule of faults (draw-faults.ts). But such faults rarely make another node take over from the
- * leader, so other runs attack the leader (attacks.ts), or go in steps (draw-steps.ts).
+ * A run has a random schedule of faults. But such faults rarely make another node take over from the leader, so other
+ * runs attack the leader, or go in steps.
  *
  * Earlier runs do not guide later runs. Scenarios near a run that showed new behaviour or reached rare code fail no
  * more often than fresh scenarios, and a seed alone would not repeat them.
@@ -65,13 +65,13 @@ export function buildGuestScenario(space: SearchSpace, run: PlacedRun, random: R
 
 const findTheme = (seed: number): Theme => GUEST_WEIGHTS.themes[seed % GUEST_WEIGHTS.themes.length];
 
-/** With several workloads, the runs are shorter, so that the search comes to each of them in time. */
+/** With several workloads, the runs are shorter, so that the search has time for each workload. */
 function findGuestSteps({ workloads }: SearchSpace, seed: number): Theme {
   const theme = findTheme(seed);
   return { ...theme, stepShare: Math.max(GUEST_WEIGHTS.stepShareMin, theme.stepShare / workloads.length) };
 }
 
-/** In the few runs of a guest, chance could miss a workload. So they take turns, and each meets each theme. */
+/** A guest has so few runs that chance could miss a workload. So its workloads take turns, and each gets each theme. */
 function drawWorkload({ workloads, isOpaque }: SearchSpace, seed: number, random: Random): string {
   if (!isOpaque) return random.pick(workloads);
   const { everyRuns } = WEIGHTS.faults.focus;
@@ -102,12 +102,8 @@ function drawFailoverRun(
   }
   const wantsSteps = space.isExternal || random.chance(WEIGHTS.steps.programChance);
   if (!wantsSteps || isFocusSeed(seed) || nodes.length === 1) return undefined;
-  const steps = drawSimulatedSteps(
-    space,
-    nodes,
-    random,
-    space.isOpaque ? findGuestSteps(space, seed) : undefined,
-  );
+  const weights = space.isOpaque ? findGuestSteps(space, seed) : WEIGHTS.steps;
+  const steps = drawSimulatedSteps(space, nodes, random, weights);
   return steps && { ...shared, ...steps, timeLimitMs };
 }
 
@@ -129,7 +125,8 @@ function drawScheduledRun(
   const settings = solo === undefined ? drawClusterSettings(space, random) : {};
   let faults = solo ?? drawSchedule(focusParts ?? drawFamilies(space, random), space, nodes, random);
   // If chance has left a server without faults, it usually gets one fault type after all.
-  if (isExternal && faults.length === 0 && space.parts.length > 0 && !random.chance(faultlessServerChance))
+  const lacksFaults = isExternal && faults.length === 0 && space.parts.length > 0;
+  if (lacksFaults && !random.chance(faultlessServerChance))
     faults = drawSchedule([random.pick(space.parts)], space, nodes, random.fork('one family'));
   return { faults, timeLimitMs, settings, clients: WEIGHTS.clients.standard };
 }

@@ -1,16 +1,12 @@
 /**
- * The probabilities and ranges by which the strategies (strategy.ts) pick the runs of a search. They are tuning: a
- * change makes some bugs quicker to find and others slower, and gives the seeds other runs.
+ * The probabilities and ranges by which the strategies pick the runs of a search. They are tuning: a change makes some
+ * bugs quicker to find and others slower, and gives the seeds other runs.
  *
  * How to read the values:
  * - A *chance* is a probability, and a *share* is a fraction of a whole. Both are between 0 and 1.
  * - From a list of alternatives, a run picks one entry at random. So `[0, 0, 0.4]` means 0 in two runs of three.
  * - A pair such as `uniform: [2, 50]` in the simulator's settings is a range, from which a run picks uniformly.
  * - From `{ low, high }`, a run picks a number so that each order of magnitude is equally likely.
- *
- * A *family* is a fault type such as `partition`, and a *kind* is a variation of a family, such as `partition:bridge`.
- * Real clusters and applications follow fixed lists of runs: see round-weights.ts, decks.ts and
- * application-turn-lists.ts. Guests have guest-weights.ts.
  */
 import type { LogRange } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -71,7 +67,7 @@ const FAULTS = {
   focus: { everyRuns: 4, extraFamilyCounts: [0, 1, 1, 2] },
 } as const;
 
-/** Simulated runs in steps (draw-steps.ts). A step is a fault, a wait until some node serves, and a few operations. */
+/** Simulated runs in steps (harness/steps/search/draw-steps.ts). */
 const STEPS = {
   /** The chance that an eligible run of a node program goes in steps. It is low, since steps use few of the faults. */
   programChance: 0.1,
@@ -133,7 +129,7 @@ const STEPS = {
   diskMs: { low: 60, high: 500 },
   /** The time between two maintenance actions, such as compactions. */
   maintenanceEveryMs: { low: 20, high: 400 },
-  /** The alternatives for the fields of `StepSettings`, which store/step-settings.ts explains. */
+  /** The alternatives for the fields of `StepSettings`. */
   settings: {
     dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
     earlyShare: [0, 0, 0.4, 0.9],

@@ -1,14 +1,12 @@
 /**
- * The clients' operations in a run in steps on real nodes. Each *step* injects a fault, and waits for a
- * failover. On real nodes, time is costly and operations are cheap, and most bugs show only for a few milliseconds as a
- * fault begins or ends. So the clients:
+ * The load of a run in steps on real nodes. There, time is costly and operations are cheap, and most bugs show only for
+ * a few milliseconds as a fault begins or ends. So the clients:
  *
  * - work at full speed, in a *burst*, until the fault hits;
  * - poll the remaining nodes for the latest keys all through the election;
  * - queue reads at a paused node just before it wakes.
  *
- * Each node has an equal *group* of the clients, so a node that hangs takes no client from its successor. key-pool.ts
- * chooses the keys.
+ * Each node has an equal *group* of the clients, so that a node that hangs cannot tie up the clients of its successor.
  */
 import { createRandom } from '../../base/random.ts';
 import { Bell, type Interruption, NANOS_PER_MS } from '../../base/time.ts';
@@ -46,7 +44,6 @@ const FAILURES_MAX = 3;
 const ROLES = ['read', 'update'] as const;
 type Role = (typeof ROLES)[number];
 
-/** The clients of one node, and what their outcomes say about it. */
 interface Group {
   readonly node: NodeId;
   /** The number of clients without an open operation. */
@@ -70,7 +67,6 @@ export class BurstLoad implements Load {
   /** Each client's pause between operations during a burst. It is 0 unless the plan limits the rate. */
   readonly #burstGapMs: number;
   readonly #teamsPerNode: number;
-  /** The *victims*: the nodes that the latest fault has stopped or cut off. */
   #victims: readonly NodeId[] = [];
   #isBursting = true;
   /** Rings to end the pauses of all clients. */
@@ -143,7 +139,7 @@ export class BurstLoad implements Load {
     this.#isBursting = false;
   }
 
-  /** A paused node wakes to reads of keys that it has missed. */
+  /** Queues reads at nodes whose fault is about to end. A paused node handles them before it has caught up. */
   async #readAtReturningNodes(nodes: readonly NodeId[]): Promise<void> {
     if (this.#stopped.aborted) return;
     this.#victims = this.#victims.filter((node) => !nodes.includes(node));

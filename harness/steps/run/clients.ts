@@ -1,8 +1,4 @@
-/**
- * Performs one read or update of a key at a chosen node, on any client that is idle. In a run in steps, the
- * loads choose each operation's key and node (keys.ts), instead of the workload's main
- * generator. This class finds a client thread, takes the operation from the key's generators, and sends it.
- */
+/** Sends an operation of a chosen key to a chosen node, on any client thread that is idle. */
 import { type Random, createRandom } from '../../base/random.ts';
 import { type Interruption, NANOS_PER_MS } from '../../base/time.ts';
 import type { Invocation } from '../../client/client.ts';
@@ -13,9 +9,9 @@ import type { LiveRun } from '../../run/drive/live-run.ts';
 import type { Draw, Key } from './key.ts';
 
 /**
- * Each simulated operation begins at a time of its own, so that a list of the recorded times repeats the run: `min`
- * nanoseconds after the previous operation or the current time, plus a counter modulo `variants`. With equal gaps, two
- * operations that wait for equal timers could meet in the same nanosecond again.
+ * No two simulated operations begin at the same time, so that a list of the recorded times repeats the run. The gap
+ * between them is `min` plus a counter modulo `variants`. It varies because two operations that wait for equal timers
+ * could otherwise continue in the same nanosecond.
  */
 const GAP_NS = { min: 1000, variants: 997 };
 

@@ -1,10 +1,6 @@
 /**
- * The conditions of a run *in steps* (docs/guides/steps.md). A *step* is a fault, a wait until the other nodes have
- * taken over, and operations that would show damage. The next step mostly attacks the node that has taken over, so a
- * run has many failovers, and spends little on a cluster in which nothing happens.
- *
- * This class chooses each step's victim, and brings the nodes back when the system cannot do without them. It knows no
- * protocol, and need not be told which node leads.
+ * Implements the conditions that the script of a run in steps waits for. It chooses each step's victim, and heals the
+ * faults when the system cannot serve without the victims. It knows no protocol, and need not be told which node leads.
  */
 import { createRandom } from '../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../base/time.ts';
@@ -22,22 +18,21 @@ import type { HoldRequest, Holds } from '../../run/drive/loop/holds.ts';
 
 /** If no node has served for this many times the usual length of a failover, more faults would test nothing. */
 const UNSERVED_FAILOVERS_MAX = 6;
-/** A system needs all its nodes if it has missed more than this many takeovers for each that it has made. */
+/** A system is assumed to need all its nodes if its ratio of misses to successful takeovers exceeds these limits. */
 const MISSES_PER_SURVIVAL_MAX = { toHealAfterMiss: 2, toRejoinFirst: 1 / 3 };
 /** If failovers take longer than this, a step without one costs too much, so the previous victim always rejoins. */
 const SLOW_FAILOVER_MS = 5000;
-/** The clients' work after a victim has rejoined. */
+/** How long the clients work after a victim has rejoined. */
 const REJOIN_WORK_MS = 100;
 /** An update gets this long to leave its client before a fault that should interrupt it. */
 const SENDING_MS = 0.05;
 /**
- * A victim that should need a snapshot stays away for `successes` operations, or for `share` of the time limit. Clients
- * then visit it for `visitMs`.
+ * To make a victim need a snapshot, it stays away for `successes` operations, or at most for `share` of the time limit.
+ * Clients are then sent to it for `visitMs`.
  */
 const LEFT_BEHIND = { successes: 20_000, share: 0.8, visitMs: 500 };
 
 export class Steps {
-  /** The node that the current step attacks. */
   victim: NodeId;
   readonly #run: LiveRun;
   readonly #load: Load;
@@ -52,6 +47,7 @@ export class Steps {
   #servingNode: NodeId | undefined;
   /** A node that is in the middle of some work, and so is the best victim. */
   #busyNode: NodeId | undefined;
+  /** The node that the next wait polls first. */
   #firstAsked: NodeId | undefined;
   #stepsTaken = 0;
   #missesInARow = 0;
@@ -100,7 +96,7 @@ export class Steps {
     }
     if (rejoin !== undefined && this.#away.length > 0 && this.#missesInARow === 0) await this.#rejoin(rejoin);
     this.victim = this.#pickVictim();
-    // After a miss, the victim is in the middle of a failover. It then always gets an update, and the fault follows.
+    // After a miss, the victim is in the middle of a failover. The step then always sends an update before its fault.
     const leadMs = this.#missesInARow > 0 ? 0 : updateLeadMs;
     if (leadMs !== undefined) this.#load.sendUpdates?.(this.victim, createRandom(seed).fork('updates'));
     await this.#clock.sleep(Math.max(SENDING_MS, leadMs ?? 0));
@@ -135,10 +131,10 @@ export class Steps {
     const { leaders, pacing } = this.#run;
     const { usualMs, misses, survivals } = this.#holds.failovers;
     const isSlow = usualMs > SLOW_FAILOVER_MS && !leaders.hasManyLeaders;
-    // Without a leader, the previous victim may be the only other replica of the next victim's data.
-    const isRisky =
-      !leaders.hasSeenLeader || isSlow || misses > MISSES_PER_SURVIVAL_MAX.toRejoinFirst * survivals;
-    return isRisky && pacing.readyLimitMs > 0;
+    // If no leader is known, the previous victim may be the only other replica of the next victim's data.
+    const missesOften = misses > MISSES_PER_SURVIVAL_MAX.toRejoinFirst * survivals;
+    const canAwaitReady = pacing.readyLimitMs > 0;
+    return canAwaitReady && (!leaders.hasSeenLeader || isSlow || missesOften);
   }
 
   /** The serving node may only have forwarded the request to the leader. So a known leader takes precedence. */
@@ -151,8 +147,9 @@ export class Steps {
     return this.#busyNode ?? leader ?? this.#servingNode ?? this.#order[0];
   }
 
+  /** Waits until the nodes that the step's faults have spared serve. After a miss, it may heal the faults early. */
   async #awaitSurvival({ seed, mainId, ids, limitFailovers, syncsMax }: Survival): Promise<void> {
-    const { faults, pacing, time } = this.#run;
+    const { faults, pacing } = this.#run;
     const { failovers } = this.#holds;
     const fault = mainId === undefined ? undefined : faults.active.get(mainId);
     const wasServing = this.#missesInARow === 0;
@@ -171,21 +168,23 @@ export class Steps {
       if (isReached && wasServing && this.#servingNode !== this.victim) failovers.addFailover(waitedMs);
     }
     if (isReached || this.#clock.ended.aborted) return;
-    const hasStalled = (): boolean =>
-      this.#missesInARow >= pacing.missesMax ||
-      time.now() - this.#servedNs >= UNSERVED_FAILOVERS_MAX * failovers.usualMs * NANOS_PER_MS;
     const needsAllNodes = failovers.misses > MISSES_PER_SURVIVAL_MAX.toHealAfterMiss * failovers.survivals;
     if (hasTimedOut && needsAllNodes && this.#missesInARow < pacing.missesMax) {
       // Other faults go on, such as maintenance that the next step should interrupt.
       await faults.healAll((record) => takesNodesAway(record) || record.effect?.links !== undefined);
       this.#away = [];
-      if (
-        (await this.#awaitService({ victims: [], limitMs }, `${seed}/again`)).isReached &&
-        this.#servingNode
-      )
+      const secondWait = await this.#awaitService({ victims: [], limitMs }, `${seed}/again`);
+      if (secondWait.isReached && this.#servingNode)
         this.#load.sendUpdates?.(this.#servingNode, createRandom(seed).fork('restored'));
     }
-    if (this.#missesInARow > 0 && hasStalled()) await this.#restoreCluster();
+    if (this.#hasStalled()) await this.#restoreCluster();
+  }
+
+  #hasStalled(): boolean {
+    if (this.#missesInARow === 0) return false;
+    const { pacing, time } = this.#run;
+    const limitNs = UNSERVED_FAILOVERS_MAX * this.#holds.failovers.usualMs * NANOS_PER_MS;
+    return this.#missesInARow >= pacing.missesMax || time.now() - this.#servedNs >= limitNs;
   }
 
   /** The nodes that these faults stop or cut off. */
@@ -196,15 +195,11 @@ export class Steps {
     const counted = records.filter((record) =>
       pacing.takeover === 'update' ? takesNodesAway(record) : record.effect?.links === undefined,
     );
-    // A fault of single links has no sides, but can cut the victim off too.
-    const isMute =
-      ledger.cutLinks().filter(({ from }) => from === this.victim).length >= cluster.nodes.length - 1;
-    return [
-      ...new Set([
-        ...counted.flatMap((record) => findVictims(record, [this.victim])),
-        ...(isMute ? [this.victim] : []),
-      ]),
-    ];
+    const victims = new Set(counted.flatMap((record) => findVictims(record, [this.victim])));
+    // Cuts of single links name no victim, but together they can cut all outgoing links of the attacked node.
+    const cutOutgoingLinks = ledger.cutLinks().filter(({ from }) => from === this.victim);
+    if (cutOutgoingLinks.length >= cluster.nodes.length - 1) victims.add(this.victim);
+    return [...victims];
   }
 
   /** Waits until the other nodes serve, or until the simulator's record shows the middle of a failover. */
@@ -260,6 +255,7 @@ export class Steps {
     this.#wereNodesReady = (await cluster.awaitReady?.(limit).catch(() => undefined)) === undefined;
   }
 
+  /** Lets the clients work until the next step. After a miss, no node serves, so the next step follows at once. */
   async #work({ ms, failovers, series, leavesVictimBehind }: Work): Promise<void> {
     if (this.#missesInARow > 0) return;
     this.#load.beginWork?.();

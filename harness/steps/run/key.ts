@@ -1,8 +1,4 @@
-/**
- * One key of the workload in a run *in steps*. In such a run, the harness picks the key and the node of each
- * operation. For every key, the workload supplies two generators: one of reads, and one of updates. A `Key` takes
- * operations from these generators, and keys.ts keeps its counts.
- */
+/** One key of a run in steps. The workload supplies two generators for each key: one of reads, and one of updates. */
 import { equal } from '../../base/json.ts';
 import type { Invocation } from '../../client/client.ts';
 import type { Generator, OperationStep } from '../../generator/generator.ts';
@@ -13,7 +9,7 @@ import type { NodeId } from '../../node/program.ts';
 const KEY_LIFE = { updates: 30, unknownOutcomes: 4 };
 /** A generator of updates may also yield reads or unwanted operations, so it is asked up to this many times. */
 const DRAWS_MAX = 4;
-/** Key number `n` skips its first `n % 4` updates. So keys start with different values, and a mix-up of keys shows. */
+/** Key number `n` skips its first `n % 4` updates. Keys then start with different values, so a mix-up of keys shows. */
 const SKIP_PERIOD = 4;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The keys of a run *in steps*, in which the load chooses the key and the node of each operation. `Keys` sends the
- * reads and updates, and so knows which keys were updated last, and which node has returned which key.
+ * Sends the reads and updates of a run in steps, and tracks which keys were updated last and which node has returned
+ * which key.
  *
  * Two rules make lost data visible. A later write would hide the loss of an earlier write, so a key gets only a few
  * updates. And each node is asked for the keys that it has not returned since their last update.
@@ -50,7 +50,7 @@ export class Keys {
 
   /** @param newKeyShare the chance that a new key is preferred to a recent key */
   pickToUpdate(node: NodeId, newKeyShare: number, random: Random): Key {
-    // A node that has half done an update may confuse it with the next update of that key.
+    // A node that has applied only part of an update may confuse it with the next update of that key.
     const uncertain = this.#uncertain.get(node);
     if (uncertain?.isUsedUp === false && random.chance(UNCERTAIN_KEY_CHANCE)) return uncertain;
     const recent = this.pickRecent(random);
@@ -72,20 +72,26 @@ export class Keys {
   /** @param avoided the operations, by their `f`, that should not be picked */
   async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<Operation | undefined> {
     this.#uncertain.set(node, key);
-    if (key.updates++ > 0) this.#unlist(key);
+    // The update counts from the moment it is sent. A refusal takes that back below.
+    if (key.updates > 0) this.#removeFromUpdated(key);
+    key.updates++;
     this.updated.push(key);
     const completion = await this.#clients.perform(node, key, (draw) => key.takeUpdate(draw, avoided));
     // Without a completion, the update was never sent, which counts as a refusal.
     const outcome = completion?.type ?? 'fail';
     if (outcome === 'info') key.unknownOutcomes++;
     else if (this.#uncertain.get(node) === key) this.#uncertain.delete(node);
-    // Unless the update was refused, the key may have a new value, which no node has returned yet.
-    if (outcome !== 'fail') key.readAt.clear();
-    else if (--key.updates === 0) this.#unlist(key);
+    if (outcome === 'fail') {
+      key.updates--;
+      if (key.updates === 0) this.#removeFromUpdated(key);
+    } else {
+      // The key may have a new value, which no node has returned yet.
+      key.readAt.clear();
+    }
     return completion;
   }
 
-  #unlist(key: Key): void {
+  #removeFromUpdated(key: Key): void {
     this.updated.splice(this.updated.lastIndexOf(key), 1);
   }
 }

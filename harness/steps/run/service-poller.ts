@@ -1,9 +1,8 @@
 /**
- * Finds a node that *serves*, which means that it acknowledges an update, after each fault of a simulated run in steps
- * (sparse-load.ts). The *victims* are the nodes that the fault has stopped or cut off. Each simulated operation costs
- * CPU time, so a wait sends only the few operations that would show what the fault has damaged:
+ * Finds a node that serves after each fault of a simulated run in steps. Each simulated operation costs CPU time, so a
+ * wait sends only the few operations that would show what the fault has damaged:
  *
- * 1. It *polls* the other nodes with a read, one after another, until a node responds.
+ * 1. It polls the nodes other than the victims with a read, one after another, until a node responds.
  * 2. That node gets reads of old keys, which would show lost data. From then on, its polls are updates.
  * 3. Once an update is acknowledged, the previously serving node and the victims get a read of the same key, which
  *    would show stale data.
@@ -19,7 +18,7 @@ import type { Key } from './key.ts';
 import type { Keys } from './keys.ts';
 import type { ServiceWait } from '../../run/drive/load.ts';
 
-/** After the polls of this many failovers, the gaps between polls grow, so that a long outage costs few operations. */
+/** Once a wait has lasted for this many failovers, the gaps between polls grow, so that a long outage stays cheap. */
 const QUICK_FAILOVERS = 2.4;
 /** Each gap between two polls is multiplied by a random factor in this range. */
 const POLL_JITTER = { low: 0.5, high: 1.5 };
@@ -69,7 +68,6 @@ export class ServicePoller {
     );
   }
 
-  /** Polls in the background until the wait has ended. */
   begin(wait: ServiceWait): void {
     const { victims, random, firstAsked } = wait;
     const candidates = random

@@ -1,7 +1,6 @@
 /**
- * The clients' operations in a simulated run *in steps*, if the workload lets the harness choose each
- * operation's key and node. A step is a fault, and a wait until some node serves again. Each simulated operation costs
- * CPU time, so this load sends operations only at the moments when they are likely to show a bug:
+ * The load of a simulated run in steps. Each simulated operation costs CPU time, so this load sends operations only at
+ * the moments when they are likely to show a bug:
  *
  * - while no fault is active, a few operations at each node, to show what normally works;
  * - just before a fault, updates that the fault may interrupt;
@@ -21,10 +20,9 @@ import type { Load, ServiceWait } from '../../run/drive/load.ts';
 import { ServicePoller } from './service-poller.ts';
 
 /**
- * The operations that run while no fault is active, before the first step and after the last. Each follower gets
- * `rounds` updates and a read, which is enough for the refusals that reveal a leader. The
- * serving node gets `updates` updates for each key, so that an operation that depends on an earlier update, such as a
- * `cas`, can succeed too.
+ * An *exercise* runs while no fault is active. Each follower gets `rounds` updates and a read, which is enough for the
+ * refusals that reveal a leader. The serving node gets `updates` updates for each key, so that an operation that
+ * depends on an earlier update, such as a `cas`, can succeed too.
  */
 const EXERCISE = { rounds: 4, updates: 4 };
 /** The chance that a read follows a single update before a fault, and the delay of that read. */
@@ -52,6 +50,7 @@ export class SparseLoad implements Load {
   readonly #settings: StepSettings;
   readonly #keys: Keys;
   readonly #poller: ServicePoller;
+  /** The key that each concurrent writer of a series of writes is updating, by the writer's number. */
   readonly #slots = new Map<number, Key>();
   /** The keys that `addData` has updated last. */
   #dataKeys: readonly Key[] = [];
@@ -109,13 +108,15 @@ export class SparseLoad implements Load {
 
   seekService(wait: ServiceWait): void {
     this.#poller.begin(wait);
-    // A leader that is cut off adds these to its log, which then differs from its successor's.
+    // A leader that is cut off appends these updates to its log, which then differs from its successor's log.
     const random = wait.random.fork('stranded');
-    for (const victim of wait.victims.filter((node) => this.#run.listClientNodes().includes(node)))
-      for (let left = random.pick(this.#run.pacing.strandedUpdates); left > 0; left--)
-        this.#run.spawn(
-          this.#keys.update(victim, this.#keys.pickToUpdate(victim, this.#settings.newKeyShare, random)),
-        );
+    const clientNodes = this.#run.listClientNodes();
+    for (const victim of wait.victims.filter((node) => clientNodes.includes(node))) {
+      for (let left = random.pick(this.#run.pacing.strandedUpdates); left > 0; left--) {
+        const key = this.#keys.pickToUpdate(victim, this.#settings.newKeyShare, random);
+        this.#run.spawn(this.#keys.update(victim, key));
+      }
+    }
   }
 
   isPoll(invoke: Operation): boolean {
@@ -146,11 +147,11 @@ export class SparseLoad implements Load {
 
   async readData(node: NodeId): Promise<void> {
     const unread = this.#dataKeys.filter(({ readAt }) => !readAt.has(node));
-    const readSome = async (): Promise<void> => {
-      for (let key; (key = unread.pop()) !== undefined;)
+    const readUntilFailure = async (): Promise<void> => {
+      for (let key = unread.pop(); key !== undefined; key = unread.pop())
         if ((await this.#keys.read(node, key))?.type !== 'ok') return;
     };
-    await Promise.all(Array.from({ length: DATA_KEYS.readers }, readSome));
+    await Promise.all(Array.from({ length: DATA_KEYS.readers }, readUntilFailure));
   }
 
   /**
@@ -162,7 +163,8 @@ export class SparseLoad implements Load {
     if (current?.isUsedUp === false) return current;
     const taken = new Set(this.#slots.values());
     const key =
-      this.#keys.updated.findLast((one) => !one.isUsedUp && !taken.has(one)) ?? this.#keys.pickNew();
+      this.#keys.updated.findLast((updated) => !updated.isUsedUp && !taken.has(updated)) ??
+      this.#keys.pickNew();
     this.#slots.set(slot, key);
     return key;
   }

@@ -4,7 +4,7 @@
  */
 import type { Scenario } from '../../repro/run/scenario.ts';
 
-/** Taken before hosts get clocks of their own. */
+/** Bound at load time, before the simulator replaces `performance.now` with virtual clocks. */
 const readRealMs = performance.now.bind(performance);
 /** Closing restarts nodes and reads all keys. That takes about this many times as long as the start of the cluster. */
 const STARTS_PER_CLOSING = 2;

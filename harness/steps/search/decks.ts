@@ -1,8 +1,4 @@
-/**
- * The *decks* of the runs in steps on real clusters. Each step of such a run has one fault, and a deck lists these
- * faults, with one *card* for each step. draw-steps.ts plays the cards in the listed order, and then shuffles them
- * until the run is long enough. plan-round.ts decides which run gets which deck.
- */
+/** The decks of the runs in steps on real clusters. plan-round.ts decides which run gets which deck. */
 import type { StepSettings } from '../settings.ts';
 import type { CARDS } from './step-faults.ts';
 
@@ -22,7 +18,7 @@ interface Deck {
   readonly anyFaultMs?: number;
   /** The run's length as a multiple of the search's time limit, unless the user has set that limit. Default: 1. */
   readonly timeLimitFactor?: number;
-  /** Replaces some settings of the steps. store/step-settings.ts explains the fields. */
+  /** Replaces some settings of the steps. */
   readonly settings?: Partial<StepSettings>;
 }
 

@@ -1,14 +1,12 @@
 /**
- * Picks the faults of a run in steps, from those in step-faults.ts. A *step* is a fault, a wait until some node serves,
- * and operations that would show damage. The result is an ordinary schedule, in which the faults with the same `start`
- * are one step (run/script/compile.ts).
+ * Picks the faults of a run in steps, and returns them as an ordinary schedule.
  *
- * A simulated step has a main fault, and each extra fault by its own chance, so a new extra fault makes no other fault
- * rarer. Most of these chances are 0, because a fault that is always there hides the bugs that show only without it. A
- * run picks them anew for each *phase*, which in the simulator is the whole run.
+ * In the simulator, each extra fault has its own chance, so a new extra fault makes no other fault rarer. Most of these
+ * chances are 0, because a fault that is always there hides the bugs that show only without it. A run picks the chances
+ * anew for each *phase* of several steps.
  *
- * A minute holds about twenty real steps, which is too few to leave their faults to chance. So such a run plays the
- * cards of a *deck* (decks.ts) in order, and then shuffles the deck until the time limit is filled.
+ * On real nodes, a minute holds about twenty steps, which is too few to leave their faults to chance. So a run plays
+ * the cards of a deck in order, and then shuffles the deck until the time limit is filled.
  */
 import { defined } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
@@ -36,8 +34,7 @@ import {
   getFamilyWeights,
 } from '../../explore/strategies/weights.ts';
 
-/** The seed for the choices of the loop that takes the steps is below this bound. */
-const LOOP_SEED_BOUND = 2 ** 30;
+const STEP_SEED_BOUND = 2 ** 30;
 
 /** Fills the search's time limit. Undefined if the search allows none of the main faults. */
 export function drawSimulatedSteps(
@@ -47,18 +44,18 @@ export function drawSimulatedSteps(
   weights: StepWeights = WEIGHTS.steps,
 ): Required<Pick<Scenario, 'faults' | 'steps'>> | undefined {
   const { mainFaults, stepShare, phaseSteps } = weights;
-  const aimAt = createAimer(space, space.parts, nodes, random);
+  const createStep = createStepFactory(space, space.parts, nodes, random);
   // A main fault is allowed if planning it for a sample step gives a result.
   const allowedLists = mainFaults
     .map((names: readonly MainFault[]) =>
-      names.filter((name) => MAIN_FAULTS[name](aimAt(nodes[0])).length > 0),
+      names.filter((name) => MAIN_FAULTS[name](createStep(nodes[0])).length > 0),
     )
     .filter((names) => names.length > 0);
   if (allowedLists.length === 0) return undefined;
   const stepCount = Math.ceil((stepShare * space.fixed.timeLimitMs) / WEIGHTS.steps.stepMs);
   const steps: StepFault[][] = [];
   while (steps.length < stepCount) {
-    const planSteps = drawPhase(weights, { nodes, aimAt, mainNames: random.pick(allowedLists) }, random);
+    const planSteps = drawPhase(weights, { nodes, createStep, mainNames: random.pick(allowedLists) }, random);
     const phaseEnd = Math.min(stepCount, steps.length + phaseSteps);
     while (steps.length < phaseEnd) steps.push(...planSteps());
   }
@@ -70,14 +67,14 @@ export function drawSimulatedSteps(
 
 interface Phase {
   readonly nodes: readonly NodeId[];
-  readonly aimAt: (victim: NodeId) => Step;
+  readonly createStep: (victim: NodeId) => Step;
   readonly mainNames: readonly MainFault[];
 }
 
 /** Picks the chances of a phase. Returns a function that plans its next step, or the steps of an uneven restart. */
 function drawPhase(
   { extraChances, servingNodeChance, uneven }: StepWeights,
-  { nodes, aimAt, mainNames }: Phase,
+  { nodes, createStep, mainNames }: Phase,
   random: Random,
 ): () => StepFault[][] {
   // In a larger cluster, main faults may last for several steps, so that their victims make up a minority together.
@@ -88,7 +85,7 @@ function drawPhase(
   }));
   const unevenChance = random.pick<number>(uneven.chances);
   return () => {
-    const step = aimAt(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
+    const step = createStep(random.chance(servingNodeChance) ? nodes[0] : random.pick(nodes.slice(1)));
     const restart = random.chance(unevenChance)
       ? planUnevenRestart(step, random.chance(uneven.longChance))
       : [];
@@ -115,24 +112,28 @@ export function drawRealSteps(
 ): Required<Pick<Scenario, 'faults' | 'steps' | 'timeLimitMs'>> {
   const { cards, triesEveryFamily, anyFaultMs, timeLimitFactor = 1, settings } = DECKS[name];
   const timeLimitMs = (space.allowsLongRuns ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
-  const aimAt = createAimer(space, attacks, nodes, random);
-  const turns = parts.map((part) => createTurns(part, nodes, random.fork(part.family.name)));
-  const dealTurn = createDealer(turns, random);
+  const createStep = createStepFactory(space, attacks, nodes, random);
+  const planners = parts.map((part) => createFaultPlanner(part, nodes, random.fork(part.family.name)));
+  const dealPlanner = createDealer(planners, random);
   const play = (card: Card): StepFault[][] => {
     if (card === 'uneven' || card === 'absence')
-      return planUnevenRestart(aimAt(nodes[0]), card === 'absence');
-    if (card !== 'any') return CARDS[card](aimAt(nodes[0])).map((fault) => [fault]);
-    return turns.length === 0 ? [] : [[{ ...dealTurn()(), ...defined({ lastsMs: anyFaultMs }) }]];
+      return planUnevenRestart(createStep(nodes[0]), card === 'absence');
+    if (card !== 'any') return CARDS[card](createStep(nodes[0])).map((fault) => [fault]);
+    if (planners.length === 0) return [];
+    const planFault = dealPlanner();
+    return [[{ ...planFault(), ...defined({ lastsMs: anyFaultMs }) }]];
   };
 
   const steps = cards.flatMap(play);
-  const isMissed = ({ family }: NemesisPart): boolean =>
-    steps.every(([{ plan }]) => plan.family !== family.name);
-  if (triesEveryFamily)
-    steps.push(...turns.flatMap((planTurn, index) => (isMissed(parts[index]) ? [[planTurn()]] : [])));
-  const families = triesEveryFamily ? steps.map(([{ plan }]) => plan.family) : [];
-  const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
-  const stepsMin = Math.max(DECK_DEFAULTS.stepsMin, lastNewFamilyIndex + 1);
+  let stepsMin: number = DECK_DEFAULTS.stepsMin;
+  if (triesEveryFamily) {
+    for (const [index, { family }] of parts.entries())
+      if (steps.every(([{ plan }]) => plan.family !== family.name)) steps.push([planners[index]()]);
+    // The run must last until each fault type has had its first step.
+    const families = steps.map(([{ plan }]) => plan.family);
+    const lastNewIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
+    stepsMin = Math.max(stepsMin, lastNewIndex + 1);
+  }
   // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
   const lacksAttacks = (): boolean =>
     attacks.length > 0 && steps.filter(([{ lastsMs }]) => lastsMs === undefined).length < nodes.length;
@@ -146,7 +147,7 @@ export function drawRealSteps(
 }
 
 /** Returns a function that begins the planning of a step with this victim. */
-function createAimer(
+function createStepFactory(
   { hasCrashPoints = false }: SearchSpace,
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
@@ -157,7 +158,7 @@ function createAimer(
 }
 
 /** Returns a function that plans the next fault of this type, for a step of its own. */
-function createTurns(part: NemesisPart, nodes: readonly NodeId[], random: Random): () => StepFault {
+function createFaultPlanner(part: NemesisPart, nodes: readonly NodeId[], random: Random): () => StepFault {
   const deal = createFaultDealer([part], nodes, random);
   // A fault type that needs time to have an effect lasts as long as it would in a schedule.
   const { intervalMsMin = 0 } = getFamilyWeights(part.family);
@@ -179,12 +180,11 @@ function scheduleSteps(steps: readonly (readonly StepFault[])[]): ScheduledFault
   return numberFaults(faults);
 }
 
-/** Picks how the run times its steps and chooses its operations. store/step-settings.ts explains the fields. */
 function drawStepSettings(space: SearchSpace, { settings }: StepWeights, random: Random): StepSettings {
   const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare, rejoinShare, lagShare } =
     settings;
   return {
-    seed: random.int(LOOP_SEED_BOUND),
+    seed: random.int(STEP_SEED_BOUND),
     // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
     isSteady: space.rate !== undefined,
     dwell: random.pick<number>(dwell),

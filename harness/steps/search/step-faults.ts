@@ -1,10 +1,9 @@
 /**
- * The faults that a step can have, for draw-steps.ts. A simulated step has one of the `MAIN_FAULTS`, which hits one
- * node, the *victim*, and perhaps some `EXTRA_FAULTS`. A step on real nodes has one of the `CARDS`.
+ * The faults that a step can have. A simulated step has one of the `MAIN_FAULTS`, and perhaps some `EXTRA_FAULTS`. A
+ * step on real nodes has one of the `CARDS`. `nodes[0]` and `nodes[1]` are placeholders (../README.md).
  *
- * The user may have limited the search to some fault types and kinds. So each entry *requests* its faults, and returns
- * only those that the search allows. The cluster's first node is a placeholder for the node that has just served,
- * its second node for the node that was away last, and so on.
+ * The user may have limited the search to some fault types and kinds. So each entry returns only those of its faults
+ * that the search allows, which may be none.
  */
 import type { JsonObject } from '../../base/json.ts';
 import { type LogRange, type Random, logBetween } from '../../base/random.ts';
@@ -19,7 +18,7 @@ import { type ExtraFault, type MainFault, WEIGHTS } from '../../explore/strategi
 const LATE_LINK_STEPS = { least: 2, extra: 2 };
 /** Maintenance outlasts its own step, so that the next main fault can interrupt an action. */
 const MAINTENANCE_STEPS = 2;
-/** Each list is in the order of preference. Kills have more moments that matter. */
+/** The fault types for a crash at a chosen moment, by preference. Kills come first more often, as they find more. */
 const MOMENT_FAMILIES = [
   ['kill', 'power'],
   ['kill', 'power'],
@@ -126,7 +125,7 @@ function restart(
   return families.flatMap((family) => hitGroup(step, family, group, 0)).slice(0, 1);
 }
 
-/** A search that may crash all nodes gets these kinds too. */
+/** These kinds are allowed in every search that may crash all nodes. */
 function crashAtMoment(step: Step, exactKind: 'at-new-moment' | 'catching-up', aim = 'all'): StepFault[] {
   const families = step.hasCrashPoints ? step.random.pick(MOMENT_FAMILIES) : [];
   return families.flatMap((family) => request(step, family, 'all', { exactKind, aim })).slice(0, 1);

@@ -7,7 +7,7 @@ import type { NodeId } from '../../node/program.ts';
 import { countLargestMinority } from '../../explore/strategies/covering.ts';
 import { EXTRA_FAULTS, type Step, type StepFault, cut, drawMs, hitVictim, request } from './step-faults.ts';
 
-/** From a restart at once to a time in which the nodes that are back have tried to elect a leader. */
+/** When a crashed node returns: from almost at once, to after the other nodes have tried to elect a leader. */
 const RETURN_MS = { low: 10, high: 1500 };
 /** The chance that the node that is back first crashes once more, in the election or while it catches up. */
 const CRASH_AGAIN_CHANCE = 0.5;
@@ -30,15 +30,17 @@ function createCrash(step: Step): Crash {
 }
 
 /**
- * All nodes crash, apart from the node that was away last. That node is back first, and the others follow in any order,
- * but only as many as a majority needs.
+ * All nodes crash, apart from the node that was away last and is therefore behind. The others return in any order, but
+ * only as many as a majority needs.
  */
 function planLaggardFirst(step: Step, crash: Crash): StepFault[] {
   const { nodes, random } = step;
   const others = random.shuffle(nodes.filter((node) => node !== nodes[1]));
   const stayingDown = countLargestMinority(nodes);
   return [
-    ...others.flatMap((node, at) => crash(node, at < stayingDown ? undefined : drawMs(step, RETURN_MS))),
+    ...others.flatMap((node, index) =>
+      crash(node, index < stayingDown ? undefined : drawMs(step, RETURN_MS)),
+    ),
     ...(random.chance(CRASH_AGAIN_CHANCE) ? EXTRA_FAULTS.catchUp(step) : []),
   ];
 }
@@ -54,8 +56,8 @@ function planAbsence(step: Step, crash: Crash): StepFault[][] {
 }
 
 /**
- * Cuts off the leader, and leaves only one node with a majority: the node that was away before the last. Of three
- * nodes, that node wins without help, because the node that was away last is behind.
+ * Cuts off the leader, and lets only `favourite` reach a majority, so that it is elected. With three nodes, it wins
+ * without further cuts, because the only other candidate was away last and is behind.
  */
 function planPromotion(step: Step): StepFault[] {
   const { nodes } = step;

@@ -1,10 +1,7 @@
 /**
- * The guesses for a run in steps. A *step* is a fault (sometimes with a few extra faults), a wait until some node
- * serves, and a few operations at that node. The scenario lists only the faults, and the run chooses the times, the
- * nodes and the operations.
- *
- * A list of the run's operations and faults names nodes and times which no longer fit once an earlier election is
- * removed, whereas steps follow whichever node serves. So shrinking first looks for a few steps that fail on their own.
+ * The shrinker's guesses for a run in steps. A list of the run's operations and faults names nodes and times that no
+ * longer fit once an earlier election is removed, whereas steps follow whichever node serves. So shrinking first looks
+ * for a few steps that fail on their own.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -24,7 +21,7 @@ const WINDOW_SIZES = [1, 2, 3, 4, 6, 9, 14, 22];
 export const FEW_STEPS_MAX = 6;
 /** Costs and efforts are counted in steps. This is the cost of the start and the end of a run. */
 const RUN_COST = 3;
-/** A guess without faults seldom fails. It waits as long as a guess with this many steps. */
+/** A guess without faults seldom fails, so it is ranked like a guess with this many steps. */
 const STEPS_WITHOUT_FAULTS = 4;
 /** In the simulator: the effort for each guess. With an effort of 60, a guess of two steps gets 12 tries. */
 const EFFORT = { least: 40, perOriginalFault: 8, most: 400 };
@@ -37,8 +34,8 @@ export function guessFewerSteps(clues: Clues, { simulates }: Runtime): Guess[] {
   const { scenario, checker, toMs, hasTime, problem } = clues;
   if (scenario.steps === undefined) return [];
   // A simulated run mostly stops at its violation. In a real run, only a culprit operation says when that was.
-  const endMs = (simulates ? hasTime : problem.culprit !== undefined) ? toMs : Infinity;
-  const { steps, evidenceIndex } = readSteps(clues, endMs);
+  const knowsViolationTime = simulates ? hasTime : problem.culprit !== undefined;
+  const { steps, evidenceIndex } = readSteps(clues, knowsViolationTime ? toMs : Infinity);
   const faults = steps.flat();
 
   const asRun = withStepsAsRun(clues);
@@ -68,8 +65,8 @@ export function readSteps(
 }
 
 /**
- * The scenario with just the steps that its run has taken. Whether the audit takes a minority of the nodes away is left
- * to chance, so this makes it certain if that came before the violation, and impossible otherwise.
+ * The scenario with just the steps that its run has taken. The audit takes a minority of the nodes away by chance. In
+ * the result, it always does so if that preceded the violation, and otherwise never.
  */
 export function withStepsAsRun({ scenario, history, problem, toMs }: Clues): Scenario {
   const asRun = withoutFaultsAfter(Infinity, scenario, history);
@@ -81,8 +78,8 @@ export function withStepsAsRun({ scenario, history, problem, toMs }: Clues): Sce
 }
 
 /**
- * The faults of a few consecutive steps. Damage is mostly done just before it shows, at the end of the run, or around
- * the write that it destroys. That is where the evidence begins, during the step with `evidenceIndex`.
+ * The faults of a few consecutive steps. The steps that matter are usually the last ones of the run, or those around
+ * the first operation that the checker cites, which ran during the step with `evidenceIndex`.
  */
 export function listWindows(steps: readonly Faults[], evidenceIndex: number): Faults[] {
   return WINDOW_SIZES.flatMap((size) => {

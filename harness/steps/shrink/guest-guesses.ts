@@ -1,7 +1,7 @@
 /**
- * The guesses for a run in steps (steps.ts) in a guest. There, five minutes last for about a hundred tries, and each is
- * a new run in which the bug shows only by chance. So the guesses go straight to a few steps, and a try spends as
- * little as it can on its start and its end. ../README.md has the measurements.
+ * The shrinker's guesses for a run in steps in a guest. There, five minutes allow about a hundred tries, and in each
+ * the bug shows only by chance. So the guesses go straight to a few steps, and keep the start and the end of a try
+ * short. harness/explore/shrink/README.md has the measurements.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sum } from '../../base/collections.ts';
@@ -9,7 +9,7 @@ import { waitsIn } from '../../history/recovery.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { groupSteps } from '../../run/script/schedule.ts';
 import { parseSettings } from '../../simulator/options.ts';
-import { withOwnSeed } from '../../explore/shrink/candidates.ts';
+import { withDerivedSeed } from '../../explore/shrink/candidates.ts';
 import { withFaults } from '../../explore/shrink/simplify/faults.ts';
 import { withoutParts } from '../../explore/shrink/simplify/pass.ts';
 import { GUEST_FEW_FAULTS_MAX } from '../../explore/shrink/size.ts';
@@ -52,7 +52,7 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
   const build = createBuilder(clues, steps);
 
   const smaller = listSelections(steps, evidenceIndex, findEarlierDamage(clues, steps, countOperations))
-    // The proof tries the run without any fault.
+    // prove-faults.ts tries the run without any fault.
     .filter(({ length }) => length > 0 && length < faults.length)
     .map((kept): Guess => {
       const keptSteps = groupSteps(kept);
@@ -63,13 +63,14 @@ export function guessStepsInGuest(clues: Clues): Guess[] {
     });
 
   const untilViolation = build(steps);
-  const quieter = [
-    steps.length <= FEW_STEPS_MAX ? withLeastLoad(untilViolation) : untilViolation,
-    // Slow links and syncs widen a bug's window, so they stay until few faults are left.
-    hasFewFaults ? withDefaultTimes(untilViolation) : untilViolation,
-  ].filter((guess) => !isDeepStrictEqual(guess, untilViolation));
+  const quieter: Scenario[] = [];
+  if (steps.length <= FEW_STEPS_MAX) quieter.push(withLeastLoad(untilViolation));
+  // Slow links and syncs make a bug more likely to show, so they stay until few faults are left.
+  if (hasFewFaults) quieter.push(withDefaultTimes(untilViolation));
   return [
-    ...quieter.map((guess) => ({ scenario: guess, rank: 0 })),
+    ...quieter
+      .filter((guess) => !isDeepStrictEqual(guess, untilViolation))
+      .map((guess) => ({ scenario: guess, rank: 0 })),
     ...smaller,
     // This only drops the faults that the run has not reached.
     ...(faults.length < scenario.faults.length ? [{ scenario: untilViolation, rank: Infinity }] : []),
@@ -125,7 +126,7 @@ function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   return steps.filter((step) => picked.has(step)).flat();
 }
 
-/** A guest has no tries to spare for each source of operations alone. */
+/** Removes all optional load and disturbances at once, because a guest has too few tries to remove them one by one. */
 function withLeastLoad(scenario: Scenario): Scenario {
   const quieter = listQuieterRuns(scenario).at(0);
   return quieter === undefined ? scenario : withLeastLoad(quieter);
@@ -183,7 +184,7 @@ function createBuilder(clues: Clues, allSteps: readonly Faults[]): (steps: reado
       final: !(hasStoppedInStep && keepsStep(-1)),
     };
     // With the run's seed, the steps up to the first change repeat exactly.
-    return keepsStep(0) ? scenario : withOwnSeed(scenario, 0);
+    return keepsStep(0) ? scenario : withDerivedSeed(scenario, 0);
   };
 }
 

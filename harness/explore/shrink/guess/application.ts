@@ -18,8 +18,8 @@ import { MARGIN_MS } from '../simplify/timeline.ts';
 /** If a problem points to more requests of an application than this, a guess keeps only the last of them. */
 const CULPRITS_MAX = 8;
 /**
- * For a guess that delays each statement by `delayMs`, and starts its groups of requests `gapMs` apart. The delay
- * outweighs what a cold instance or a new connection costs, so the requests of a group overlap.
+ * For a guess that delays each statement by `delayMs`, and starts its groups of requests `gapMs` apart. The delay is
+ * longer than the warm-up of an instance or a connection, so the requests of a group overlap.
  */
 const SLOW_STATEMENTS = { gapMs: 1000, delayMs: 100 };
 /** An application's best guesses are also tried under these seeds, with which faults hit other statements. */
@@ -58,7 +58,7 @@ function listRequestSets(
 ): RecordedCall[][] {
   const culpritIndexes = culprits.map(({ invoke }) => invoke.index);
   const sources = findSourceRequests(accesses, culpritIndexes);
-  // No statement shows what instances keep in memory. The last request of each function may have put it there.
+  // No statement shows what instances keep in memory. The last request of each function may have filled such a cache.
   const earlierSuccesses = calls.filter(
     (call) => call.completion?.type === 'ok' && getEndMs(call) <= culprits[0].at,
   );
@@ -82,7 +82,7 @@ function guessTimings(
   const calls = requests.slice(requests.indexOf(culprits[0]));
   const preparingCalls = requests.slice(0, -calls.length);
   const groups = groupOverlapping(calls);
-  // An instance that has served nothing yet is slow. On a single instance, all requests start equally warm.
+  // An instance that has served nothing yet is slow. On a single instance, no request has that disadvantage.
   const moveToOneInstance = (call: RecordedCall): RecordedCall => ({ ...call, node: culprits[0].node });
   const touchingFaults = listTouchingFaults(clues, culprits);
 

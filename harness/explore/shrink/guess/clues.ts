@@ -1,7 +1,7 @@
 /**
- * Reads the *clues* of a failed run: the operations that the checker's problem cites, the time that they span, and the
+ * Reads the clues of a failed run: the operations that the checker's problem cites, the time that they span, and the
  * operations and faults that came before the violation. For a lost write, for example, the problem cites the write and
- * the read that missed it. The guesses are built from the clues.
+ * the read that missed it.
  *
  * Histories count in nanoseconds. Clues count in milliseconds since the start of the test, as scenarios do.
  */
@@ -23,7 +23,7 @@ import { pickTimedProblem } from './pick-problem.ts';
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */
 export const EVIDENCE_MARGIN_MS = 1000;
 
-/** A run that has a directory tells more than a run in memory. */
+/** The evidence of a failed run, with what only a run's directory records. */
 export interface RunEvidence extends Evidence {
   /** What the database statements of an application have read and written. Empty for other systems. */
   readonly accesses?: readonly Access[];
@@ -45,6 +45,7 @@ export interface Clues extends RunEvidence {
   readonly scenario: Scenario;
   /** The problem around which the guesses are cut. It is empty if the check has named none. */
   readonly problem: Omit<Problem, 'title' | 'explanation'>;
+  /** Whether the problem says when it occurred, by its operations or by a time window. */
   readonly hasTime: boolean;
   /** The scenario with a list of the history's operations. */
   readonly recorded: Scenario;
@@ -60,7 +61,7 @@ export interface Clues extends RunEvidence {
   readonly calls: readonly RecordedCall[];
   /** The members of `calls` that the problem cites. */
   readonly citedCalls: readonly RecordedCall[];
-  /** The cited calls. A problem in the nodes' logs cites none, so the calls in flight when it began stand in. */
+  /** The cited calls. If the problem cites none, as one from the nodes' logs: the calls in flight when it began. */
   readonly focusCalls: readonly RecordedCall[];
   /** The members of `calls` on the problem's keys. All of them if the problem has neither a key nor operations. */
   readonly sameKeyCalls: readonly RecordedCall[];

@@ -1,7 +1,6 @@
 /**
- * Cuts an *excerpt* from a failed run: a new scenario with only some of the run's calls and faults, moved to the
- * beginning of the test. Shrinking tries excerpts first, because an excerpt that fails saves most of its work.
- * application.ts and excerpts.ts choose the calls. route-calls.ts makes each reach the same node as in the failed run.
+ * Cuts an excerpt from a failed run. Shrinking tries excerpts first, because an excerpt that fails saves most of its
+ * work. application.ts and excerpts.ts choose the calls.
  */
 import type { FaultPlan } from '../../../cluster/fault.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';

@@ -1,7 +1,7 @@
 /**
- * The guesses of a failed run. A single repetition of a long run can use up the budget, so shrinking jumps to the first
- * guess that fails in the same way. For a lost write, the first guess is just the write, the kill that followed it, and
- * the read that missed it. This file picks the sources of guesses that suit the system and the runtime.
+ * Picks the sources of guesses that suit the system and the runtime. A single repetition of a long run can use up the
+ * budget, so shrinking jumps to the first guess that fails in the same way. For a lost write, the first guess is just
+ * the write, the kill that followed it, and the read that missed it.
  */
 import type { Runtime } from '../../../cluster/cluster.ts';
 import { RECOVERY } from '../../../history/recovery.ts';
@@ -21,8 +21,8 @@ import { zoomIn } from './zoom.ts';
 
 export function listGuesses(clues: Clues, runtime: Runtime): Guess[] {
   const inSteps = runtime.isOpaque ? guessStepsInGuest(clues) : guessFewerSteps(clues, runtime);
-  const all = [...inSteps, ...(isChaotic(runtime) ? guessForCostlyRuns : guessForSimulator)(clues, runtime)];
-  const bySameScenario = Map.groupBy(all, ({ scenario }) => JSON.stringify(scenario));
+  const others = isChaotic(runtime) ? guessForCostlyRuns(clues, runtime) : guessForSimulator(clues, runtime);
+  const bySameScenario = Map.groupBy([...inSteps, ...others], ({ scenario }) => JSON.stringify(scenario));
   return [...bySameScenario.values()].map(([first]) => first);
 }
 
@@ -34,20 +34,19 @@ function guessForSimulator(clues: Clues, runtime: Runtime): Guess[] {
 /** There is no time to remove operations one by one, so the guesses go from the smallest to the whole run. */
 function guessForCostlyRuns(clues: Clues, runtime: Runtime): Guess[] {
   const { scenario, recorded, checker, calls, faults, toMs } = clues;
-  // Steps attack whichever node leads, but a list names its nodes. So steps become a list only if no fault came first.
-  if (checker === RECOVERY || (scenario.steps !== undefined && faults.length > 0)) return [];
+  if (checker === RECOVERY) return [];
+  // Steps attack whichever node leads, but a list of operations names fixed nodes. So a run in steps becomes a list
+  // only if no fault came before the violation.
+  const isInSteps = scenario.steps !== undefined;
+  if (isInSteps && faults.length > 0) return [];
   const endMs = Math.min(recorded.timeLimitMs, Math.ceil(toMs + EVIDENCE_MARGIN_MS));
-  const lists = [...guessRequests(clues, runtime), ...listExcerpts(clues, runtime), endedAt(recorded, endMs)];
+  let guesses = [...guessRequests(clues, runtime), ...listExcerpts(clues, runtime), endedAt(recorded, endMs)];
   const isRecipe = scenario.operations === undefined;
-  const recipes =
-    isRecipe && scenario.steps === undefined && calls.length > 0 ? listShorterRecipes(clues) : [];
-  // The guesses of a short list resemble those that have passed already.
+  if (isRecipe) guesses = guesses.filter(hasShortOperationList);
+  if (isRecipe && !isInSteps && calls.length > 0) guesses.push(...listShorterRecipes(clues));
+  // Once the scenario is short, its guesses resemble those that have passed already, and get only one try.
   const tries = isLong(scenario) ? 2 : 1;
-  return [...(isRecipe ? lists.filter(hasShortOperationList) : lists), ...recipes].map((guess) => ({
-    scenario: guess,
-    rank: 1,
-    tries,
-  }));
+  return guesses.map((guess) => ({ scenario: guess, rank: 1, tries }));
 }
 
 /** Only continued load shows that a system does not recover, so a few listed requests cannot repeat that failure. */

@@ -1,7 +1,6 @@
 /**
- * A failed check can report many *problems*, such as one for each lost write. This file picks the problem around which
- * shrinking cuts its excerpts of the run (clues.ts). The closer together a problem's evidence lies, the smaller the
- * excerpt can be.
+ * A failed check can report many problems, such as one for each lost write. This file picks the problem around which
+ * shrinking cuts its excerpts. The closer together a problem's evidence lies, the smaller the excerpt can be.
  */
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { Problem } from '../../../history/checker.ts';
@@ -46,7 +45,7 @@ export function pickTimedProblem(problems: readonly Problem[], startedMs: number
   const timesNs = [...(window ?? []), ...figureMoments]
     .map((moment) => (typeof moment === 'number' ? moment : (moment.logged - startedMs) * NANOS_PER_MS))
     .sort((a, b) => a - b);
-  // A figure may extend past the violation, so the end of the checker's own window goes first.
+  // A figure may extend past the violation, so the end of the checker's own window takes precedence.
   const endNs = window?.at(1) ?? timesNs.at(-1);
   return endNs === undefined ? problem : { ...problem, window: [timesNs[0], endNs] };
 }

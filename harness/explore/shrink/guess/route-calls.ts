@@ -1,19 +1,17 @@
 /**
- * Lists some calls of a failed run in a new scenario (cut-excerpt.ts), such that each call reaches the same node as it
- * did in that run. A bug often depends on that, as when a write goes to the node that is killed next.
+ * Lists some calls of a failed run in a new scenario, such that each call reaches the same node as it did in that run.
+ * A bug often depends on that, as when a write goes to the node that is killed next.
  *
- * A scenario gives each operation a *thread*, the number of the client that sends it, and the thread decides the node.
- * So routing means renumbering the threads. A scenario's *habits* make some threads behave unusually, such as waiting
- * longer for a response (`patienceMs`), giving up early (`impatience`), or starting at one node (`crowd`).
+ * An operation's thread decides its node, so routing means renumbering the threads. A scenario's habits make some
+ * threads wait longer for a response (`patienceMs`), give up early (`impatience`), or start at one node (`crowd`).
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type RecordedCall, getEndMs } from './clues.ts';
 
 /**
  * For a cluster. Thread `t` begins at node `t % nodes.length`, and moves to the next node after an error. Without its
- * earlier errors, a client would ask other nodes than it did. So each stay of a client at a node gets a new thread that
- * begins at that node. If that is not possible, the calls keep their threads.
+ * earlier errors, a client would ask other nodes than it did. So a client gets a new thread for each node that it has
+ * used, which begins at that node. If that is not possible, the calls keep their threads.
  */
 export function routeToNodes(
   scenario: Scenario,
@@ -84,9 +82,8 @@ function assignThreads(
 ): Scenario {
   const threadByClientAndNode = new Map<string, number>();
   const operations = calls.map((call) => {
-    const thread = getOrInsert(threadByClientAndNode, `${call.invoke.process} ${call.node}`, () =>
-      takeThread(call),
-    );
+    const clientAndNode = `${call.invoke.process} ${call.node}`;
+    const thread = threadByClientAndNode.getOrInsertComputed(clientAndNode, () => takeThread(call));
     return { ...call.operation, at: call.at, thread };
   });
   return { ...scenario, operations, concurrency: Math.max(...threadByClientAndNode.values()) + 1 };

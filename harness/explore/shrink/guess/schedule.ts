@@ -19,9 +19,10 @@ export interface Guess {
 /** @param effort what the tries may cost together */
 export function* scheduleTries(guesses: readonly Guess[], effort = Infinity): Generator<Try, void> {
   const queue = guesses.map((guess) => ({ ...guess, index: 0 }));
+  const rankAfterNextTry = ({ index, rank }: (typeof queue)[number]): number => (index + 1) * rank;
   let spent = 0;
   for (;;) {
-    const next = queue.sort((a, b) => (a.index + 1) * a.rank - (b.index + 1) * b.rank).shift();
+    const next = queue.sort((a, b) => rankAfterNextTry(a) - rankAfterNextTry(b)).shift();
     if (next === undefined) return;
     const { scenario, index, tries = 1, cost } = next;
     if (cost !== undefined && spent >= effort) continue;

@@ -5,7 +5,7 @@
  *
  * Each guess comes in two forms. *In place*, it keeps its seed, its times and all earlier faults. Random numbers depend
  * on the simulated moment (simulator/moment-random.ts), so such a run stays close to the failed run, and often fails at
- * its only try. *Moved* to time 0, it is a new run that needs luck. But it is cheap enough for many seeds.
+ * its only try. *Moved* to time 0, it is a new run that fails only by chance, but is cheap enough for many seeds.
  */
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import { withListedOperations } from '../../evaluate/recorded.ts';
@@ -21,8 +21,9 @@ const ZOOM_MARGINS_MS = [500, 2000, 8000, 32_000, Infinity];
 const AFTER_VIOLATION_MS = 100;
 /** A guess is worth a try if it has at most this share of the run's cost, or of the run's operations and faults. */
 const GUESS_SHARE_MAX = 0.7;
-/** One try of a guess in place fails about as often as this many tries of a moved guess. */
-const IN_PLACE_ADVANTAGE = 10;
+/** One try of a guess in place fails about as often as `advantage` tries of a moved guess. */
+const IN_PLACE = { tries: 1, advantage: 10 };
+const MOVED = { tries: Infinity, advantage: 1 };
 
 /** @param excerpts further guesses that are moved to time 0 */
 export function zoomIn(clues: Clues, excerpts: readonly Scenario[]): Guess[] {
@@ -40,17 +41,18 @@ export function zoomIn(clues: Clues, excerpts: readonly Scenario[]): Guess[] {
     ...(isUnderGeneratedLoad ? listThinnerRecipes(clues, untilViolation) : []),
   ];
 
-  const toGuess = (guess: Scenario, tries: number, advantage: number): Guess[] => {
+  const keepIfSmall = (guess: Scenario, { tries, advantage }: typeof IN_PLACE): Guess[] => {
     const cost = estimateCost(guess) / estimateCost(fullRun);
-    const listsLittle = guess.operations && countListed(guess) <= GUESS_SHARE_MAX * countListed(fullRun);
-    return cost <= GUESS_SHARE_MAX || listsLittle
-      ? [{ scenario: guess, tries, cost, rank: cost / advantage }]
-      : [];
+    const listsLittle =
+      guess.operations !== undefined && countListed(guess) <= GUESS_SHARE_MAX * countListed(fullRun);
+    if (cost <= GUESS_SHARE_MAX || listsLittle)
+      return [{ scenario: guess, tries, cost, rank: cost / advantage }];
+    return [];
   };
   return [
-    ...zoomed.flatMap(({ guess }) => toGuess(guess, 1, IN_PLACE_ADVANTAGE)),
+    ...zoomed.flatMap(({ guess }) => keepIfSmall(guess, IN_PLACE)),
     // The progress phase at the end of a run takes nodes away, which would be one more fault in the repro.
-    ...moved.flatMap((guess) => toGuess({ ...guess, progressLimitMs: 0 }, Infinity, 1)),
+    ...moved.flatMap((guess) => keepIfSmall({ ...guess, progressLimitMs: 0 }, MOVED)),
     // The run until its violation nearly always fails, so it is the last resort.
     ...(scenario.steps === undefined ? [{ scenario: untilViolation, rank: Infinity }] : []),
   ];

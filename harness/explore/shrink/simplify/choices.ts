@@ -1,7 +1,6 @@
 /**
- * The shrinking passes for the optional choices that a search has made for a run: other values for the program's
- * options, unusual habits of the clients, and rare paths in the program's code. A pass offers simpler versions of a
- * failing scenario (pass.ts). A choice that survives these passes is one that the failure needs.
+ * The passes for the optional choices that a search has made for a run: other values for the program's options, unusual
+ * habits of the clients, and rare paths in the program's code.
  */
 import { type Scenario, isScenario } from '../../../repro/run/scenario.ts';
 import { listOptionalObjects } from '../size.ts';

@@ -1,10 +1,4 @@
-/**
- * The shrinking passes for faults: fewer faults, portable and simpler kinds, rounder numbers and shorter durations. A
- * pass offers simpler versions of a failing scenario, and its cursor says where it continues (pass.ts).
- *
- * A fault has a *family*, such as `partition`, and a *kind* within that family, such as one isolated node or a ring. A
- * fault is *portable* if real processes support it too, so that `replay --runtime process` can repeat the repro.
- */
+/** The passes for faults: fewer faults, portable and simpler kinds, rounder numbers and shorter durations. */
 import { canonical, isJsonObject } from '../../../base/json.ts';
 import { createRandom } from '../../../base/random.ts';
 import {

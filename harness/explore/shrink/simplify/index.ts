@@ -38,8 +38,8 @@ import { earlierEnd, laterStart, lessIdle, rounderTimes, shorterGaps } from './t
  * - `coarse`: few candidates that each gain much. They are worth other seeds even while runs are long. A fault may
  *   matter only by shifting the timing, and another seed can make up for that only while many operations are left.
  * - `fine`: the ordinary passes. Their candidates get other seeds only in the later rounds.
- * - `cosmetic`: passes that remove no operation and no fault, and only make the repro easier to read. They use up the
- *   slack in the timing of a failure, after which few removals succeed. So they wait until the scenario is small.
+ * - `cosmetic`: passes that remove no operation and no fault, and only make the repro easier to read. They make the
+ *   timing so tight that few removals succeed afterwards. So they run only once the scenario is small.
  * - `load`: passes that give a recipe less load. That makes a race rarer, so their candidates must fail every time.
  */
 export type PassKind = 'coarse' | 'fine' | 'cosmetic' | 'load';

@@ -1,8 +1,4 @@
-/**
- * Makes a recipe smaller: less time, fewer clients, a lower rate. A *recipe* is a scenario for real clusters that does
- * not list its operations, and lets the workload generate them (repro/run/recipe.ts). The recipe itself is
- * shrunk if a failure needs load, so that no short list of operations repeats it.
- */
+/** The passes that make a recipe smaller, for a failure that needs load: less time, fewer clients, a lower rate. */
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import type { Pass } from './pass.ts';
 import { endedAt, startedAt } from './timeline.ts';

@@ -1,7 +1,6 @@
 /**
- * The shrinking pass for the number of nodes. A pass offers simpler versions of a failing scenario (pass.ts). Nodes are
- * named n1, n2, and so on, without gaps. So removing a node renames others, wherever the scenario names them: in its
- * operations, its delays of single messages, and the kinds and parameters of its faults.
+ * The pass for the number of nodes. Nodes are named n1, n2, and so on, without gaps. So removing a node renames others,
+ * wherever the scenario names them: in its operations, its delays of single messages, and its faults.
  */
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';

@@ -1,6 +1,5 @@
 /**
- * The shrinking pass for the numbers in the values and keys of operations. A pass offers simpler versions of a failing
- * scenario (pass.ts). This pass only makes a repro easier to read: writes of 731 and 94 become writes of 2 and 1.
+ * The pass for the numbers in the values and keys of operations: writes of 731 and 94 become writes of 2 and 1.
  * Different numbers stay different and keep their order, because checkers tell writes apart by their values.
  */
 import type { Json } from '../../../base/json.ts';

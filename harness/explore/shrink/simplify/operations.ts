@@ -1,21 +1,12 @@
-/**
- * The shrinking passes that remove clients' operations: by key, by function, or by their place in the list. A pass
- * offers simpler versions of a failing scenario, and its cursor says where it continues (pass.ts).
- *
- * A scenario either lists its operations, or leaves them to the workload's generator. Most passes here need the list.
- * After the list, the workload makes its *final operations*, such as a read of each key, which no pass removes
- * directly.
- */
+/** The passes that remove clients' operations: by key, by function, or by their place in the list. */
 import { canonical } from '../../../base/json.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
 import { type Pass, withoutParts } from './pass.ts';
 
 /** How many keys are tried alone. A run ends soon after its failure, so the failing key is among the last in use. */
 const SINGLE_KEYS_MAX = 6;
-/** The shares to which `lowerRate` cuts the rate. */
 const RATE_SHARES = [0.1, 0.5];
 
-/** Lowers the rate at which the workload generates operations. */
 export const lowerRate: Pass = function* (scenario) {
   const { operations, rate } = scenario;
   if (operations !== undefined || rate === undefined) return;
@@ -33,7 +24,6 @@ export const oneKey: Pass = function* (scenario) {
     yield { scenario: { ...scenario, operations: filterByKeys(operations, [key]) } };
 };
 
-/** Removes keys with their operations. */
 export const fewerKeys: Pass = function* (scenario, startCursor, { partsMax }) {
   const { operations = [] } = scenario;
   const keys = listKeysByLastUse(operations);
@@ -56,8 +46,8 @@ export const fewerOperations: Pass = function* (scenario, startCursor, { partsMa
 
 /**
  * In some applications each instance is a user's *device*, with its own copy of the data. Their workload ends by
- * reading each device until all agree. If an edit was lost, they never agree, and the
- * run has dozens of equal reads. With `pollsOnce`, the run waits instead, and then reads only once more.
+ * reading each device until all agree. If an edit was lost, they never agree, and the run has dozens of equal reads.
+ * With `pollsOnce`, the run waits instead, and then reads only once more.
  */
 export const fewerPolls: Pass = function* (scenario, _startCursor, { pollingWorkloads = [] }) {
   if (pollingWorkloads.includes(scenario.workload)) yield { scenario: { ...scenario, pollsOnce: true } };

@@ -1,8 +1,6 @@
 /**
- * The contract of a shrinking pass, and the helpers that passes share. A *scenario* describes a run completely, as
- * data. A *pass* knows one way in which a scenario can be simpler, such as having fewer faults. It offers simpler
- * scenarios one after another, the largest simplification first. It runs nothing: the caller (../candidates.ts)
- * tries each offer, and accepts it if it still fails.
+ * The contract of a pass, and the helpers that passes share. A pass offers simpler scenarios one after another, the
+ * largest simplification first. It runs nothing: the caller tries each offer, and accepts it if it still fails.
  *
  * Most passes leave out ever smaller parts of a list. That is delta debugging (Zeller and Hildebrandt, IEEE TSE 2002).
  */

@@ -1,7 +1,6 @@
 /**
- * The shrinking pass for the two optional phases at the end of a run. A pass offers simpler versions of a failing
- * scenario (pass.ts). In the *progress* phase, a majority of the nodes must serve on its own. The *recovery audit*
- * repeats what worked before, and may also take a minority away.
+ * The pass for the two optional phases at the end of a run. In the *progress* phase, a majority of the nodes must serve
+ * on its own. The *recovery audit* repeats what worked before, and may also take a minority away.
  *
  * The workload's final operations always stay. Without them, a checker may take an unread value for a lost value, or
  * have nothing to judge once the bug is fixed. They become fewer along with the keys and clients, and

@@ -1,9 +1,6 @@
 /**
- * The shrinking passes for the settings of the simulated network and disks. A pass offers simpler versions of a failing
- * scenario, and its cursor says where it continues (pass.ts).
- *
- * The settings can hold messages back in two ways. An entry of `delays` delays one particular message on one link. A
- * rule in `late` makes messages of certain types arrive late at random.
+ * The passes for the settings of the simulated network and disks. The settings can hold messages back in two ways. An
+ * entry of `delays` delays one particular message. A rule in `late` makes messages of certain types arrive late.
  */
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';

@@ -1,10 +1,4 @@
-/**
- * The shrinking passes for the number of clients. A pass offers simpler versions of a failing scenario, and its cursor
- * says where it continues (pass.ts).
- *
- * Each operation that a scenario lists names its *thread*: the number of the client that sends it, from 0 to
- * `concurrency - 1`. After the list, the workload makes its *final operations*, such as a read by each client.
- */
+/** The passes for the number of clients. */
 import type { ScheduledOperation } from '../../../run/operations.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Pass, withoutParts } from './pass.ts';
@@ -37,8 +31,9 @@ export const sharedThreads: Pass = function* (scenario) {
  */
 export const fewerFinalClients: Pass = function* (scenario, _startCursor, { run }) {
   const { operations = [], nodes, concurrency } = scenario;
-  const finalOperations = (run?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
-  if (finalOperations < concurrency) return;
+  if (run === undefined || scenario.operations === undefined) return;
+  const finalOperationCount = run.operations - operations.length;
+  if (finalOperationCount < concurrency) return;
   // The threads are in the order of their first operations, so two clients that race get different new numbers.
   const threads = [...new Set(operations.map(({ thread }) => thread))];
   // Try one client, two clients for a race, and as many clients as before without the idle clients between them.

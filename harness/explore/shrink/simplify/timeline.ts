@@ -1,6 +1,5 @@
 /**
- * Cuts a scenario (the description of a run) in time, or moves its parts. The shrinking passes (times.ts) and the
- * excerpts of a failed run (../guess/cut-excerpt.ts) are built from these functions.
+ * Cuts a scenario in time, or moves its parts.
  *
  * A *moment* is a time at which the scenario plans something: an operation, the start or end of a fault, or the time
  * limit. All times are milliseconds since the start of the test.

@@ -1,10 +1,4 @@
-/**
- * The shrinking passes for times: an earlier end, a later start, shorter gaps and rounder numbers. A pass offers
- * simpler versions of a failing scenario, and its cursor says where it continues (pass.ts).
- *
- * A *moment* is a time at which the scenario plans something: an operation, the start or end of a fault, or the time
- * limit. All times are milliseconds since the start of the test.
- */
+/** The passes for times: an earlier end, a later start, shorter gaps and rounder numbers. timeline.ts has the terms. */
 import type { Pass } from './pass.ts';
 import { endedAt, listMoments, mapTimes, startedAt, withShortGaps } from './timeline.ts';
 
