@@ -1,6 +1,6 @@
 /**
- * Tells which client's operation the running code belongs to. The bytes of an application's requests do not
- * say so, nor whether they are only a probe of the harness.
+ * Tells which client's operation the running code belongs to. The bytes of an application's request reveal neither
+ * that, nor whether the request is only a probe of the harness.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Invocation } from './client.ts';
@@ -13,7 +13,7 @@ export interface ClientOperation {
 }
 
 export interface Caller {
-  /** A connection keeps the context in which it was opened, so the thread's operation changes. */
+  /** Mutable, because a connection keeps the context in which it was opened, and also serves later operations. */
   readonly thread: { operation?: ClientOperation | undefined };
   /** The history's index of the invocation that has started the running code. */
   readonly index: number | undefined;

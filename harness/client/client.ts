@@ -1,6 +1,6 @@
 /**
  * The client's contract: how one logical process talks to a target. A client turns each operation of the workload
- * into requests, and reports the outcome honestly: if it is unsure, the outcome is unknown.
+ * into requests, and reports the outcome. If it cannot be sure of the outcome, it reports `info`.
  */
 import type { Reply } from '../cluster/cluster.ts';
 import type { Json, JsonObject } from '../base/json.ts';

@@ -15,18 +15,19 @@ export type Addresses = Readonly<Record<NodeId, string>> | readonly string[];
 
 /** What a client needs to reach these nodes. It opens no connection yet, and idle ones do not keep a program alive. */
 export function connect(addresses: Addresses): ClientContext {
+  // A caller in JavaScript may pass anything, such as a single address.
   if (Object(addresses) !== addresses || Object.keys(addresses).length === 0)
     throw new UsageError("expected the nodes' addresses, such as { n1: 'http://127.0.0.1:41001' }");
   const origins = new Map(
-    Object.entries<string>(addresses).map(([key, address], at) => {
-      const node = Array.isArray(addresses) ? `n${at + 1}` : key;
-      return [node, originOf(node, address)];
+    Object.entries<string>(addresses).map(([key, address], index) => {
+      const node = Array.isArray(addresses) ? `n${index + 1}` : key;
+      return [node, parseOrigin(node, address)];
     }),
   );
   const nodes = [...origins.keys()];
   const session = randomUUID();
   return {
-    // Redlock keeps the tokens of concurrent clients apart by this number.
+    // Clients in different programs need different numbers, because Redlock derives its tokens from this one.
     process: randomInt(2 ** 40),
     session,
     node: nodes[0],
@@ -42,7 +43,7 @@ export function connect(addresses: Addresses): ClientContext {
   };
 }
 
-function originOf(node: NodeId, address: string): string {
+function parseOrigin(node: NodeId, address: string): string {
   const url = URL.parse(address);
   if (url?.protocol === 'http:') return url.origin;
   throw new UsageError(`the address of ${node} must be like http://127.0.0.1:41001, not "${address}"`);

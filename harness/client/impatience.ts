@@ -1,6 +1,6 @@
 /**
- * Disturbs the requests of clients, so that their own retries repeat requests that had an effect. It also lets
- * some clients wait longer, for the retries of their drivers.
+ * Applies the habits that disturb the requests of clients, so that the clients' own retries repeat requests that have
+ * had an effect. It also lets some clients wait longer, for the retries of their drivers.
  *
  * The harness never repeats a request: each arrives once at most. It only reports a request as `lost`, which already
  * means that the request may have had an effect or may have one later. So a correct client is prepared for all of this.
@@ -16,10 +16,10 @@ import type { Invocation } from './client.ts';
 export const GAVE_UP = 'the client gave up waiting';
 const GIVEN_UP: Reply = { kind: 'lost', error: GAVE_UP };
 /** A client gives up within this time, so that its next attempt can overtake the first. */
-const PATIENCE_MS = 10;
+const GIVE_UP_MS_MAX = 10;
 /** The largest share of a request's timeout that a slow link takes each way. */
 const SLOW_SHARE = 0.25;
-
+/** One thread in this many has the habit `patienceMs`. */
 const PATIENT_EVERY = 4;
 
 type Send = (timeoutMs: number) => Promise<Reply>;
@@ -34,8 +34,8 @@ export class Impatience {
   readonly #time: Time;
   readonly #random: Random;
   readonly #ended = new Bell();
-  /** How often each operation was begun. */
-  readonly #begun = new Map<string, number>();
+  /** How often each operation was begun, by its name, key and value. */
+  readonly #beginCounts = new Map<string, number>();
 
   /** @param time the test's clock */
   constructor(habits: Habits, time: Time, random: Random) {
@@ -45,21 +45,21 @@ export class Impatience {
   }
 
   /**
-   * The disturbance of one operation's requests. Its draws depend on the operation and not on its position, so they
-   * stay when shrinking removes other operations.
+   * The disturbance of one operation's requests. Its random numbers depend on the operation and not on its position, so
+   * they stay the same when shrinking removes other operations.
    */
   of({ f, key = null, value }: Invocation): Disturbance {
     const { impatience, crowd } = this.#habits;
     // Most habits leave requests alone, and naming every operation costs time.
     if (impatience === undefined && (crowd?.slowMs ?? 0) === 0) return UNDISTURBED;
     const name = canonical([f, key, value]);
-    const count = this.#begun.get(name) ?? 0;
-    this.#begun.set(name, count + 1);
+    const count = this.#beginCounts.get(name) ?? 0;
+    this.#beginCounts.set(name, count + 1);
     const random = this.#random.fork(`${name}/${count}`);
     return (node, timeoutMs, send) => this.#disturb(random, node, timeoutMs, send);
   }
 
-  /** How long this thread waits, if that exceeds the usual timeout. No wait prolongs the run. */
+  /** This thread's timeout, or 0 if it uses the usual one. No timeout reaches beyond the end of the habits. */
   patienceMs(thread: number): number {
     const { patienceMs, untilMs } = this.#habits;
     if (patienceMs === undefined || thread % PATIENT_EVERY !== 1 || this.#ended.aborted) return 0;
@@ -77,10 +77,10 @@ export class Impatience {
     if (impatience !== undefined && random.chance(impatience.share))
       return this.#giveUp(random, impatience.lateMs, timeoutMs, send);
     if (crowd?.node !== node || crowd.slowMs === 0) return send(timeoutMs);
-    return this.#slowly(random, Math.min(crowd.slowMs, SLOW_SHARE * timeoutMs), timeoutMs, send);
+    return this.#sendSlowly(random, Math.min(crowd.slowMs, SLOW_SHARE * timeoutMs), timeoutMs, send);
   }
 
-  /** Loses the answer, or gives up while the request is under way, or before it has arrived. */
+  /** Drops the response, or gives up while the request is under way, or gives up and delivers the request late. */
   async #giveUp(random: Random, lateMs: number, timeoutMs: number, send: Send): Promise<Reply> {
     const way = random.pick(['answered', 'under way', 'late']);
     if (way === 'answered') {
@@ -92,15 +92,16 @@ export class Impatience {
     void this.#time
       .sleep(delayMs, this.#ended)
       .then(() => (this.#ended.aborted ? undefined : send(timeoutMs)));
-    await this.#time.sleep(Math.min(timeoutMs, random.between(0, PATIENCE_MS)));
+    await this.#time.sleep(Math.min(timeoutMs, random.between(0, GIVE_UP_MS_MAX)));
     return GIVEN_UP;
   }
 
-  async #slowly(random: Random, mostMs: number, timeoutMs: number, send: Send): Promise<Reply> {
-    const [thereMs, backMs] = [random.between(0, mostMs), random.between(0, mostMs)];
-    await this.#time.sleep(thereMs);
-    const reply = await send(Math.ceil(timeoutMs - thereMs - backMs));
-    await this.#time.sleep(backMs);
+  async #sendSlowly(random: Random, mostMs: number, timeoutMs: number, send: Send): Promise<Reply> {
+    const requestMs = random.between(0, mostMs);
+    const responseMs = random.between(0, mostMs);
+    await this.#time.sleep(requestMs);
+    const reply = await send(Math.ceil(timeoutMs - requestMs - responseMs));
+    await this.#time.sleep(responseMs);
     return reply;
   }
 }

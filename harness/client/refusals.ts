@@ -7,7 +7,7 @@ import { NANOS_PER_MS } from '../base/time.ts';
 
 /** A client leaves a node that has refused this many operations in a row. */
 const REFUSALS_PER_NODE = 3;
-/** It waits this long for a node that has served it, because a lock or a session may end with the connection. */
+/** A client stays this long at a node that has served it, because a lock or a session may end with the connection. */
 const PATIENCE_MS = 1000;
 /** After this many refusals in a row, each is followed by a pause that doubles. */
 const REFUSALS_WITHOUT_PAUSE = 6;
@@ -15,9 +15,8 @@ const REFUSALS_WITHOUT_PAUSE = 6;
 const PAUSE_MS_MAX = 100;
 
 export class Refusals {
-  /** Since the last success, at all nodes. */
+  /** The refusals since the last success: at all nodes, and at the present node. */
   #inARow = 0;
-  /** Since the last success, at the present node. */
   #atNode = 0;
   #firstAtNodeNs = 0;
   #wasServed = false;
@@ -36,9 +35,11 @@ export class Refusals {
 
   /** Counts a refusal, and returns what the client does before its next operation. */
   refused(nowNs: number): { readonly leaves: boolean; readonly pauseMs: number } {
-    if (this.#atNode++ === 0) this.#firstAtNodeNs = nowNs;
+    if (this.#atNode === 0) this.#firstAtNodeNs = nowNs;
+    this.#atNode++;
+    this.#inARow++;
     const isPatient = this.#wasServed && nowNs - this.#firstAtNodeNs < PATIENCE_MS * NANOS_PER_MS;
-    const excess = ++this.#inARow - REFUSALS_WITHOUT_PAUSE;
+    const excess = this.#inARow - REFUSALS_WITHOUT_PAUSE;
     return {
       leaves: this.#atNode >= REFUSALS_PER_NODE && !isPatient,
       pauseMs: excess > 0 ? Math.min(PAUSE_MS_MAX, 2 ** excess) : 0,

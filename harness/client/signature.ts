@@ -1,6 +1,6 @@
 /**
  * What an operation takes and returns. A shape is both a type for the compiler and a test at run time, so a workload
- * declares it once. These are not zod's schemas, because a target's workloads are bundled into its node program.
+ * declares it once. Shapes do not use zod, because a target's workloads are bundled into its node program.
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 
@@ -30,11 +30,11 @@ function shape<T>(words: string, fits: (value: unknown) => boolean): Shape<T> {
   return { words, fits: (value): value is T => fits(value) };
 }
 
-const wordsOf = (shapes: readonly Shape[], between: string): string =>
+const joinWords = (shapes: readonly Shape[], between: string): string =>
   shapes.map(({ words }) => words).join(between);
 
 /** Inside a list or an object, undefined counts as null, as in the history. */
-const holds = (part: Shape, value: unknown): boolean => part.fits(value ?? null);
+const fitsAsJson = (part: Shape, value: unknown): boolean => part.fits(value ?? null);
 
 /** A Map, a Set and a Buffer do not survive as JSON. */
 const hasFields = (value: unknown): value is Readonly<Record<string, unknown>> =>
@@ -56,19 +56,19 @@ export const is = {
   exactly: <const Text extends string>(text: Text): Shape<Text> =>
     shape(`'${text}'`, (value) => value === text),
   either: <Choices extends Shape[]>(...choices: Choices): Shape<TypeOf<Choices[number]>> =>
-    shape(wordsOf(choices, ' | '), (value) => choices.some((choice) => choice.fits(value))),
+    shape(joinWords(choices, ' | '), (value) => choices.some((choice) => choice.fits(value))),
   list: <Item>(item: Shape<Item>): Shape<Item[]> =>
     shape(
       /^\w+$/.test(item.words) ? `${item.words}[]` : `(${item.words})[]`,
-      (value) => Array.isArray(value) && value.every((each) => holds(item, each)),
+      (value) => Array.isArray(value) && value.every((element) => fitsAsJson(item, element)),
     ),
   tuple: <Items extends Shape[]>(...items: Items): Shape<{ [At in keyof Items]: TypeOf<Items[At]> }> =>
     shape(
-      `[${wordsOf(items, ', ')}]`,
+      `[${joinWords(items, ', ')}]`,
       (value) =>
         Array.isArray(value) &&
         value.length === items.length &&
-        items.every((item, at) => holds(item, value[at])),
+        items.every((item, at) => fitsAsJson(item, value[at])),
     ),
   /** An object with at least these fields. */
   object: <Fields extends Record<string, Shape>>(
@@ -77,13 +77,13 @@ export const is = {
     const entries = Object.entries(fields);
     return shape(
       `{ ${entries.map(([name, { words }]) => `${name}: ${words}`).join(', ')} }`,
-      (value) => hasFields(value) && entries.every(([name, field]) => holds(field, value[name])),
+      (value) => hasFields(value) && entries.every(([name, field]) => fitsAsJson(field, value[name])),
     );
   },
   /** An object with any names. */
   record: <Item>(item: Shape<Item>): Shape<Record<string, Item>> =>
     shape(
       `Record<string, ${item.words}>`,
-      (value) => hasFields(value) && Object.values(value).every((each) => holds(item, each)),
+      (value) => hasFields(value) && Object.values(value).every((element) => fitsAsJson(item, element)),
     ),
 };

@@ -1,20 +1,20 @@
 /**
- * A finding of any search: one way in which a target fails. Excuses, regressions, `--finding` and the comparison with a
- * base commit all match it here. Files have names in place of keys, and are decoded where they are read.
+ * The types of findings, and the ways to match them. Known failures, regressions, `--finding` and the comparison with a
+ * base commit all match here. Stored files have names in place of keys, and are decoded where they are read.
  */
 import { type FindingKey, type Triggers, covers, formatFailure, parseName, withoutPlace } from './key.ts';
 
 export interface Finding {
   readonly key: FindingKey;
-  /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */
+  /** The finding from which this one follows. Reports show it under its cause, but it needs its own known failure. */
   readonly cause?: FindingKey | undefined;
 }
 
-/** A finding of a search, as far as its repetition needs it. */
+/** A finding of a search for races, with what a regression needs to repeat it. */
 export interface KeptFinding extends Finding {
-  /** A pair that shows it, or a request whose connection is broken. */
+  /** A pair of requests that shows the finding, or one request whose connection is broken. */
   readonly requests: readonly string[];
-  /** What those requests must change to test it. */
+  /** The tables that these requests must change for the repetition to count. */
   readonly tables: readonly string[];
 }
 
@@ -69,7 +69,7 @@ export function decodeFinding(name: string, cause?: string): Finding {
 }
 
 /**
- * Whether a name that a user has written means this finding.
+ * Whether a name that a user has written matches this finding.
  *
  * @param faults the run's confirmed faults, as `family:kind`
  */
@@ -77,10 +77,10 @@ export function isNamed(finding: Finding, name: string, faults?: readonly string
   return covers(parseName(name, 'user'), finding.key, faults);
 }
 
-/** Whether one of the known failures means a run's failure of this name. */
+/** Whether one of the known failures matches a run's failure of this name. */
 export function isKnownFailure(known: readonly string[], name: string, faults?: readonly string[]): boolean {
   const finding = decodeFinding(name);
-  return known.some((one) => isNamed(finding, one, faults));
+  return known.some((knownName) => isNamed(finding, knownName, faults));
 }
 
 /** Whether another run has shown the same finding under this key, perhaps with other code. */
@@ -89,8 +89,8 @@ export function isSameFinding(finding: Finding, other: FindingKey): boolean {
 }
 
 /**
- * The findings of each cause, in the order of their first. The cause leads its group, unless it is not among them or
- * another has a lower rank.
+ * Groups the findings by the root of their chain of causes, in the order of each group's first finding. A group is
+ * sorted by `rank`, and among equal ranks the cause comes before the findings that follow from it.
  */
 export function groupByCause<Found extends Finding>(
   findings: readonly Found[],
@@ -98,13 +98,14 @@ export function groupByCause<Found extends Finding>(
 ): Found[][] {
   const causes = new Map(findings.map(({ key, cause }) => [formatFailure(key), cause]));
   const findRoot = ({ key }: Finding): string => {
+    // The loop also visits the names that it adds, and ends when a name repeats.
     const chain = new Set([formatFailure(key)]);
     for (const name of chain) {
       const cause = causes.get(name);
       if (cause === undefined) return name;
       chain.add(formatFailure(cause));
     }
-    // Two trials can each blame the other's finding.
+    // Two findings can each name the other as their cause. The first name of the cycle then serves as the root.
     return [...chain].sort()[0];
   };
   const follows = ({ cause }: Finding): number => Number(cause !== undefined);

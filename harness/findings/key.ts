@@ -1,13 +1,12 @@
 /**
- * What tells one finding from another: its check, its kind, and its message or place if the kind alone would fit
- * unrelated bugs. A key has no values, times or line numbers, so it stays the same across runs and edits.
+ * The *key* of a finding tells it from other findings: its check, its kind, and its message or place if the kind alone
+ * would fit unrelated bugs. A key has no values, times or line numbers, so it stays the same across runs and edits.
  *
- * Its name is the key as text, which users copy into `knownFailures` and files keep:
+ * A *name* is a key as text, which users copy into `knownFailures`, and which stored files contain:
  * `log-patterns: an error in a log: crashed [queue is empty]`. The name goes on with the faults that the finding needs,
  * if they are known: `… under statements:reply`, `… under kill and pause or partition`, `… without faults`. As a known
  * failure, it then excuses only runs that had those faults. Only this file knows that syntax.
  */
-
 import { defined } from '../base/json.ts';
 import { matchesHidden } from '../base/passwords.ts';
 
@@ -29,8 +28,12 @@ export const THROWN_IN = ', thrown in ';
 /** The database's error at the end of the origin of a race, as in `entry, SQLSTATE 40001`. */
 const ERROR_CODE = /, (?:SQLSTATE \w+|error \d+)$/;
 const WITHOUT_FAULTS = ' without faults';
+/** Splits a name into the failure and its faults. */
 const FAULTS = /^(.+)(?: without faults| under ([^\s\]]+(?: (?:and|or) [^\s\]]+)*))$/;
-/** A kind that a user has named may have brackets too, so the origin is in the last ones. */
+/**
+ * Splits `check: kind [origin, thrown in place]`, of which only the check is required. A kind that a user has named may
+ * have brackets too, so the origin is in the last pair.
+ */
 const FAILURE = /^(.*?)(?:: (.*?))?(?: \[(?!.*\] \[)(.*?)(?:, thrown in (.*))?\])?$/s;
 
 export function formatName(key: FindingKey): string {
@@ -43,7 +46,8 @@ export function formatName(key: FindingKey): string {
 /** The name without the faults. */
 export function formatFailure(key: FindingKey): string {
   const origin = formatOrigin(key);
-  return toOneLine(`${key.check}${key.kind === undefined ? '' : `: ${key.kind}`}${origin && ` [${origin}]`}`);
+  const kind = key.kind === undefined ? '' : `: ${key.kind}`;
+  return toOneLine(origin === '' ? key.check + kind : `${key.check}${kind} [${origin}]`);
 }
 
 /** A name may quote the system under test, and users must be able to copy it from one line of a terminal. */
@@ -58,27 +62,26 @@ function formatOrigin({ origin = '', thrownIn }: FindingKey): string {
 /**
  * The reverse of `formatName`.
  *
- * @param source A run's failure has no faults in its name, though it may look so: `invariants: fast under load`.
+ * @param source Only a user's name can end in faults. A run's name may just look so: `invariants: fast under load`.
  */
 export function parseName(given: string, source: 'run' | 'user' = 'run'): FindingKey {
   const name = toOneLine(given);
   const faults = source === 'user' ? FAULTS.exec(name) : null;
   const [, check, kind, origin, thrownIn] = FAILURE.exec(faults?.[1] ?? name) ?? ['', name];
-  const triggers = faults?.at(2)?.split(' or ');
-  return {
-    check,
-    ...defined({ kind, origin, thrownIn }),
-    ...(faults && { triggers: triggers?.map((set) => set.split(' and ')) ?? [[]] }),
-  };
+  const key = { check, ...defined({ kind, origin, thrownIn }) };
+  if (faults === null) return key;
+  // "without faults" has no list of faults, and means one empty trigger.
+  const triggerTexts = faults.at(2)?.split(' or ');
+  return { ...key, triggers: triggerTexts?.map((trigger) => trigger.split(' and ')) ?? [[]] };
 }
 
-/** Whether each needed fault is among these, or is the family of one. */
+/** Whether each needed fault is among `faults`, or is the family of one of them. */
 export function hasFaults(faults: readonly string[], needs: readonly string[]): boolean {
   return needs.every((need) => faults.some((fault) => fault === need || fault.startsWith(`${need}:`)));
 }
 
 /**
- * Whether a user's key means this failure. It may end its origin with `*`, or leave out the place, the code of an
+ * Whether a user's key matches this failure. It may end its origin with `*`, or leave out the place, the code of an
  * error, or the whole origin.
  *
  * @param faults the run's confirmed faults, as `family:kind`
@@ -86,20 +89,21 @@ export function hasFaults(faults: readonly string[], needs: readonly string[]): 
 export function covers(given: FindingKey, key: FindingKey, faults: readonly string[] = []): boolean {
   const { check, kind } = key;
   // The name of an invariant may itself end like an origin or a list of faults.
-  if ([key, { check, kind }].some((own) => formatFailure(own) === formatName(given))) return true;
+  if ([key, { check, kind }].some((actual) => formatFailure(actual) === formatName(given))) return true;
   const hasItsFaults = given.triggers?.some((needs) => hasFaults(faults, needs)) ?? true;
   return given.check === check && given.kind === kind && hasItsFaults && coversOrigin(given, key);
 }
 
 function coversOrigin(given: FindingKey, key: FindingKey): boolean {
   const wanted = formatOrigin(given);
-  const own = formatOrigin(key);
-  if (given.origin === undefined || wanted === own || wanted === key.origin) return true;
-  if (wanted === own.replace(ERROR_CODE, '')) return true;
+  const actual = formatOrigin(key);
+  if (given.origin === undefined || wanted === actual || wanted === key.origin) return true;
+  if (wanted === actual.replace(ERROR_CODE, '')) return true;
   // A user copies the name from a report, which has its secrets hidden.
-  if (matchesHidden(wanted, own)) return true;
-  // The star of a pattern of keys is a part of its name, so `user:*` does not mean `user:*:balance`.
-  return wanted.endsWith('*') && own !== '' && own.startsWith(wanted.slice(0, -1)) && !own.startsWith(wanted);
+  if (matchesHidden(wanted, actual)) return true;
+  // A star that the actual origin has too is not a wildcard, so the pattern `user:*` does not match `user:*:balance`.
+  const hasWildcard = wanted.endsWith('*') && !actual.startsWith(wanted);
+  return hasWildcard && actual !== '' && actual.startsWith(wanted.slice(0, -1));
 }
 
 /** A change may move or rename the code that throws, and the failure is still the same. */

@@ -1,17 +1,12 @@
-/**
- * Checks the arguments of combinators, so that a mistake is reported where it was made and does not end up in a
- * history.
- */
+/** Checks the arguments of combinators, so that a wrong argument is reported at its call, and not during a run. */
 import { UsageError } from '../base/errors.ts';
 
-/** Throws a UsageError unless `value` is an integer of at least `least`. */
 export function requireCount(what: string, value: number, least: number): void {
   if (!Number.isSafeInteger(value) || value < least) {
     throw new UsageError(`${what} must be an integer of at least ${least}, not ${value}.`);
   }
 }
 
-/** Throws a UsageError unless `value` is a finite number above zero, or zero if that is allowed. */
 export function requireAmount(what: string, value: number, zero: 'zero allowed' | 'above zero'): void {
   if (!Number.isFinite(value) || value < 0 || (value === 0 && zero === 'above zero')) {
     throw new UsageError(

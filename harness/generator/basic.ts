@@ -1,6 +1,4 @@
-/**
- * The smallest generators: single operations and functions, and combinators that change operations one by one.
- */
+/** The smallest generators: single operations and functions, and combinators that change operations one by one. */
 import type { Invocation } from '../client/client.ts';
 import { UsageError } from '../base/errors.ts';
 import type { Json } from '../base/json.ts';
@@ -101,7 +99,7 @@ export function once(generator: Generator): Generator {
 class Repeat extends Wrapper {
   readonly #original: Generator;
   readonly #taken: number;
-  /** Each repetition gets its own seed. The inner streams restart, and would otherwise repeat their draws. */
+  /** Each repetition gets its own seed. The inner streams restart, and would otherwise repeat their random numbers. */
   #draws: Draws | undefined;
 
   constructor(inner: Generator, original: Generator, taken: number) {

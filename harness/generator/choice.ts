@@ -1,6 +1,4 @@
-/**
- * Choices between generators: at random, or the first that is ready.
- */
+/** Choices between generators: at random, or the first that is ready. */
 import type { Operation } from '../history/operation.ts';
 import type { Random } from '../base/random.ts';
 import { requireAmount } from './arguments.ts';
@@ -30,16 +28,19 @@ class Mix implements Generator {
     return updated === this.#generators ? this : new Mix(updated, this.#weights);
   }
 
-  #without(place: number): Generator {
-    return new Mix(this.#generators.toSpliced(place, 1), this.#weights.toSpliced(place, 1));
+  #without(index: number): Generator {
+    return new Mix(this.#generators.toSpliced(index, 1), this.#weights.toSpliced(index, 1));
   }
 }
 
 function pickWeighted(weights: readonly number[], random: Random): number {
-  let left = random.next() * weights.reduce((sum, weight) => sum + weight, 0);
-  const place = weights.findIndex((weight) => (left -= weight) < 0);
-  // Rounding can leave a tiny remainder.
-  return place === -1 ? weights.length - 1 : place;
+  let remaining = random.next() * weights.reduce((sum, weight) => sum + weight, 0);
+  // The last generator takes whatever remains, including errors of rounding.
+  for (let index = 0; index < weights.length - 1; index++) {
+    remaining -= weights[index];
+    if (remaining < 0) return index;
+  }
+  return weights.length - 1;
 }
 
 /**
@@ -78,25 +79,23 @@ class Any implements Generator {
 
   next(context: GeneratorContext): Step {
     let soonest: OperationStep | WaitStep | undefined;
-    let soonestPlace = 0;
-    let equals = 0;
-    let place = -1;
-    for (const generator of this.#generators) {
-      place++;
-      const step = generator.next(context);
+    let soonestIndex = 0;
+    let tiedCount = 0;
+    for (let index = 0; index < this.#generators.length; index++) {
+      const step = this.#generators[index].next(context);
       if (step === 'pending') continue;
-      if (step === undefined) return { change: new Any(this.#generators.toSpliced(place, 1)) };
-      if (isChange(step)) return { change: this.#with(place, step.change) };
-      const lead = soonest === undefined ? 1 : timeOf(soonest) - timeOf(step);
-      if (lead < 0) continue;
-      // All generators that are ready at the same time have the same probability, so none of them starves.
-      equals = lead > 0 ? 1 : equals + 1;
-      if (equals > 1 && context.random.int(equals) > 0) continue;
+      if (step === undefined) return { change: new Any(this.#generators.toSpliced(index, 1)) };
+      if (isChange(step)) return { change: this.#with(index, step.change) };
+      if (soonest !== undefined && timeOf(step) > timeOf(soonest)) continue;
+      const isTied = soonest !== undefined && timeOf(step) === timeOf(soonest);
+      tiedCount = isTied ? tiedCount + 1 : 1;
+      // Reservoir sampling: all generators that are ready at the same time have the same probability, so none starves.
+      if (isTied && context.random.int(tiedCount) > 0) continue;
       soonest = step;
-      soonestPlace = place;
+      soonestIndex = index;
     }
     if (soonest === undefined) return this.#generators.length === 0 ? undefined : 'pending';
-    return rewrap(soonest, (next) => this.#with(soonestPlace, next));
+    return rewrap(soonest, (next) => this.#with(soonestIndex, next));
   }
 
   update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
@@ -104,8 +103,8 @@ class Any implements Generator {
     return updated === this.#generators ? this : new Any(updated);
   }
 
-  #with(place: number, generator: Generator): Generator {
-    return new Any(this.#generators.with(place, generator));
+  #with(index: number, generator: Generator): Generator {
+    return new Any(this.#generators.with(index, generator));
   }
 }
 

@@ -1,7 +1,6 @@
 /**
  * Contexts: what a generator can see when it is asked for an operation. `Workers` makes the context of the whole test
- * at one moment. Combinators derive contexts with fewer threads or with another stream of draws. A context is used
- * for one question only.
+ * at one moment. Combinators derive contexts with fewer threads or with other random numbers.
  *
  * A simulator asks hundreds of thousands of times per second. So lists of threads and random streams are made when a
  * generator first reads them, and most never are.
@@ -56,13 +55,13 @@ export class Workers {
 
   /** Marks a thread as busy with an operation that was just taken. */
   occupy(thread: Thread): void {
-    const place = this.#free.indexOf(thread);
-    if (place === -1)
+    const index = this.#free.indexOf(thread);
+    if (index === -1)
       throw new HarnessError(
         `The generator assigned an operation to thread ${thread}, which is still busy. Choose a thread from ` +
           'context.free.',
       );
-    this.#free = this.#free.toSpliced(place, 1);
+    this.#free = this.#free.toSpliced(index, 1);
     this.#taken++;
   }
 
@@ -70,10 +69,11 @@ export class Workers {
   release(thread: Thread): void {
     if (this.#free.includes(thread))
       throw new HarnessError(`Thread ${thread} completed an operation while it was idle.`);
-    const after = this.#free.findIndex(
+    // The idle threads stay sorted, with the nemesis last.
+    const nextIndex = this.#free.findIndex(
       (other) => other === 'nemesis' || (thread !== 'nemesis' && other > thread),
     );
-    this.#free = this.#free.toSpliced(after === -1 ? this.#free.length : after, 0, thread);
+    this.#free = this.#free.toSpliced(nextIndex === -1 ? this.#free.length : nextIndex, 0, thread);
   }
 
   /**
@@ -121,7 +121,6 @@ class RootContext implements GeneratorContext {
   }
 }
 
-/** Selects some threads of a list. */
 export type Selection = (threads: readonly Thread[]) => readonly Thread[];
 
 /** Keeps its last result, because a generator is often asked again while the same threads are idle. */
@@ -137,10 +136,10 @@ export function selecting(includes: (thread: Thread) => boolean): Selection {
   };
 }
 
-/** Selects these threads. A group is mostly a range of clients, and then needs no lookup for each idle thread. */
+/** Selects these threads. A group is usually a range of clients, which needs no lookup for each idle thread. */
 export function selectingAll(group: readonly Thread[]): Selection {
   const [first] = group;
-  if (typeof first === 'number' && group.every((thread, place) => thread === first + place)) {
+  if (typeof first === 'number' && group.every((thread, index) => thread === first + index)) {
     const end = first + group.length;
     return selecting((thread) => typeof thread === 'number' && thread >= first && thread < end);
   }
@@ -148,10 +147,7 @@ export function selectingAll(group: readonly Thread[]): Selection {
   return selecting((thread) => members.has(thread));
 }
 
-/**
- * A context with only some of the threads of another one. Callers that already have the list of threads pass it as
- * well.
- */
+/** A context with only some of the threads of another one. A caller that has the list of threads may pass it too. */
 export class RestrictedContext implements GeneratorContext {
   readonly time: number;
   readonly #parent: GeneratorContext;
@@ -196,9 +192,9 @@ export class StreamContext implements GeneratorContext {
   readonly #draws: Draws | undefined;
   #random: Random | undefined;
 
-  /** @param draws keeps the draws for the next question */
+  /** @param draws a cache of the random numbers, for the next time that the generator is asked */
   constructor(parent: GeneratorContext, seed: string, position: number, draws?: Draws) {
-    // Streams nest deeply and share their threads, so this one skips those around it.
+    // Streams nest deeply and share their threads, so this context refers directly to the first that is not a stream.
     this.#parent = parent instanceof StreamContext ? parent.#parent : parent;
     this.#position = position;
     this.#draws = draws;
@@ -227,10 +223,7 @@ export class StreamContext implements GeneratorContext {
   }
 }
 
-/**
- * A context whose draws restart each time a generator is asked. So an answer does not depend on earlier calls with the
- * same context.
- */
+/** A context whose random numbers restart, so that asking a generator twice with one context gives the same step. */
 export class QuestionContext extends StreamContext {
   readonly #asked: GeneratorContext;
 

@@ -1,8 +1,4 @@
-/**
- * Generators that depend on when and where they are first asked. A time limit counts from that moment, and groups
- * consist of the threads that are available then. The first answer changes the generator into the one that was built,
- * so that it is built only once.
- */
+/** Generators that depend on when and on which threads they are first asked, such as a time limit. */
 import { fromSteps } from './wrapper.ts';
 import type { Generator, GeneratorContext } from './generator.ts';
 

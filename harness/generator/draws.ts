@@ -1,15 +1,15 @@
 /**
- * The random draws of one stream (stream.ts). A generator is asked about three times before its operation is taken, and
- * must draw the same each time. Building a seed and hashing it costs more than the rest of a question, so the latest
- * seed and draws are kept. Callers cannot tell: the draws depend only on seed and position.
+ * A cache for the random numbers of one stream (stream.ts). A generator is asked about three times before its operation
+ * is taken, and must get the same numbers each time. Building a seed and hashing it costs more than the rest of such a
+ * call, so the latest seed and numbers are kept. The numbers still depend only on the seed and the position.
  */
 import { createRandom, type Random, RandomStream, SeedHash, Sfc32 } from '../base/random.ts';
 
-/** The draws at a position of the stream with this seed. */
 export function randomAt(seed: string, position: number): Random {
   return createRandom(`${seed}#${position}`);
 }
 
+/** The random numbers at one position of a stream. */
 interface Tape {
   readonly seed: string;
   /** The hash of the text that precedes the position. */
@@ -21,35 +21,30 @@ interface Tape {
 }
 
 export class Draws {
-  readonly #seedIn: (outer: string) => string;
-  #outer: string | undefined;
+  readonly #deriveSeed: (contextSeed: string) => string;
+  #contextSeed: string | undefined;
   #seed = '';
   #tape: Tape | undefined;
 
-  /** @param seedIn gives the stream's seed for the seed of its context */
-  constructor(seedIn: (outer: string) => string) {
-    this.#seedIn = seedIn;
+  constructor(deriveSeed: (contextSeed: string) => string) {
+    this.#deriveSeed = deriveSeed;
   }
 
-  seedIn(outer: string): string {
-    if (outer !== this.#outer) {
-      this.#outer = outer;
-      this.#seed = this.#seedIn(outer);
+  /** The stream's seed in a context with this seed. */
+  seedIn(contextSeed: string): string {
+    if (contextSeed !== this.#contextSeed) {
+      this.#contextSeed = contextSeed;
+      this.#seed = this.#deriveSeed(contextSeed);
     }
     return this.#seed;
   }
 
-  /** Draws the same as `randomAt`. */
+  /** Gives the same numbers as `randomAt`. */
   at(seed: string, position: number): Random {
     if (this.#tape?.position !== position || this.#tape.seed !== seed) {
       const prefix = this.#tape?.seed === seed ? this.#tape.prefix : new SeedHash(`${seed}#`);
-      this.#tape = {
-        seed,
-        prefix,
-        position,
-        source: new Sfc32(new SeedHash(String(position), prefix)),
-        drawn: [],
-      };
+      const source = new Sfc32(new SeedHash(String(position), prefix));
+      this.#tape = { seed, prefix, position, source, drawn: [] };
     }
     return new Replay(this.#tape);
   }
@@ -57,13 +52,13 @@ export class Draws {
 
 /** The draws of a stream whose seed is that of its context with this label. */
 export function labelled(label: string | number): Draws {
-  return new Draws((outer) => `${outer}/${label}`);
+  return new Draws((contextSeed) => `${contextSeed}/${label}`);
 }
 
 /** Reads a tape from its beginning, and extends it at its end. */
 class Replay extends RandomStream {
   readonly #tape: Tape;
-  #place = 0;
+  #index = 0;
 
   constructor(tape: Tape) {
     super();
@@ -72,8 +67,8 @@ class Replay extends RandomStream {
 
   protected bits(): number {
     const { source, drawn } = this.#tape;
-    if (this.#place === drawn.length) drawn.push(source.next());
-    return drawn[this.#place++] * 2 ** 32;
+    if (this.#index === drawn.length) drawn.push(source.next());
+    return drawn[this.#index++] * 2 ** 32;
   }
 
   fork(label: string | number): Random {

@@ -14,6 +14,7 @@ import { stream } from './stream.ts';
 /** Supplies the next generator for a group that has no more operations, and the refill to use after that. */
 export type Refill = () => { readonly generator: Generator; readonly rest: Refill } | undefined;
 
+/** How the threads are divided. All lists are indexed by the number of the group. */
 interface Division {
   readonly groups: readonly (readonly Thread[])[];
   readonly selections: readonly Selection[];
@@ -39,21 +40,21 @@ class Groups implements Generator {
     const first = this.#firstToAsk(context);
     let soonest: OperationStep | WaitStep | undefined;
     let soonestGroup = 0;
-    let pending = false;
+    let hasActiveGroup = false;
     for (let offset = 0; offset < count; offset++) {
       const group = (first + offset) % count;
       const generator = this.#generators[group];
       if (generator === undefined) continue;
-      const step = generator.next(this.#contextOf(group, context));
-      if (step === undefined) return { change: this.#refilled(group) };
+      const step = generator.next(this.#restrictContext(group, context));
+      if (step === undefined) return { change: this.#withRefill(group) };
       if (isChange(step)) return { change: this.#with(group, step.change, this.#refill) };
-      pending = true;
+      hasActiveGroup = true;
       if (step === 'pending' || (soonest !== undefined && timeOf(step) >= timeOf(soonest))) continue;
       soonest = step;
       soonestGroup = group;
       if (timeOf(step) <= context.time) break;
     }
-    if (soonest === undefined) return pending ? 'pending' : undefined;
+    if (soonest === undefined) return hasActiveGroup ? 'pending' : undefined;
     return rewrap(soonest, (next) => this.#with(soonestGroup, next, this.#refill));
   }
 
@@ -61,7 +62,7 @@ class Groups implements Generator {
     const group = this.#division.groupOf.get(thread);
     const generator = group === undefined ? undefined : this.#generators[group];
     if (group === undefined || generator === undefined) return this;
-    const updated = generator.update(this.#contextOf(group, context), event, thread);
+    const updated = generator.update(this.#restrictContext(group, context), event, thread);
     return updated === generator ? this : this.#with(group, updated, this.#refill);
   }
 
@@ -71,12 +72,12 @@ class Groups implements Generator {
     return this.#division.groupOf.get(context.random.pick(context.free)) ?? 0;
   }
 
-  #contextOf(group: number, context: GeneratorContext): GeneratorContext {
+  #restrictContext(group: number, context: GeneratorContext): GeneratorContext {
     const { groups, selections } = this.#division;
     return new RestrictedContext(context, selections[group], groups[group]);
   }
 
-  #refilled(group: number): Generator {
+  #withRefill(group: number): Generator {
     const refill = this.#refill();
     return this.#with(group, refill?.generator, refill?.rest ?? this.#refill);
   }
@@ -86,23 +87,20 @@ class Groups implements Generator {
   }
 }
 
-/**
- * Runs each group with its own generator, and refills groups that have no more operations. Leaves out groups without
- * threads.
- */
+/** Runs each group with its own generator, and refills groups that have no more operations. */
 export function onGroups(
   members: readonly { readonly threads: readonly Thread[]; readonly generator: Generator | undefined }[],
   refill: Refill = () => undefined,
 ): Generator {
-  const manned = members.filter(({ threads }) => threads.length > 0);
-  const groups = manned.map(({ threads }) => threads);
+  const nonEmpty = members.filter(({ threads }) => threads.length > 0);
+  const groups = nonEmpty.map(({ threads }) => threads);
   const groupOf = new Map(
     groups.flatMap((threads, group) => threads.map((thread) => [thread, group] as const)),
   );
   const selections = groups.map(selectingAll);
   return new Groups(
     { groups, selections, groupOf },
-    manned.map(({ generator }) => generator),
+    nonEmpty.map(({ generator }) => generator),
     refill,
   );
 }
@@ -139,9 +137,10 @@ export function reserve(
       );
     }
     let start = 0;
-    const members = groups.map(([count, generator], place) => {
-      const own = threads.slice(start, (start += count));
-      return { threads: own, generator: stream(place, generator) };
+    const members = groups.map(([count, generator], index) => {
+      const reserved = threads.slice(start, start + count);
+      start += count;
+      return { threads: reserved, generator: stream(index, generator) };
     });
     return onGroups([...members, { threads: threads.slice(start), generator: stream('rest', rest) }]);
   });

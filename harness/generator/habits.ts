@@ -10,9 +10,9 @@ import type { Generator } from './generator.ts';
 import { isOperation } from './step.ts';
 import { intercept } from './wrapper.ts';
 
-/** The probability that an operation of a neglected function is taken although others could be drawn. */
-const NEGLECTED = 0.05;
-/** A generator may have nothing else to give, so the last draw is always taken. */
+/** The probability that an operation of a neglected function is taken all the same. */
+const NEGLECTED_CHANCE = 0.05;
+/** A generator may have no other functions, so after this many tries its operation is taken in any case. */
 const REDRAWS_MAX = 8;
 
 /** Adds the mix and the bursts of these habits. The generator must have its rate already, to catch up after a rest. */
@@ -21,7 +21,7 @@ export function withHabits({ mixMs, bursts, untilMs }: Habits, generator: Genera
   return bursts === undefined ? mixed : withBursts(mixed, bursts, untilMs);
 }
 
-/** Neglects half of the functions at a time. For an operation of one of them, it asks again with other random draws. */
+/** In each period, about half of the functions are *neglected*: their operations are mostly replaced by new picks. */
 function withUnevenMix(generator: Generator, everyMs: number, untilMs: number): Generator {
   return intercept(generator, (inner, context) => {
     let step = inner.next(context);
@@ -30,8 +30,8 @@ function withUnevenMix(generator: Generator, everyMs: number, untilMs: number): 
     if (!isOperation(step) || step.operation.time > context.time || nowMs >= untilMs) return step;
     const period = `${context.seed}/mix/${Math.floor(nowMs / everyMs)}`;
     for (let redraws = 0; redraws < REDRAWS_MAX; redraws++) {
-      if (createRandom(`${period}/${step.operation.f}`).chance(0.5) || context.random.chance(NEGLECTED))
-        break;
+      const isFavoured = createRandom(`${period}/${step.operation.f}`).chance(0.5);
+      if (isFavoured || context.random.chance(NEGLECTED_CHANCE)) break;
       const other = inner.next(new StreamContext(context, `${context.seed}/${context.random.next()}`, 0));
       if (isOperation(other) && other.operation.time <= context.time) step = other;
     }
@@ -48,8 +48,8 @@ function withBursts(generator: Generator, bursts: NonNullable<Habits['bursts']>,
     const cycleMs = workMs + restMs;
     const atMs = Math.max(context.time, step.operation.time) / NANOS_PER_MS;
     const endMs = (Math.floor(atMs / cycleMs) + 1) * cycleMs;
-    // The operations of a rest need time afterwards, so no rest reaches the end.
-    const rests = atMs % cycleMs >= workMs && endMs + workMs < untilMs;
-    return rests ? { until: endMs * NANOS_PER_MS } : step;
+    // The operations that a rest delays need time afterwards, so there is no rest near the end.
+    const isResting = atMs % cycleMs >= workMs && endMs + workMs < untilMs;
+    return isResting ? { until: endMs * NANOS_PER_MS } : step;
   });
 }

@@ -1,6 +1,4 @@
-/**
- * All generators and combinators. docs/guides/workloads.md has examples.
- */
+/** All generators and combinators. docs/guides/workloads.md has examples. */
 export * from './generator.ts';
 export { filter, fromFunction, limit, map, nothing, once, op, repeat } from './basic.ts';
 export type { FunctionAnswer, ValueSource } from './basic.ts';

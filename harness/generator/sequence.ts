@@ -1,6 +1,6 @@
 /**
- * One generator after another. No combinator here is called `then`, because `import()` takes a module with an export
- * of that name for a promise.
+ * One generator after another. No combinator here is called `then`, because `import()` would mistake a module with such
+ * an export for a promise.
  */
 import type { Operation, ProcessId } from '../history/operation.ts';
 import { nothing } from './basic.ts';
@@ -10,26 +10,26 @@ import { stream, streams } from './stream.ts';
 import { Wrapper } from './wrapper.ts';
 
 class Sequence extends Wrapper {
-  readonly #all: readonly Generator[];
-  readonly #place: number;
+  readonly #generators: readonly Generator[];
+  readonly #index: number;
 
-  /** @param inner what remains of the generator at `place` */
-  constructor(inner: Generator, all: readonly Generator[], place: number) {
+  /** @param inner what remains of the generator at `index` */
+  constructor(inner: Generator, generators: readonly Generator[], index: number) {
     super(inner);
-    this.#all = all;
-    this.#place = place;
+    this.#generators = generators;
+    this.#index = index;
   }
 
   next(context: GeneratorContext): Step {
     const step = this.inner.next(context);
     if (step !== undefined) return this.rewrap(step);
-    const following = this.#all.at(this.#place + 1);
+    const following = this.#generators.at(this.#index + 1);
     if (following === undefined) return undefined;
-    return { change: new Sequence(following, this.#all, this.#place + 1) };
+    return { change: new Sequence(following, this.#generators, this.#index + 1) };
   }
 
   protected around(inner: Generator): Generator {
-    return new Sequence(inner, this.#all, this.#place);
+    return new Sequence(inner, this.#generators, this.#index);
   }
 }
 
@@ -40,8 +40,8 @@ class Sequence extends Wrapper {
  * @example sequence(op('write', 1), op('read'))
  */
 export function sequence(...generators: readonly Generator[]): Generator {
-  const all = streams(generators);
-  return new Sequence(all.at(0) ?? nothing, all, 0);
+  const parts = streams(generators);
+  return new Sequence(parts.at(0) ?? nothing, parts, 0);
 }
 
 class Synchronize extends Wrapper {
@@ -76,24 +76,24 @@ export function phases(...generators: readonly Generator[]): Generator {
 class Cycle extends Wrapper {
   readonly #original: Generator;
   readonly #lap: number;
-  readonly #lapGaveSome: boolean;
+  readonly #lapHasOperations: boolean;
 
-  constructor(inner: Generator, original: Generator, lap: number, lapGaveSome: boolean) {
+  constructor(inner: Generator, original: Generator, lap: number, lapHasOperations: boolean) {
     super(inner);
     this.#original = original;
     this.#lap = lap;
-    this.#lapGaveSome = lapGaveSome;
+    this.#lapHasOperations = lapHasOperations;
   }
 
   next(context: GeneratorContext): Step {
     const step = this.inner.next(context);
-    if (step === undefined) return this.#lapGaveSome ? { change: this.#nextLap() } : undefined;
+    if (step === undefined) return this.#lapHasOperations ? { change: this.#nextLap() } : undefined;
     if (!isOperation(step)) return this.rewrap(step);
     return { operation: step.operation, next: new Cycle(step.next, this.#original, this.#lap, true) };
   }
 
   protected around(inner: Generator): Generator {
-    return new Cycle(inner, this.#original, this.#lap, this.#lapGaveSome);
+    return new Cycle(inner, this.#original, this.#lap, this.#lapHasOperations);
   }
 
   #nextLap(): Generator {
@@ -143,30 +143,30 @@ export function flipFlop(...generators: readonly Generator[]): Generator {
 
 class UntilOk extends Wrapper {
   /** Processes that are running an operation of this generator. */
-  readonly #asked: readonly ProcessId[];
+  readonly #running: readonly ProcessId[];
 
-  constructor(inner: Generator, asked: readonly ProcessId[]) {
+  constructor(inner: Generator, running: readonly ProcessId[]) {
     super(inner);
-    this.#asked = asked;
+    this.#running = running;
   }
 
   next(context: GeneratorContext): Step {
     const step = this.inner.next(context);
     if (!isOperation(step)) return this.rewrap(step);
     const { operation, next } = step;
-    return { operation, next: new UntilOk(next, [...this.#asked, context.processOf(operation.thread)]) };
+    return { operation, next: new UntilOk(next, [...this.#running, context.processOf(operation.thread)]) };
   }
 
   override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
     const inner = this.inner.update(context, event, thread);
-    if (event.type === 'invoke' || !this.#asked.includes(event.process)) return this.replaceInner(inner);
+    if (event.type === 'invoke' || !this.#running.includes(event.process)) return this.replaceInner(inner);
     if (event.type === 'ok') return nothing;
-    const asked = this.#asked.filter((process) => process !== event.process);
-    return new UntilOk(inner, asked);
+    const running = this.#running.filter((process) => process !== event.process);
+    return new UntilOk(inner, running);
   }
 
   protected around(inner: Generator): Generator {
-    return new UntilOk(inner, this.#asked);
+    return new UntilOk(inner, this.#running);
   }
 }
 

@@ -50,8 +50,7 @@ export const imperfectOutcomes: Outcomes = ({ value }, random) => ({
   tookNs: random.int(20 * NANOS_PER_MS),
 });
 
-/** A completion that is still to come. */
-interface Pending {
+interface PendingCompletion {
   readonly time: number;
   readonly thread: Thread;
   readonly completion: Omit<Operation, 'index'>;
@@ -62,10 +61,11 @@ class Simulation {
   readonly #workers: Workers;
   readonly #outcomes: Outcomes;
   readonly #random: Random;
-  readonly #underWay: Pending[] = [];
+  /** In the order of their times. */
+  readonly #underWay: PendingCompletion[] = [];
   #generator: Generator;
   #time = 0;
-  #left: number;
+  #invocationsLeft: number;
 
   constructor(generator: Generator, outcomes: Outcomes, options: SimulationOptions) {
     const { clients = 2, seed = '0', outcomeSeed = seed, operationsMax = 1000 } = options;
@@ -73,12 +73,12 @@ class Simulation {
     this.#outcomes = outcomes;
     this.#workers = new Workers(clients, seed);
     this.#random = createRandom(outcomeSeed).fork('outcomes');
-    this.#left = operationsMax;
+    this.#invocationsLeft = operationsMax;
   }
 
   run(): Operation[] {
     for (;;) {
-      const step = this.#left === 0 ? undefined : this.#ask();
+      const step = this.#invocationsLeft === 0 ? undefined : this.#ask();
       const first = this.#underWay.at(0);
       const due = step === undefined || step === 'pending' ? Infinity : Math.max(this.#time, timeOf(step));
       if (first !== undefined && first.time <= due) {
@@ -112,22 +112,18 @@ class Simulation {
     this.#generator = next;
     const type = thread === 'nemesis' ? 'info' : 'invoke';
     const invocation = this.#record({ time: this.#time, process, type, ...content }, thread);
-    this.#left--;
+    this.#invocationsLeft--;
 
     const outcome = this.#outcomes(invocation, this.#random);
     const time = this.#time + outcome.tookNs;
-    const completed = {
-      process,
-      type: thread === 'nemesis' ? type : outcome.type,
-      value: outcome.value,
-    } as const;
-    const completion = { time, ...content, ...completed };
-    const pending: Pending = { time, thread, completion };
+    const completionType = thread === 'nemesis' ? 'info' : outcome.type;
+    const completion = { time, ...content, process, type: completionType, value: outcome.value } as const;
+    const pending: PendingCompletion = { time, thread, completion };
     const later = this.#underWay.findIndex((other) => other.time > time);
     this.#underWay.splice(later === -1 ? this.#underWay.length : later, 0, pending);
   }
 
-  #complete({ time, thread, completion }: Pending): void {
+  #complete({ time, thread, completion }: PendingCompletion): void {
     this.#underWay.shift();
     this.#time = time;
     this.#workers.release(thread);

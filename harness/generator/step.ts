@@ -46,7 +46,10 @@ export function updateAll(
   let index = 0;
   for (const generator of generators) {
     const after = generator.update(context, event, thread);
-    if (after !== generator) (updated ??= [...generators])[index] = after;
+    if (after !== generator) {
+      updated ??= [...generators];
+      updated[index] = after;
+    }
     index++;
   }
   return updated ?? generators;

@@ -1,7 +1,6 @@
 /**
- * The contract by which a search in steps (harness/steps) chooses a workload's operations. It is part of the
- * generator. So a copy of a workload that replaces or wraps the generator does not inherit operations that no longer
- * suit it.
+ * The contract by which a search in steps (harness/steps) chooses a workload's operations. It is a part of the
+ * generator and not of the workload, so that a copy of a workload with another generator does not inherit it.
  */
 import type { Json } from '../base/json.ts';
 import type { Operation } from '../history/operation.ts';

@@ -1,11 +1,10 @@
 /**
- * Random streams, which make the draws of generators independent of each other. A stream counts the operations that
- * were taken from the generator inside. The draws for each operation derive from the seed, the stream's label and
- * that count.
+ * Random streams, which make the random numbers of generators independent of each other. A stream counts the operations
+ * that were taken from the generator inside. The numbers for each operation derive from the seed, the stream's label
+ * and that count.
  *
- * Draws depend on position, not on order, so that timing cannot shift them: the k-th operation of the clients is the
- * same whatever the nemesis does, and whichever client is faster. Every combinator with several generators gives each
- * its own stream, so tests rarely need to do that themselves.
+ * So timing cannot shift the numbers: the k-th operation of the clients is the same whatever the nemesis does, and
+ * whichever client is faster. Every combinator with several generators gives each its own stream.
  */
 import { StreamContext } from './context.ts';
 import { Draws, labelled } from './draws.ts';
@@ -56,5 +55,5 @@ export function seeded(seed: string | number, generator: Generator): Generator {
 
 /** Puts each generator into its own stream, labelled with its position. */
 export function streams(generators: readonly Generator[]): readonly Generator[] {
-  return generators.map((generator, place) => stream(place, generator));
+  return generators.map((generator, index) => stream(index, generator));
 }

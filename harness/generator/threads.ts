@@ -1,6 +1,4 @@
-/**
- * Limits a generator to some threads or processes.
- */
+/** Limits a generator to some threads or processes. */
 import type { Operation, ProcessId } from '../history/operation.ts';
 import { requireCount } from './arguments.ts';
 import { any } from './choice.ts';
@@ -84,19 +82,22 @@ class ProcessLimit extends Wrapper {
   next(context: GeneratorContext): Step {
     const seen = this.#seenIn(context);
     if (seen.size > this.#processes) return undefined;
-    const noted = seen === this.#seen ? this : new ProcessLimit(this.inner, this.#processes, seen);
-    return noted.rewrap(this.inner.next(context));
+    const updated = seen === this.#seen ? this : new ProcessLimit(this.inner, this.#processes, seen);
+    return updated.rewrap(this.inner.next(context));
   }
 
   protected around(inner: Generator): Generator {
     return new ProcessLimit(inner, this.#processes, this.#seen);
   }
 
+  /** The processes so far, with those of this context. It is the same set if none is new. */
   #seenIn(context: GeneratorContext): ReadonlySet<ProcessId> {
     let seen: Set<ProcessId> | undefined;
     for (const thread of context.threads) {
       const process = context.processOf(thread);
-      if (process !== 'nemesis' && !this.#seen.has(process)) (seen ??= new Set(this.#seen)).add(process);
+      if (process === 'nemesis' || this.#seen.has(process)) continue;
+      seen ??= new Set(this.#seen);
+      seen.add(process);
     }
     return seen ?? this.#seen;
   }

@@ -9,7 +9,7 @@ import type { Generator, GeneratorContext, PlannedOperation, Step } from './gene
 import { isChange, isOperation, timeOf } from './step.ts';
 import { Wrapper, fromSteps, OnNextOperation, intercept } from './wrapper.ts';
 
-function nanos(ms: number): number {
+function toNanos(ms: number): number {
   return Math.round(ms * NANOS_PER_MS);
 }
 
@@ -61,7 +61,7 @@ export function stagger(meanMs: number, generator: Generator): Generator {
 
 /** Like `stagger`, with a mean that may change during the run. */
 export function staggerBy(meanMs: () => number, generator: Generator): Generator {
-  return defer(({ time }) => new Stagger(generator, () => nanos(meanMs()), time));
+  return defer(({ time }) => new Stagger(generator, () => toNanos(meanMs()), time));
 }
 
 /**
@@ -86,7 +86,7 @@ export function delay(gapMs: number, generator: Generator): Generator {
   const notBefore = (earliest: number, inner: Generator): Generator =>
     new OnNextOperation(inner, (step) => {
       const operation = noEarlierThan(step.operation, earliest);
-      return { operation, next: notBefore(operation.time + nanos(gapMs), step.next) };
+      return { operation, next: notBefore(operation.time + toNanos(gapMs), step.next) };
     });
   return notBefore(0, generator);
 }
@@ -100,7 +100,7 @@ export function delay(gapMs: number, generator: Generator): Generator {
 export function sleep(ms: number): Generator {
   requireAmount('The sleep, in milliseconds,', ms, 'zero allowed');
   return defer((start) => {
-    const until = start.time + nanos(ms);
+    const until = start.time + toNanos(ms);
     return fromSteps(({ time }) => (time >= until ? undefined : { until }));
   });
 }
@@ -129,5 +129,5 @@ export function withDeadline(
  */
 export function timeLimit(ms: number, generator: Generator): Generator {
   requireAmount('The time limit, in milliseconds,', ms, 'zero allowed');
-  return defer(({ time }) => withDeadline(generator, () => time + nanos(ms)));
+  return defer(({ time }) => withDeadline(generator, () => time + toNanos(ms)));
 }

@@ -1,7 +1,4 @@
-/**
- * Checks the answers of generators that users write. A mistake is reported together with the operation, before it
- * reaches a client.
- */
+/** Checks the steps of generators that users write, so that a bug is reported before its operation reaches a client. */
 import { UsageError } from '../base/errors.ts';
 import type { Operation } from '../history/operation.ts';
 import type { Generator, GeneratorContext, PlannedOperation, Step, Thread } from './generator.ts';
@@ -21,7 +18,7 @@ class Validated extends Wrapper {
   next(context: GeneratorContext): Step {
     try {
       const step = this.inner.next(context);
-      const problem = problemOf(step, context);
+      const problem = findStepProblem(step, context);
       if (problem !== undefined) throw new UsageError(problem);
       return this.rewrap(step);
     } catch (error) {
@@ -42,7 +39,7 @@ class Validated extends Wrapper {
   }
 }
 
-function problemOf(step: Step, context: GeneratorContext): string | undefined {
+function findStepProblem(step: Step, context: GeneratorContext): string | undefined {
   if (step === undefined || step === 'pending') return undefined;
   if (!isStep(step))
     return (
@@ -55,7 +52,7 @@ function problemOf(step: Step, context: GeneratorContext): string | undefined {
       ? undefined
       : `The generator waits until ${step.until}, which is not a time in nanoseconds.`;
   const problem = isGenerator(step.next)
-    ? operationProblem(step.operation, context)
+    ? findOperationProblem(step.operation, context)
     : 'without a generator for the following operations: set `next`';
   return problem && `The generator returned the operation ${JSON.stringify(step.operation)}, ${problem}.`;
 }
@@ -66,7 +63,7 @@ function isStep(step: unknown): boolean {
   );
 }
 
-function operationProblem(
+function findOperationProblem(
   { f, value, time, thread }: PlannedOperation,
   context: GeneratorContext,
 ): string | undefined {

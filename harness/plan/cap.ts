@@ -3,7 +3,7 @@
  * with consecutive seeds. All options are checked before anything starts.
  *
  * A fault hits the largest minority of the nodes if its family can be aimed, since that is what replicated systems
- * are built to survive. Kinds that cannot be aimed take turns, in an order that the seed gives. So all targets meet the
+ * are built to survive. Kinds that cannot be aimed take turns, in an order that the seed gives, so all targets get the
  * same faults.
  */
 import { UsageError } from '../base/errors.ts';
@@ -31,7 +31,7 @@ export interface CapOptions extends RunOptions {
 
 /** One target under one family of faults. */
 export interface PlannedCell {
-  /** `none`: runs without a fault. */
+  /** The name of the family, or `none` for the runs without a fault. */
   readonly family: string;
   readonly scenarios: readonly Scenario[];
   /** Why these faults do not apply to the target. There are no scenarios then. */
@@ -87,7 +87,7 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
       : parseNemesis(values.nemesis, { families, runtime, nodes });
   const cells = parts.map((part) => {
     const { family } = part;
-    const notApplicable = findObstacle(family, plan);
+    const notApplicable = explainNotApplicable(family, plan);
     if (notApplicable !== undefined) return { family: family.name, scenarios: [], notApplicable };
     const kinds = createRandom(seeds[0]).fork(family.name).shuffle(chooseKinds(part, plan));
     const spares = family.spares !== undefined && { spares: nodeNames(family.spares, nodes.length) };
@@ -104,7 +104,10 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
   ];
 }
 
-function findObstacle(family: FaultFamily, { testbed: { target }, runtime }: Plan): string | undefined {
+function explainNotApplicable(
+  family: FaultFamily,
+  { testbed: { target }, runtime }: Plan,
+): string | undefined {
   if (supportedKinds(family, runtime.abilities).length === 0)
     return `not supported on the runtime ${runtime.name}`;
   return listUsableFamilies([family], runtime, target).length === 0
@@ -117,6 +120,7 @@ function chooseKinds({ family, kinds }: NemesisPart, { nodes, runtime }: Plan): 
   if (kinds.length < supportedKinds(family, runtime.abilities).length) return kinds;
   if (Object.hasOwn(family.kinds, MINORITY)) return [MINORITY];
   if (family.aimed !== undefined) return kinds.map((kind) => `${kind}@${MINORITY}`);
-  const isForm = family.explicit !== undefined && family.explicit.problem(MINORITY, nodes) === undefined;
-  return isForm ? [MINORITY] : kinds;
+  const acceptsMinority =
+    family.explicit !== undefined && family.explicit.problem(MINORITY, nodes) === undefined;
+  return acceptsMinority ? [MINORITY] : kinds;
 }

@@ -1,9 +1,9 @@
 /**
- * Works out which faults each claim of a target must meet, for tests and searches in which the user names none.
+ * Works out under which faults each claim of a target is tested, if the user names no faults.
  *
  * A run tests a claim only if the claim covers all faults of the run. So claims that differ in their faults are in
- * different *groups*, and each group gets runs of its own. A claim that lists its faults must meet each of them. A
- * claim that holds under any fault, or under all except some, names none, and gets the default faults that it covers.
+ * different *groups*, and each group gets runs of its own. A claim that lists its faults is tested under each of them.
+ * A claim that holds under any fault, or under all except some, lists none, and gets the default faults that it covers.
  */
 import { defined } from '../base/json.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
@@ -57,8 +57,8 @@ function selectClaims(claims: readonly Claim[], checkers: readonly Checker[]): C
 /** Whether all claims of this workload hold only without faults, so that a pass cannot ask for one. */
 export function claimsNoFault(plan: Plan, workload: Workload): boolean {
   const claims = listTestableClaims(plan, [workload]);
-  const isCalm = (claim: Claim): boolean => findListedFaults(claim)?.length === 0;
-  return plan.values.claims !== 'all' && claims.length > 0 && claims.every(isCalm);
+  const listsNoFault = (claim: Claim): boolean => findListedFaults(claim)?.length === 0;
+  return plan.values.claims !== 'all' && claims.length > 0 && claims.every(listsNoFault);
 }
 
 export function toFaultEnvironment({
@@ -75,83 +75,96 @@ function whyImpossible(plan: Plan, family: string): string | undefined {
 }
 
 /** The default families, whatever the claims are. */
-export function listUsualFamilies({ usualNemesis = DEFAULT_NEMESIS }: Plan): string[] {
-  return listFamilyNames(usualNemesis);
+export function listDefaultFamilies({ defaultNemesis = DEFAULT_NEMESIS }: Plan): string[] {
+  return listFamilyNames(defaultNemesis);
 }
 
 /** Whether the user wants a run with all default families, even if some claims do not cover them. */
-function keepsUsualFaults({ testbed, values }: Plan): boolean {
+function wantsAllDefaults({ testbed, values }: Plan): boolean {
   return testbed.target.nemesis !== undefined || values.claims === 'all';
 }
 
 /** The groups of the main claims come first. A claim that lists only faults which are impossible here has no group. */
 export function groupClaims(plan: Plan): ClaimGroup[] {
-  const usual = listUsualFamilies(plan);
+  const defaults = listDefaultFamilies(plan);
   const singles = listTestableClaims(plan).flatMap((claim): ClaimGroup[] => {
     const listed = findListedFaults(claim);
-    const families =
-      listed?.filter((family) => whyImpossible(plan, family) === undefined) ??
-      usual.filter((family) => keepsUsualFaults(plan) || isClaimed(claim, [family]));
-    if (listed !== undefined && listed.length > 0 && families.length === 0) return [];
-    return [{ claims: [claim], families: [...new Set(families)], isListed: listed !== undefined }];
+    if (listed === undefined) {
+      const families = defaults.filter((family) => wantsAllDefaults(plan) || isClaimed(claim, [family]));
+      return [{ claims: [claim], families: [...new Set(families)], isListed: false }];
+    }
+    const possible = listed.filter((family) => whyImpossible(plan, family) === undefined);
+    if (listed.length > 0 && possible.length === 0) return [];
+    return [{ claims: [claim], families: [...new Set(possible)], isListed: true }];
   });
-  const alike = Map.groupBy(singles, ({ families, isListed }) => [isListed, ...families.toSorted()].join());
-  return [...alike.values()].map((groups) => ({
+  const byFaults = Map.groupBy(singles, ({ families, isListed }) =>
+    [isListed, ...families.toSorted()].join(),
+  );
+  return [...byFaults.values()].map((groups) => ({
     ...groups[0],
     claims: groups.flatMap(({ claims }) => claims),
   }));
 }
 
 /**
- * What the runs of a command must show for the claims: each claim has met each fault that it lists. If there are
- * several groups, each other claim must have had a run too, or the runs of one group could pass for all.
+ * What the runs of a command must show for the claims: each claim was tested under each fault that it lists. If there
+ * are several groups, each other claim must have had a run too, or the runs of one group could pass for all.
  */
 export function listClaimRequirements(plan: Plan): Requirement[] {
   if ((plan.values.nemesis ?? plan.values.schedule) !== undefined) return [];
   const hasSeveralGroups = groupClaims(plan).length > 1;
-  const usual = listUsualFamilies(plan);
+  const defaults = listDefaultFamilies(plan);
   return listTestableClaims(plan).flatMap((claim) => {
     const { property } = claim;
-    const listed = findListedFaults(claim) ?? [];
-    const isPlanned =
-      !keepsUsualFaults(plan) || listed === claim.under || isClaimed(claim, usual, plan.values.claims);
-    if (listed.length === 0) return hasSeveralGroups && isPlanned ? claimRequirement({ property }) : [];
-    return listed.map((family) =>
-      claimRequirement({ property, family, ...defined({ whyImpossible: whyImpossible(plan, family) }) }),
-    );
+    const listed = findListedFaults(claim);
+    if (listed !== undefined && listed.length > 0)
+      return listed.map((family) =>
+        claimRequirement({ property, family, ...defined({ whyImpossible: whyImpossible(plan, family) }) }),
+      );
+    // If the user insists on all default faults, a claim that excludes some of them gets no run, and needs none.
+    const hasEmptyList = listed !== undefined;
+    const getsRun = !wantsAllDefaults(plan) || hasEmptyList || isClaimed(claim, defaults, plan.values.claims);
+    return hasSeveralGroups && getsRun ? claimRequirement({ property }) : [];
   });
 }
 
 /** The `--nemesis` of each run that a default test needs. There is at least one. */
 export function chooseTestFaults(plan: Plan): string[] {
-  const usual = listUsualFamilies(plan);
+  const defaults = listDefaultFamilies(plan);
   const groups = groupClaims(plan);
-  const coversUsual = (claim: Claim): boolean =>
-    keepsUsualFaults(plan) && isClaimed(claim, usual, plan.values.claims);
-  const hasUsualRun = groups.some(({ claims }) => claims.some(coversUsual));
-  const ownRuns = groups.flatMap(({ claims, families, isListed }): (readonly string[])[] => {
-    if (!isListed)
-      return keepsUsualFaults(plan) || (families.length === 0 && usual.length > 0) ? [] : [families];
-    if (claims.every(coversUsual)) return divide(families.filter((family) => !usual.includes(family)));
-    return families.length === 0 ? [[]] : divide(families);
+  const isTestedByDefaultRun = (claim: Claim): boolean =>
+    wantsAllDefaults(plan) && isClaimed(claim, defaults, plan.values.claims);
+  // Each run is a list of families, so `[]` means no run, and `[[]]` means one run without faults.
+  const groupRuns = groups.flatMap(({ claims, families, isListed }): (readonly string[])[] => {
+    if (!isListed) {
+      const excludesAllDefaults = families.length === 0 && defaults.length > 0;
+      return wantsAllDefaults(plan) || excludesAllDefaults ? [] : [families];
+    }
+    if (claims.every(isTestedByDefaultRun))
+      return divideAmongRuns(families.filter((family) => !defaults.includes(family)));
+    return families.length === 0 ? [[]] : divideAmongRuns(families);
   });
   // If no claim covers any fault here, the run gets the default faults, and says why it is unknown.
-  const runs = hasUsualRun || ownRuns.length === 0 ? [usual, ...ownRuns] : ownRuns;
+  const hasDefaultRun =
+    groupRuns.length === 0 || groups.some(({ claims }) => claims.some(isTestedByDefaultRun));
+  const runs = hasDefaultRun ? [defaults, ...groupRuns] : groupRuns;
   return [...new Set(runs.map((families) => formatNemesis(plan, families)))];
 }
 
 /** Divides the families evenly among as few runs as possible. */
-function divide(families: readonly string[]): string[][] {
+function divideAmongRuns(families: readonly string[]): string[][] {
   const count = Math.ceil(families.length / FAMILIES_PER_RUN_MAX);
   return Array.from({ length: count }, (_, run) => families.filter((_, index) => index % count === run));
 }
 
 /** The families as a `--nemesis`. The default ones come first, with their kinds. */
 export function formatNemesis(plan: Plan, families: readonly string[]): string {
-  const { usualNemesis = DEFAULT_NEMESIS } = plan;
-  const usualParts = usualNemesis.split(',').filter((part) => families.includes(listFamilyNames(part)[0]));
-  const others = families.filter((family) => !listUsualFamilies(plan).includes(family)).sort();
-  return [...usualParts, ...others.map((family) => formatPart(plan, family))].join(',') || 'none';
+  const { defaultNemesis = DEFAULT_NEMESIS } = plan;
+  const defaultParts = defaultNemesis
+    .split(',')
+    .filter((part) => families.includes(listFamilyNames(part)[0]));
+  const others = families.filter((family) => !listDefaultFamilies(plan).includes(family)).sort();
+  return [...defaultParts, ...others.map((family) => formatPart(plan, family))].join(',') || 'none';
 }
 
 /** Some kinds of a family cut the power. They are left out if a claim lists the family, but not `power`. */

@@ -9,10 +9,10 @@ export interface OptionType<Typed = unknown, Value = unknown> {
   /** Follows the flag in the help. Absent if the flag takes no value. */
   readonly placeholder?: string;
   readonly choices?: readonly string[];
-  /** Whether a suite may have this value, and what it is told otherwise. */
+  /** Whether a suite's configuration may have this value. If not, the error message says what is `expected`. */
   readonly accepts: (value: unknown) => value is Typed;
   readonly expected: string;
-  /** A suite cannot have a list of such values. */
+  /** Whether a suite must give a single value, and not a list of alternatives. */
   readonly isSingle?: true;
   /** Adds the text of a flag to that of its earlier uses. Default: the last use counts. */
   readonly collect?: (input: string, earlier: string | undefined) => string;
@@ -28,12 +28,12 @@ export function text(placeholder: string): OptionType<string, string> {
   return { placeholder, accepts: isText, expected: 'a string', parse: (_, input) => String(input) };
 }
 
-/** Stays text, because only the target knows the names and types. */
+/** The value stays a string, because only the target knows the names and types of its parameters. */
 export const PARAM: OptionType<string, string> & Required<Pick<OptionType, 'collect'>> = {
   ...text('<name=value>'),
   expected: "a string such as 'a=1,b=2'",
   collect(input, earlier) {
-    // Once joined, a flag without a name would look like a part of the value before it.
+    // This throws for a flag without a name, which after joining would look like a part of the previous value.
     parseParam(input);
     return earlier === undefined ? input : `${earlier},${input}`;
   },
@@ -68,7 +68,7 @@ export function count(least: number, limit: Limit): OptionType<number, number> {
   return { ...NUMBER, parse: (flag, input) => wholeNumber(flag, String(input), least, limit) };
 }
 
-/** Programs may give a fraction. */
+/** A flag must be a whole number, but a program may give a fraction. */
 export function rate(limit: Limit): OptionType<number, number> {
   const parse = (flag: string, input: unknown): number =>
     typeof input === 'number' && input > 0

@@ -261,9 +261,9 @@ export function withDefaults(options: RunOptions, mode: Mode): RunOptions {
 
 /** Throws a UsageError that names the flag. */
 export function parseOptions<In extends Mode>(options: RunOptions, mode: In): RunValues<In> {
-  const all = withDefaults(options, mode);
-  const given = OPTION_ROWS.filter(([name]) => all[name] !== undefined);
-  const values = given.map(([name, { type }]) => [name, type.parse(toFlag(name), all[name])]);
+  const withAllDefaults = withDefaults(options, mode);
+  const given = OPTION_ROWS.filter(([name]) => withAllDefaults[name] !== undefined);
+  const values = given.map(([name, { type }]) => [name, type.parse(toFlag(name), withAllDefaults[name])]);
   return Object.fromEntries(values) as RunValues<In>;
 }
 
@@ -272,7 +272,7 @@ type Flags = Readonly<Record<string, string | number | boolean | readonly string
 export function toArguments(flags: Flags): string[] {
   return Object.entries(flags).flatMap(([name, value = false]) => {
     if (value === false) return [];
-    return value === true ? toFlag(name) : [value].flat().flatMap((one) => [toFlag(name), String(one)]);
+    return value === true ? toFlag(name) : [value].flat().flatMap((item) => [toFlag(name), String(item)]);
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * The planner. It checks the options against the target and the runtime before anything starts, and works out what all
- * runs with these options share. Only the faults and the clients are left: test.ts takes them as given, search.ts picks
- * them at random, and cap.ts measures one fault at a time.
+ * runs with these options share. The faults and the clients are left to test.ts, which takes them as given, to
+ * search.ts, which picks them at random, and to cap.ts, which measures one fault at a time.
  */
 import { resolve } from 'node:path';
 import { listTargetVariables } from './variables.ts';
@@ -49,16 +49,16 @@ export interface Subject {
 
 export interface Plan extends Subject {
   readonly kind: Kind;
-  /** As the user spelt them, with the defaults. */
+  /** The options as the user has written them, with the defaults added. `values` has them parsed. */
   readonly options: RunOptions;
   readonly values: RunValues;
   readonly nodes: readonly NodeId[];
   /** Only a search has more than one. A run without clients has none. */
   readonly workloads: readonly Workload[];
-  /** Whether a workload takes the instances of an application for devices. */
+  /** Whether a workload treats the instances of an application as devices, which keep their own data. */
   readonly hasDevices: boolean;
   /** The default faults of the target, or else of its system. */
-  readonly usualNemesis: string | undefined;
+  readonly defaultNemesis: string | undefined;
   /** The settings of the simulator that the user gave. */
   readonly settings: JsonObject;
   readonly fixed: FixedFields;
@@ -99,23 +99,23 @@ export function createPlan<In extends Mode>(
   mode: In,
   { hasClients = true, variables = [] }: { hasClients?: boolean; variables?: readonly string[] } = {},
 ): Plan & { readonly values: RunValues<In> } {
-  const { reference, runtime } = subject;
+  const { runtime } = subject;
   const { target, families } = subject.testbed;
-  const { variant, param, workload, claims, sim } = parseOptions<Mode>(given, mode);
+  const { variant, workload, sim } = parseOptions<Mode>(given, mode);
   assertClaimedFaultsExist(target, families);
   requireVariant(target, variant);
   const workloads = hasClients ? selectWorkloads(target, workload, mode) : [];
-  for (const one of workloads) assertClientHasOperations(target, one, variant);
+  for (const selected of workloads) assertClientHasOperations(target, selected, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
   const kind = findKind(target, runtime);
   const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
-  const ofDevices = planDeviceFaults(devices, runtime);
-  const hasDevices = ofDevices !== undefined;
-  const usualNemesis = target.nemesis ?? ofDevices ?? runtime.nemesis;
+  const deviceNemesis = planDeviceFaults(devices, runtime);
+  const hasDevices = deviceNemesis !== undefined;
+  const defaultNemesis = target.nemesis ?? deviceNemesis ?? runtime.nemesis;
   const options = { ...given, timeLimit: given.timeLimit ?? chooseTimeLimit(kind, hasDevices, mode) };
   const values = parseOptions<Mode>(options, mode);
   const nodes = planNodes(values.nodes, target, runtime);
-  // Refuses too many clients now, rather than in the first run.
+  // This call throws if there are too many clients, which is better now than in the first run.
   values.concurrency?.(nodes.length);
   const plan = {
     ...subject,
@@ -125,38 +125,49 @@ export function createPlan<In extends Mode>(
     nodes,
     workloads,
     hasDevices,
-    usualNemesis,
+    defaultNemesis,
   };
-  const recoveryLimitMs =
-    values.recoveryLimit === 0
-      ? undefined
-      : (checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, devices, values.operationTimeout));
+  const fixed = planFixedFields(plan, { mode, hasClients, variables, devices });
+  const settings = planSettings(sim, plan);
+  const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
+  const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
+  return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
+}
+
+type PartialPlan = Omit<Plan, 'fixed' | 'settings' | 'invocation'>;
+
+/** The fields that all scenarios of the plan share. */
+function planFixedFields(
+  plan: PartialPlan,
+  context: { mode: Mode; hasClients: boolean; variables: readonly string[]; devices: readonly Devices[] },
+): FixedFields {
+  const { reference, testbed, runtime, values, hasDevices } = plan;
+  const { mode, hasClients, variables, devices } = context;
+  const { variant, param, claims } = values;
+  const recoveryLimitMs = planRecoveryLimit(plan, devices);
   const audit = planAudit({
     limitMs: recoveryLimitMs ?? 0,
     isSimulatedSearch: mode === 'explore',
     hasFixedFaults: values.schedule !== undefined,
     isUnrestrictedRealSearch: mode === 'real' && values.nemesis === undefined,
   });
-  const ofTarget = isPath(reference) ? listTargetVariables(subject.testbed) : [];
-  const environment = readEnvironment([...ofTarget, ...(runtime.variables ?? []), ...variables]);
-  const fixed: FixedFields = {
+  // Devices need no audit, because their workload ends with its own wait for agreement.
+  const hasAudit = hasClients && !hasDevices && mode !== 'cap';
+  const targetVariables = isPath(reference) ? listTargetVariables(testbed) : [];
+  const environment = readEnvironment([...targetVariables, ...(runtime.variables ?? []), ...variables]);
+  return {
     // An absolute path, so that a run can be repeated from any directory.
     target: isPath(reference) ? resolve(reference) : reference,
     ...defined({ variant, param, claims, finalTimeoutMs: values.finalTimeout }),
     ...(Object.keys(environment).length > 0 && { environment }),
     timeLimitMs: values.timeLimit,
     operationTimeoutMs: values.operationTimeout,
-    progressLimitMs: planProgress(plan),
+    progressLimitMs: planProgressLimit(plan),
     ...defined({ recoveryLimitMs }),
-    // Devices have their own wait for agreement.
-    ...(hasClients && !hasDevices && mode !== 'cap' && { audit }),
+    ...(hasAudit && { audit }),
     ...(values.failFast && { failFast: true }),
     final: true,
   };
-  const settings = planSettings(sim, plan);
-  const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
-  const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
-  return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
 }
 
 function selectWorkloads(target: Target, name: string | undefined, mode: Mode): readonly Workload[] {
@@ -165,7 +176,7 @@ function selectWorkloads(target: Target, name: string | undefined, mode: Mode): 
   return usesAll ? target.workloads : [findWorkload(target, name)];
 }
 
-/** The default faults that suit each workload with devices. Undefined without one. */
+/** The default `--nemesis` that suits all workloads with devices. Undefined if there is no such workload. */
 function planDeviceFaults(devices: readonly Devices[], runtime: Runtime): string | undefined {
   if (devices.length === 0) return undefined;
   return runtime.listDeviceFaults?.({
@@ -211,7 +222,7 @@ export function requireSimulator(option: string, { runtime, testbed }: Subject):
   throw new UsageError(`${option} works only in the simulator: ${remedy}`);
 }
 
-/** For the options that act on the inside of simulated nodes. */
+/** Throws a UsageError for an option that acts inside simulated nodes, if the runtime's nodes are in a guest. */
 export function assertSeesNodes(option: string, { isOpaque, name }: Runtime): void {
   if (isOpaque === true)
     throw new UsageError(
@@ -228,24 +239,27 @@ export function planNodes(count: number | undefined, target: Target, runtime: Ru
   );
 }
 
-/** A system that may take minutes to start gets as long after a restart, and devices get their time to sync. */
-function planRecovery({ system }: Target, devices: readonly Devices[], operationTimeoutMs: number): number {
-  const startsMs = listSettings(system).map(({ readyTimeoutMs = 0 }) => readyTimeoutMs);
-  return Math.max(
-    defaultRecoveryMs(operationTimeoutMs),
-    ...startsMs,
-    ...devices.map(({ settleMs }) => settleMs),
-  );
+/** The time in which the system must serve again after all faults. Undefined if the user has disabled that check. */
+function planRecoveryLimit(plan: PartialPlan, devices: readonly Devices[]): number | undefined {
+  const { values, testbed } = plan;
+  if (values.recoveryLimit === 0) return undefined;
+  assertLeavesTimeToRetry('recoveryLimit', plan);
+  if (values.recoveryLimit !== undefined) return values.recoveryLimit;
+  // A system that may take minutes to start gets as long after a restart, and devices get their time to sync.
+  const startsMs = listSettings(testbed.target.system).map(({ readyTimeoutMs = 0 }) => readyTimeoutMs);
+  const settlesMs = devices.map(({ settleMs }) => settleMs);
+  return Math.max(defaultRecoveryMs(values.operationTimeout), ...startsMs, ...settlesMs);
 }
 
 /** The time in which a healthy majority must make progress. 0 means that the run does not test progress. */
-function planProgress(plan: Omit<Plan, 'fixed' | 'settings' | 'invocation'>): number {
+function planProgressLimit(plan: PartialPlan): number {
   const { values, workloads, runtime } = plan;
   const { target } = plan.testbed;
   if (values.progressLimit === 0) return 0;
   if (workloads.some((workload) => canProveProgress(target, workload))) {
     const defaultMs = runtime.simulates === true ? Math.max(SIM_PROGRESS_MS, 3 * values.operationTimeout) : 0;
-    return checkRetryTime('progressLimit', plan) ?? defaultMs;
+    assertLeavesTimeToRetry('progressLimit', plan);
+    return values.progressLimit ?? defaultMs;
   }
   if (values.progressLimit === undefined) return 0;
   throw new UsageError(
@@ -255,12 +269,13 @@ function planProgress(plan: Omit<Plan, 'fixed' | 'settings' | 'invocation'>): nu
   );
 }
 
-/** Returns the limit. Within it, a client whose request went to an unreachable node must have time to try another. */
-function checkRetryTime(
+/** Within a limit that the user has set, a client whose request has timed out must have time to try another node. */
+function assertLeavesTimeToRetry(
   name: 'progressLimit' | 'recoveryLimit',
-  { options, values }: Pick<Plan, 'options' | 'values'>,
-): number | undefined {
-  if ((values[name] ?? Infinity) >= 2 * values.operationTimeout) return values[name];
+  { options, values }: PartialPlan,
+): void {
+  const limitMs = values[name];
+  if (limitMs === undefined || limitMs >= 2 * values.operationTimeout) return;
   throw new UsageError(
     `${toFlag(name)}: expected at least twice the --operation-timeout of ${options.operationTimeout}, ` +
       `got "${options[name]}"`,

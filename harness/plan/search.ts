@@ -1,6 +1,6 @@
 /**
- * Plans a search, for `explore`, a suite and `clusterProperty`, simulated or on real clusters. What the options leave
- * open is the search space, from which a strategy picks each run (explore/strategies/strategy.ts).
+ * Plans a search, simulated or on real clusters. What the options leave open is the search space, from which a strategy
+ * picks each run (harness/explore/strategies).
  */
 import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
@@ -36,7 +36,7 @@ import {
   listClaimRequirements,
   listMainClaims,
   listTestableClaims,
-  listUsualFamilies,
+  listDefaultFamilies,
   toFaultEnvironment,
 } from './claimed-faults.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
@@ -51,6 +51,7 @@ export interface PlannedSearch extends Runs {
 
 type Families = Pick<SearchSpace, 'parts' | 'rareParts' | 'attacks'>;
 
+/** The abilities whose faults lose data, each with its name in messages. */
 const DATA_LOSS = [
   ['power', 'power loss'],
   ['bit-flip', 'damaged disks'],
@@ -72,22 +73,23 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
   const { claims } = subject.testbed.target;
   const groups = given.nemesis === undefined ? groupClaims(plan) : [];
-  const space = createClaimedSpace(
-    plan,
-    groups.length > 0 ? groups.flatMap((group) => group.claims) : claims,
-    groups,
-  );
-  const create = (one: SearchSpace): Strategy => createStrategy(plan, one);
+  const searchedClaims = groups.length > 0 ? groups.flatMap((group) => group.claims) : claims;
+  const space = createClaimedSpace(plan, searchedClaims, groups);
+  // Groups of claims that differ in their faults take turns, each with a search space of its own.
   const isDivided = groups.length > 1 && plan.values.claims !== 'all';
   const strategy = isDivided
     ? mixStrategies(
         groups.map((group) => createGroupSpace(plan, group)),
-        create,
+        (groupSpace) => createStrategy(plan, groupSpace),
       )
-    : create(space);
-  const hasRuledOutFaults =
-    given.nemesis === undefined && claims.length > 0 && listUsualFamilies(plan).length > 0;
-  const calm = plan.workloads.filter((one) => given.nemesis === undefined && claimsNoFault(plan, one));
+    : createStrategy(plan, space);
+  const usesDefaultFaults = given.nemesis === undefined;
+  const claimsMayRuleOutFaults =
+    usesDefaultFaults && claims.length > 0 && listDefaultFamilies(plan).length > 0;
+  const couldHaveFaults = listParts(space).length > 0 || claimsMayRuleOutFaults;
+  const faultlessWorkloads = plan.workloads
+    .filter((workload) => usesDefaultFaults && claimsNoFault(plan, workload))
+    .map((workload) => workload.name);
   return {
     ...plan,
     space,
@@ -100,13 +102,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
         formatCommand('explore', [formatTargetForCommand(plan.fixed.target)], plan.options, more),
       ),
     requirements: [
-      ...listRequirements(
-        space,
-        strategy,
-        given.nemesis,
-        calm.map(({ name }) => name),
-        listParts(space).length > 0 || hasRuledOutFaults,
-      ),
+      ...listRequirements(space, strategy, given.nemesis, faultlessWorkloads, couldHaveFaults),
       ...listClaimRequirements(plan),
       ...listRequiredParts(plan.testbed.target, plan.workloads, plan.runtime),
     ],
@@ -120,10 +116,11 @@ function createClaimedSpace(
   groups: readonly ClaimGroup[],
 ): SearchSpace {
   const { target } = plan.testbed;
-  // An attack finds the leader by itself, or takes each node in turn.
-  const { parts } = chooseFamilies(plan, claims, groups, true);
+  // An attack finds the leader by itself, or takes each node in turn. So it may use the kinds that aim at a leader.
+  const { parts } = chooseFamilies(plan, claims, groups, { hasLeader: true });
   const attacks = { parts, namesLeader: hasLeadsFunction(target), hasNoElections: target.hasNoElections };
-  return createSpace(plan, { ...chooseFamilies(plan, claims, groups, hasLeader(target)), attacks });
+  const families = chooseFamilies(plan, claims, groups, { hasLeader: hasLeader(target) });
+  return createSpace(plan, { ...families, attacks });
 }
 
 /** The space of one group among several: the faults of its claims, and the workloads that test them. */
@@ -131,6 +128,7 @@ function createGroupSpace(plan: Plan, group: ClaimGroup): SearchSpace {
   const space = createClaimedSpace(plan, group.claims, [group]);
   const testsGroup = (workload: Workload): boolean =>
     listMainClaims(plan, workload).some((claim) => group.claims.includes(claim));
+  // If no workload's checker tests the group, its claims are about standard checkers, such as that of the nodes' logs.
   const testsOnlyNodes = !plan.workloads.some(testsGroup);
   const workloads = plan.workloads.filter(
     (workload) => testsOnlyNodes || testsGroup(workload) || listMainClaims(plan, workload).length === 0,
@@ -149,7 +147,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
   const { target } = plan.testbed;
   const { size } = WEIGHTS.smallCluster;
   const canBeSmall = values.nodes === undefined && size < nodes.length && size >= (target.nodesMin ?? 1);
-  const hasUsualTimeout = plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default;
+  const hasDefaultTimeout = plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default;
   return {
     ...families,
     fixed,
@@ -159,7 +157,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     concurrency: values.concurrency,
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
-    allowsPatience: kind.search?.allowsLongerClientTimeouts === true && hasUsualTimeout,
+    allowsPatience: kind.search?.allowsLongerClientTimeouts === true && hasDefaultTimeout,
     allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
     isExternal: target.system !== undefined,
     isOpaque: plan.runtime.isOpaque,
@@ -178,7 +176,9 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
 export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): string | undefined {
   if (runtime.simulates !== true) return undefined;
   const { caughtBy } = testbed.target.variants?.[values.variant ?? ''] ?? {};
-  return workloads.flatMap((one) => listCheckers(testbed, one)).find(({ name }) => name === caughtBy)?.name;
+  return workloads
+    .flatMap((workload) => listCheckers(testbed, workload))
+    .find(({ name }) => name === caughtBy)?.name;
 }
 
 function createRoundSpace(plan: Plan, space: SearchSpace): RoundSpace {
@@ -201,11 +201,11 @@ function createRoundSpace(plan: Plan, space: SearchSpace): RoundSpace {
   };
 }
 
-/** The faults that lose data and that a default search of a server leaves out, each with its name for people. */
+/** The faults that lose data and that a default search of a server leaves out, each with its name in messages. */
 export function listLeftOut({ space, values, kind }: PlannedSearch): (typeof DATA_LOSS)[number][] {
   if (kind.search?.explainsOmittedDataLossFaults !== true || values.nemesis !== undefined) return [];
   const searched = listParts(space).flatMap(({ family, kinds }) =>
-    kinds.flatMap((one) => requiredAbilities(family, one)),
+    kinds.flatMap((workload) => requiredAbilities(family, workload)),
   );
   return DATA_LOSS.filter(([ability]) => !searched.includes(ability));
 }
@@ -230,31 +230,32 @@ function chooseFamilies(
   plan: Plan,
   claims: readonly Claim[],
   groups: readonly ClaimGroup[],
-  knowsLeader: boolean,
+  leader: { readonly hasLeader: boolean },
 ): Families {
-  const { runtime, values, kind, usualNemesis } = plan;
+  const { runtime, values, kind, defaultNemesis } = plan;
   const { target, families } = plan.testbed;
   const { allowsDataLossFaults, search } = kind;
-  const environment = { ...toFaultEnvironment(plan), hasLeader: knowsLeader };
+  const environment = { ...toFaultEnvironment(plan), ...leader };
   if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
   const hasNoClaims = claims.length === 0 && values.claims === undefined;
   const countClaims = (family: string): number =>
     claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
-  const spares = (ability: Ability, family: string): boolean => {
+  const isTooDestructive = (ability: Ability, family: string): boolean => {
     if (allowsDataLossFaults) return false;
     if (hasNoClaims) return listAbilities('damaging').includes(ability);
-    // A scenario must not cut the power of a system that does not claim to survive that.
+    // A kind of another family must not cut the power of a system that does not claim to survive that.
     return ability === 'power' && countClaims('power') < countClaims(family);
   };
-  const able = listUsableFamilies(families, runtime, target).flatMap((family) => {
+  const usable = listUsableFamilies(families, runtime, target).flatMap((family) => {
     const kinds = listUsefulKinds(family, environment).filter(
-      (one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)),
+      (faultKind) =>
+        !requiredAbilities(family, faultKind).some((ability) => isTooDestructive(ability, family.name)),
     );
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
-  const hasDefaults = search?.usesOnlyDefaultFaults === true && usualNemesis !== undefined;
-  const defaults = new Set([...listUsualFamilies(plan), ...groups.flatMap((group) => group.families)]);
-  const supported = hasDefaults ? parseNemesis(formatNemesis(plan, [...defaults]), environment) : able;
+  const usesOnlyDefaults = search?.usesOnlyDefaultFaults === true && defaultNemesis !== undefined;
+  const defaults = new Set([...listDefaultFamilies(plan), ...groups.flatMap((group) => group.families)]);
+  const supported = usesOnlyDefaults ? parseNemesis(formatNemesis(plan, [...defaults]), environment) : usable;
   return {
     parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),
     rareParts: supported.filter(

@@ -79,8 +79,9 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
   const { reference, runtime, kind, options, values, nodes, fixed } = plan;
   const [workload] = plan.workloads;
-  const ofClaims = listClaimRequirements(plan);
-  const faultSets = planFaults(plan).map((planned) => planFaultSet(plan, planned, ofClaims));
+  const claimRequirements = listClaimRequirements(plan);
+  const faultSets = planFaults(plan).map((planned) => planFaultSet(plan, planned, claimRequirements));
+  // Seed 1 gets the first set.
   const findFaultSet = (seed: string): FaultSet =>
     faultSets[(countSeed(seed) + faultSets.length - 1) % faultSets.length];
   if ((values.spares ?? 0) > 0 && !runtime.abilities.has('spares'))
@@ -102,6 +103,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
       ...clients,
       recoveryLimitMs: fixed.recoveryLimitMs ?? 0,
       ...planSchedule(seed),
+      // Other runs test the responses. This run is only for the claims about the nodes themselves.
       ...(!checksResponses && faultSets.some((set) => set.checksResponses) && { testsOnlyNodes: true }),
     };
   };
@@ -124,21 +126,32 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     command,
     runsMin: faultSets.length,
     requirements: [
-      ...new Set([...faultSets.flatMap(({ requested }) => listRunRequirements(requested)), ...ofClaims]),
+      ...new Set([
+        ...faultSets.flatMap(({ requested }) => listRunRequirements(requested)),
+        ...claimRequirements,
+      ]),
     ],
   };
 }
 
-function planFaultSet(plan: Plan, planned: PlannedFaults, ofClaims: readonly Requirement[]): FaultSet {
+function planFaultSet(
+  plan: Plan,
+  planned: PlannedFaults,
+  claimRequirements: readonly Requirement[],
+): FaultSet {
   const { runtime, kind, values, nodes, fixed, workloads } = plan;
   const { target } = plan.testbed;
   const { nemesis } = planned;
   const families = listFamilyNames(planned.requested.nemesis);
   const attacks = planAttacks(plan, planned);
-  const reachable = listClaimsMet(target, { ...fixed, workload: workloads[0].name }, families);
+  const metByPlan = listClaimsMet(target, { ...fixed, workload: workloads[0].name }, families);
+  const isImpossible = (requirement: Requirement): boolean =>
+    Boolean(parseClaimRequirement(requirement)?.whyImpossible);
   const added = [
-    // Each run reports the requirements that no run can meet.
-    ...ofClaims.filter((one) => reachable.includes(one) || parseClaimRequirement(one)?.whyImpossible),
+    // Each run also reports the requirements that no run can meet.
+    ...claimRequirements.filter(
+      (requirement) => metByPlan.includes(requirement) || isImpossible(requirement),
+    ),
     ...listRequiredParts(target, workloads, runtime),
     ...(attacks ? [FAILOVER] : []),
   ];
@@ -149,7 +162,7 @@ function planFaultSet(plan: Plan, planned: PlannedFaults, ofClaims: readonly Req
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
   const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
   const claimedParts = nemesis.filter(({ family }) =>
-    required.some((one) => parseClaimRequirement(one)?.family === family.name),
+    required.some((requirement) => parseClaimRequirement(requirement)?.family === family.name),
   );
   const planSchedule: FaultSet['planSchedule'] = (seed) => {
     const request = { ...planned, required: claimedParts, startMs: attacks?.endMs ?? 0 };
@@ -179,9 +192,9 @@ function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefi
   const { target } = plan.testbed;
   if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
   // A simulated node program is tested at full speed, so a wait for its failover could cost minutes of CPU time.
-  if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
-    return undefined;
-  // An attack finds the leader by itself, or takes each node in turn.
+  const hasRealRoles = kind.reportsRoles === true && runtime.simulates !== true;
+  if (kind.followsLeader !== true && !hasRealRoles) return undefined;
+  // An attack finds the leader by itself, or takes each node in turn. So it may use the kinds that aim at a leader.
   const parts = parseNemesis(requested.nemesis, { ...toFaultEnvironment(plan), hasLeader: true });
   const request = {
     parts,

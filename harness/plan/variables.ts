@@ -1,9 +1,9 @@
 /**
- * Finds the environment variables that a target reads, by reading its source. A run could not tell them: a function
- * may read a variable late, in another process, or in another language.
+ * Finds the environment variables that a target reads, by reading its source. Watching a run would miss some: a
+ * function may read a variable late, in another process, or in another language.
  *
- * A target may pass the whole shell on, and the user's own commands always get it. Then each variable of the shell
- * counts that a source file of the project reads.
+ * A target may pass the whole environment on to its programs, and the user's own commands always get it. In that case,
+ * every variable counts that is set, and that some source file of the project reads.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -16,19 +16,20 @@ import { SOURCE, readModules } from '../base/loading/sources.ts';
 
 /** `const { BUG } = process.env`. */
 const DESTRUCTURED = String.raw`\{([^{}]*)\}\s*=\s*process\.env\b(?![.[?])`;
+const DESTRUCTURED_NAME = /(?:^|,)\s*([A-Za-z_]\w*)/g;
 /** `process.env.BUG` and `process.env['BUG']`. The last group is an assignment. */
 const FIELD = String.raw`\bprocess\.env(?:\??\.(\w+)|(?:\?\.)?\[["'](\w+)["']\])(\s*=(?!=))?`;
-const READ = new RegExp(`${DESTRUCTURED}|${FIELD}`, 'g');
+const JS_READ = new RegExp(`${DESTRUCTURED}|${FIELD}`, 'g');
 /** Any other use of the environment in JavaScript, after which the names cannot be told from other words. */
-const WHOLE = /\bprocess\.env\b|\benv\b[^;]*from ["'](?:node:)?process["']|\}\s*=\s*process\b/;
+const WHOLE_ENVIRONMENT = /\bprocess\.env\b|\benv\b[^;]*from ["'](?:node:)?process["']|\}\s*=\s*process\b/;
 /** `os.getenv("BUG")`, `os.environ['BUG']`, `env::var("BUG")`, `ENV.fetch('BUG')` and the like. */
 const READ_IN_OTHER_LANGUAGES = /env(?:iron|ironmentVariable|::var|)(?:\.get|\.fetch)?[([]\s*["'](\w+)/gi;
 const READ_IN_SHELL = /\$\{?(\w+)/g;
 const SHELL_SOURCE = /(?:\.sh|^package\.json)$/;
-const NO_SOURCES = /^(?:\..*|node_modules|dist|build|target|vendor|venv|store|coverage)$/;
+const SKIPPED_FOLDER = /^(?:\..*|node_modules|dist|build|target|vendor|venv|store|coverage)$/;
 const PROJECT_MAX = { entries: 20_000, fileBytes: 500_000 };
 /** These describe the machine or the session, and so differ wherever a run is repeated. */
-const OF_MACHINE = new RegExp(
+const MACHINE_VARIABLE = new RegExp(
   '^(?:PATH|HOME|USER|USERNAME|LOGNAME|SHELL|SHLVL|_|PWD|OLDPWD|INIT_CWD|TMPDIR|HOSTNAME|LANG|EDITOR|DISPLAY|CI|NODE|' +
     'NODE_COMPILE_CACHE|COLOR|FORCE_COLOR|NO_COLOR|JAVA_HOME|' +
     '(?:TERM|LC|XDG|SSH|CI|GITHUB|GITLAB|RUNNER|DOCKER|SPLITBRAIN|npm)(?:_.*)?|(?:HTTPS?|NO)_PROXY)$',
@@ -55,7 +56,7 @@ export function listTargetVariables({ modules, target }: Testbed, shell = proces
     : [];
   const assigned = reads.flatMap((read) => read.assigned);
   return [...reads.flatMap(({ names }) => names), ...inherited].filter(
-    (name) => !assigned.includes(name) && !OF_MACHINE.test(name),
+    (name) => !assigned.includes(name) && !MACHINE_VARIABLE.test(name),
   );
 }
 
@@ -76,7 +77,7 @@ export function listInheritedVariables(
   // The programs get the addresses of splitbrain's databases in place of these.
   const replaced = listSettings({ all: [], main: DEFAULT_DATABASE }, shell).map(({ name }) => name);
   return Object.keys(shell).filter(
-    (name) => read.has(name) && !replaced.includes(name) && !OF_MACHINE.test(name),
+    (name) => read.has(name) && !replaced.includes(name) && !MACHINE_VARIABLE.test(name),
   );
 }
 
@@ -84,18 +85,21 @@ function findReads(text: string, shell: NodeJS.ProcessEnv): Reads {
   if (!text.includes('process')) return { names: [], assigned: [], isWhole: false };
   const names: string[] = [];
   const assigned: string[] = [];
+  // The reads of single variables are removed from the text, so that any remaining use is of the whole environment.
   const rest = text.replaceAll(
-    READ,
-    (all, pattern?: string, field?: string, key?: string, assigns?: string) => {
-      const fields =
-        pattern === undefined ? [String(field ?? key)] : listMatches(pattern, /(?:^|,)\s*([A-Za-z_]\w*)/g);
-      (assigns === undefined ? names : assigned).push(...fields);
-      return pattern?.includes('...') === true ? all : '';
+    JS_READ,
+    (match, destructured?: string, field?: string, key?: string, assignment?: string) => {
+      const found =
+        destructured === undefined ? [String(field ?? key)] : listMatches(destructured, DESTRUCTURED_NAME);
+      if (assignment === undefined) names.push(...found);
+      else assigned.push(...found);
+      const hasRestElement = destructured?.includes('...') === true;
+      return hasRestElement ? match : '';
     },
   );
-  const isWhole = WHOLE.test(rest);
+  const isWhole = WHOLE_ENVIRONMENT.test(rest);
   if (!isWhole) return { names, assigned, isWhole };
-  // Code may compute a name from a prefix, such as `APP_`.
+  // Any word of the text may then name a variable, and code may compute a name from a prefix such as `APP_`.
   const words = new Set(text.match(/\w+/g));
   const prefixes = [...words].filter((word) => /^[A-Z][A-Z\d_]*_$/.test(word));
   const mentioned = Object.keys(shell).filter(
@@ -104,15 +108,16 @@ function findReads(text: string, shell: NodeJS.ProcessEnv): Reads {
   return { names: [...names, ...mentioned], assigned, isWhole };
 }
 
-/** The nearest files come first, so a huge project loses only its deepest ones. */
+/** Goes through the folders breadth first, so that the limit on entries leaves out only the deepest files. */
 function* listSources(root: string): Generator<{ path: string; isShell: boolean }> {
   const folders = [root];
   let count = 0;
   for (const folder of folders)
     for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
-      if (++count > PROJECT_MAX.entries) return;
+      count++;
+      if (count > PROJECT_MAX.entries) return;
       const path = join(folder, entry.name);
-      if (entry.isDirectory() && !NO_SOURCES.test(entry.name)) folders.push(path);
+      if (entry.isDirectory() && !SKIPPED_FOLDER.test(entry.name)) folders.push(path);
       const isShell = SHELL_SOURCE.test(entry.name);
       const isSource = entry.isFile() && (isShell || SOURCE.test(entry.name));
       if (isSource && (attempt(() => statSync(path).size) ?? Infinity) <= PROJECT_MAX.fileBytes)

@@ -20,7 +20,7 @@ export interface JournalRun {
 }
 
 export interface Joined {
-  /** The journals of the suite, the oldest first. */
+  /** The journals of the suite that is judged, the oldest first. */
   readonly own: readonly Journal[];
   /** The journals of other suites, grouped by suite. */
   readonly foreign: readonly (readonly Journal[])[];
@@ -31,111 +31,121 @@ export interface Joined {
   readonly notes: readonly string[];
 }
 
-const NAMED_MAX = 10;
-const FRESH = 'Start each shard with an empty results directory.';
+const NAMED_SHARDS_MAX = 10;
+const START_FRESH = 'Start each shard with an empty results directory.';
 
 export function joinAttempts(journals: readonly Journal[], expected: Expected = {}): Joined {
-  // Prefers the longest copy of a journal, which may have been copied while it was written.
-  const longest = journals.toSorted((left, right) => lengthOf(left) - lengthOf(right));
-  const distinct = [...new Map(longest.map((journal) => [journal.header.id, journal])).values()].sort(
-    (left, right) => left.header.started.localeCompare(right.header.started),
-  );
-  const suites = [...Map.groupBy(distinct, ({ header }) => identityOf(header)).values()];
-  const fitting = suites.filter(([{ header }]) => fits(header, expected));
-  const own = fitting.sort((left, right) => byShard(left).size - byShard(right).size).at(-1) ?? [];
-  const attempts = byShard(own);
-  const whole = [...attempts.values()].flatMap((all) => all.findLast(({ end }) => end !== undefined) ?? []);
+  // A journal may have been copied while it was written. Of the copies with one id, the map keeps the longest.
+  const shortestFirst = journals.toSorted((a, b) => countLines(a) - countLines(b));
+  const byId = new Map(shortestFirst.map((journal) => [journal.header.id, journal]));
+  const oldestFirst = [...byId.values()].sort((a, b) => a.header.started.localeCompare(b.header.started));
+  const suites = [...Map.groupBy(oldestFirst, ({ header }) => identityOf(header)).values()];
+  // Of the suites that match, the one with the most shards is judged.
+  const matching = suites.filter(([{ header }]) => isExpected(header, expected));
+  const own = matching.sort((a, b) => groupByShard(a).size - groupByShard(b).size).at(-1) ?? [];
   const foreign = suites.filter((suite) => suite !== own);
+  const attemptsByShard = groupByShard(own);
   return {
     own,
     foreign,
-    runs: runsOf(own),
-    whole,
+    runs: listCountedRuns(own),
+    whole: [...attemptsByShard.values()].flatMap((attempts) => attempts.findLast(hasEnded) ?? []),
     problems: [
       ...(journals.length === 0 ? ['No shard results were found, so nothing was tested.'] : []),
-      ...gapsIn(own, expected),
-      ...foreign.map((suite) => foreignWords(suite, own.at(0)?.header, expected)),
+      ...describeMissingShards(own, expected),
+      ...foreign.map((suite) => describeForeignSuite(suite, own.at(0)?.header, expected)),
     ],
-    notes: repetitionsIn(attempts),
+    notes: describeRepeatedShards(attemptsByShard),
   };
 }
 
-function lengthOf({ lines, end }: Journal): number {
-  return lines.length + (end === undefined ? 0 : 1);
+function hasEnded({ end }: Journal): boolean {
+  return end !== undefined;
 }
 
+function countLines(journal: Journal): number {
+  return journal.lines.length + Number(hasEnded(journal));
+}
+
+/** Journals belong to the same suite exactly if this string is equal. */
 export function identityOf({ checkout, plan, shard }: Header): string {
   return JSON.stringify([checkout?.commit, checkout?.dirty, plan, shard.count]);
 }
 
-function fits({ checkout, plan }: Header, expected: Expected): boolean {
+function isExpected({ checkout, plan }: Header, expected: Expected): boolean {
   if (expected.plan !== undefined && plan !== expected.plan) return false;
   if (expected.commit === undefined) return true;
   return checkout === undefined ? expected.plan !== undefined : checkout.commit.startsWith(expected.commit);
 }
 
-function byShard(journals: readonly Journal[]): Map<number, Journal[]> {
+function groupByShard(journals: readonly Journal[]): Map<number, Journal[]> {
   return Map.groupBy(journals, ({ header }) => header.shard.index);
 }
 
-function runsOf(journals: readonly Journal[]): JournalRun[] {
-  const runs = new Map<string, JournalRun>();
+/** Each distinct failure of any attempt, and the latest attempt of each run whose seed has never failed. */
+function listCountedRuns(journals: readonly Journal[]): JournalRun[] {
+  const others = new Map<string, JournalRun>();
   const failures = new Map<string, JournalRun>();
   for (const { header, lines } of journals) {
-    for (const run of lines) {
-      if (run.line !== 'run') continue;
+    for (const run of lines.filter((line) => line.line === 'run')) {
       const key = `${run.entry} ${header.shard.index} ${run.run}`;
-      if (run.valid !== false) runs.set(key, { header, run });
-      else {
-        runs.delete(key);
+      if (run.valid === false) {
+        others.delete(key);
         failures.set(`${key} ${run.seed} ${String(run.failures)}`, { header, run });
+      } else {
+        others.set(key, { header, run });
       }
     }
   }
-  const failed = new Set([...failures.values()].map(({ run }) => `${run.entry} ${run.seed}`));
-  return [
-    ...failures.values(),
-    ...[...runs.values()].filter(({ run }) => !failed.has(`${run.entry} ${run.seed}`)),
-  ];
+  const toSeedKey = ({ run }: JournalRun): string => `${run.entry} ${run.seed}`;
+  const failedSeeds = new Set(failures.values().map(toSeedKey));
+  return [...failures.values(), ...others.values().filter((run) => !failedSeeds.has(toSeedKey(run)))];
 }
 
-function gapsIn(own: readonly Journal[], { shard }: Expected): string[] {
-  const attempts = byShard(own);
-  const count = own.at(0)?.header.shard.count ?? 0;
-  const all = shard === undefined ? Array.from({ length: count }, (_, place) => place + 1) : [shard];
-  const missing = all.filter((index) => !attempts.has(index));
-  const cut = all.filter((index) => attempts.get(index)?.every(({ end }) => end === undefined));
+function describeMissingShards(journals: readonly Journal[], { shard }: Expected): string[] {
+  const attemptsByShard = groupByShard(journals);
+  const count = journals.at(0)?.header.shard.count ?? 0;
+  const wanted = shard === undefined ? Array.from({ length: count }, (_, index) => index + 1) : [shard];
+  const missing = wanted.filter((index) => !attemptsByShard.has(index));
+  const unfinished = wanted.filter((index) => attemptsByShard.get(index)?.some(hasEnded) === false);
   const why = 'interrupted or killed, or its results file is corrupt';
-  if (count === 1 && cut.length === 1)
+  if (count === 1 && unfinished.length === 1)
     return [`The suite did not finish (${why}). Its finished runs count toward the verdict.`];
-  return [
-    ...(missing.length === 0
-      ? []
-      : [`Missing: ${shardWords(missing, count)}. Pass the results directory of every shard to merge.`]),
-    ...(cut.length === 0
-      ? []
-      : [`Incomplete (${why}): ${shardWords(cut, count)}. Rerun the incomplete shards.`]),
-  ];
+  const problems: string[] = [];
+  if (missing.length > 0)
+    problems.push(
+      `Missing: ${formatShards(missing, count)}. Pass the results directory of every shard to merge.`,
+    );
+  if (unfinished.length > 0)
+    problems.push(`Incomplete (${why}): ${formatShards(unfinished, count)}. Rerun the incomplete shards.`);
+  return problems;
 }
 
-function foreignWords(suite: readonly Journal[], own: Header | undefined, expected: Expected): string {
+/** @param judged a header of the suite that is judged. Undefined if no suite matches what is expected. */
+function describeForeignSuite(
+  suite: readonly Journal[],
+  judged: Header | undefined,
+  expected: Expected,
+): string {
   const [{ header }] = suite;
-  const shards = shardWords([...byShard(suite).keys()], header.shard.count);
-  const commit = own === undefined ? expected.commit : own.checkout?.commit;
-  const isSameCommit =
-    own === undefined
-      ? fits(header, { ...expected, plan: expected.plan && header.plan })
-      : commitWords(own.checkout) === commitWords(header.checkout);
-  const failed = suite
+  const failedCount = suite
     .flatMap(({ lines }) => lines)
-    .filter((line) => line.line === 'run' && line.valid === false);
-  const lost = failed.length === 0 ? '' : ` (with ${plural(failed.length, 'failed run')})`;
+    .filter((line) => line.line === 'run' && line.valid === false).length;
+  const failedText = failedCount === 0 ? '' : ` (with ${plural(failedCount, 'failed run')})`;
+  const shards = formatShards([...groupByShard(suite).keys()], header.shard.count) + failedText;
+  // Expecting the suite's own plan leaves only its commit to be compared.
+  const isSameCommit =
+    judged === undefined
+      ? isExpected(header, { ...expected, plan: expected.plan && header.plan })
+      : commitWords(judged.checkout) === commitWords(header.checkout);
   if (isSameCommit) {
-    const same = 'configuration, targets, profile, filters, durations and number of shards';
-    return `Run with different settings: ${shards}${lost}. All shards need the same ${same}. ${FRESH}`;
+    const settings = 'configuration, targets, profile, filters, durations and number of shards';
+    return `Run with different settings: ${shards}. All shards need the same ${settings}. ${START_FRESH}`;
   }
-  const wanted = commitWords(own?.checkout ?? (commit === undefined ? undefined : { commit, dirty: false }));
-  return `Run on a different commit: ${shards}${lost} tested ${commitWords(header.checkout)}, not ${wanted}. ${FRESH}`;
+  const expectedCheckout =
+    expected.commit === undefined ? undefined : { commit: expected.commit, dirty: false };
+  const wanted = commitWords(judged === undefined ? expectedCheckout : judged.checkout);
+  return `Run on a different commit: ${shards} tested ${commitWords(header.checkout)}, not ${wanted}. ${START_FRESH}`;
 }
 
 export function commitWords(checkout: Header['checkout']): string {
@@ -143,20 +153,18 @@ export function commitWords(checkout: Header['checkout']): string {
   return `commit ${checkout.commit.slice(0, 10)}${checkout.dirty ? ' with uncommitted changes' : ''}`;
 }
 
-function repetitionsIn(attempts: ReadonlyMap<number, readonly Journal[]>): string[] {
-  const repeated = [...attempts.values()]
+function describeRepeatedShards(attemptsByShard: ReadonlyMap<number, readonly Journal[]>): string[] {
+  const repeated = [...attemptsByShard.values()]
     .filter(({ length }) => length > 1)
     .map(([{ header }]) => header.shard);
   if (repeated.length === 0) return [];
-  const shards = shardWords(
-    repeated.map(({ index }) => index),
-    repeated[0].count,
-  );
+  const indexes = repeated.map(({ index }) => index);
+  const shards = formatShards(indexes, repeated[0].count);
   return [`Started more than once: ${shards}. The violations of every attempt count.`];
 }
 
-/** Names shards for a message: `shards 2 and 5 of 20`. */
-function shardWords(indices: readonly number[], count: number): string {
-  const named = listFew(indices.toSorted((left, right) => left - right).map(String), NAMED_MAX);
+/** For example, `shards 2 and 5 of 20`. */
+function formatShards(indices: readonly number[], count: number): string {
+  const named = listFew(indices.toSorted((a, b) => a - b).map(String), NAMED_SHARDS_MAX);
   return `${indices.length === 1 ? 'shard' : 'shards'} ${named} of ${count}`;
 }

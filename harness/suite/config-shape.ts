@@ -1,6 +1,6 @@
 /**
- * Loads and checks a configuration. A misspelt field is refused, because a gate that overlooks it tests something else
- * than its author thinks.
+ * Loads and checks a suite's configuration. A misspelt field is refused, because a suite that ignored it would test
+ * something other than its author thinks.
  */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -27,76 +27,79 @@ export const DEFAULT_PROFILE = 'default';
 const FILES = ['ts', 'mts', 'js', 'mjs'].map((extension) => `splitbrain.config.${extension}`);
 
 /** A schema with its own error message. A union of zod's types would only say that no option fits. */
-function kind(expected: string, fits: (value: unknown) => boolean): z.ZodType {
-  return z.custom(fits, { error: ({ input }) => `expected ${expected}, got ${shown(input)}` });
+function custom(expected: string, fits: (value: unknown) => boolean): z.ZodType {
+  return z.custom(fits, { error: ({ input }) => `expected ${expected}, got ${formatValue(input)}` });
 }
 
-function each(expected: string, fits: (value: unknown) => boolean): z.ZodType {
+function oneOrList(expected: string, fits: (value: unknown) => boolean): z.ZodType {
   const fitsAll = (value: unknown): boolean =>
     Array.isArray(value) ? value.length > 0 && value.every(fits) : fits(value);
-  return kind(`${expected}, or a list of them that is not empty`, fitsAll);
+  return custom(`${expected}, or a list of them that is not empty`, fitsAll);
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   return value === undefined ? 'nothing' : inspect(value, { breakLength: Infinity, maxStringLength: 80 });
 }
 
-const single = ({ expected, accepts }: OptionType): z.ZodType => kind(expected, accepts);
-const oneOf = (...words: string[]): z.ZodType => single(choice(...words));
+const fromOption = ({ expected, accepts }: OptionType): z.ZodType => custom(expected, accepts);
+const oneOf = (...words: string[]): z.ZodType => fromOption(choice(...words));
 
-const TEXT = kind('a string', isText);
+const TEXT = custom('a string', isText);
 const RUN_FIELDS = Object.fromEntries(
   OPTION_ROWS.map(([name, { type }]) => [
     name,
-    type.isSingle ? single(type) : each(type.expected, type.accepts),
+    type.isSingle ? fromOption(type) : oneOrList(type.expected, type.accepts),
   ]),
 );
-const RUNS = kind(
+const RUNS = custom(
   `an integer from 1 to ${LIMITS.runs.most}`,
   (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= LIMITS.runs.most,
 );
 
 /** Makes all fields optional. `Field` lists those of an interface in config.ts, so a missing one does not compile. */
-function optional<Field extends string>(
+function allOptional<Field extends string>(
   fields: Readonly<Record<Field, z.ZodType>>,
 ): Record<string, z.ZodType> {
   return Object.fromEntries(Object.entries<z.ZodType>(fields).map(([name, type]) => [name, type.optional()]));
 }
 
 const RACE_OPTIONS = only(
-  optional<keyof RaceOptions>({
-    record: kind("the command that sends the requests, such as 'npm run test:e2e'", isText),
-    tests: kind("the command of the tests, such as 'npm test'", isText),
-    migrate: kind("a command, such as 'npm run migrate'", isText),
-    database: kind("an address, such as 'postgres://shop@localhost:5432/shop_test'", isText),
-    allow: each("an address on loopback, such as 'localhost:1025'", isText),
-    strict: single(FLAG),
-    budget: single(DURATION),
+  allOptional<keyof RaceOptions>({
+    record: custom("the command that sends the requests, such as 'npm run test:e2e'", isText),
+    tests: custom("the command of the tests, such as 'npm test'", isText),
+    migrate: custom("a command, such as 'npm run migrate'", isText),
+    database: custom("an address, such as 'postgres://shop@localhost:5432/shop_test'", isText),
+    allow: oneOrList("an address on loopback, such as 'localhost:1025'", isText),
+    strict: fromOption(FLAG),
+    budget: fromOption(DURATION),
   }),
 );
 
 const TEST = only({
-  target: each("a target's name or path", isText),
-  ...optional(RUN_FIELDS),
-  ...optional<Exclude<keyof SuiteTest, 'target' | OptionName>>({
+  target: oneOrList("a target's name or path", isText),
+  ...allOptional(RUN_FIELDS),
+  ...allOptional<Exclude<keyof SuiteTest, 'target' | OptionName>>({
     name: TEXT,
     runs: RUNS,
     testCount: RUNS,
     minRuns: RUNS,
     expect: oneOf('pass', 'caught'),
-    caughtBy: kind("a checker or a failure's name, such as 'linearizable: stale read'", isText),
-    search: single(FLAG),
+    caughtBy: custom("a checker or a failure's name, such as 'linearizable: stale read'", isText),
+    search: fromOption(FLAG),
     profiles: z
       .array(TEXT, "expected a list of names, such as ['night']")
       .min(1, 'expected at least one name'),
-    coverage: single(FLAG),
-    requireSometimes: kind(
+    coverage: fromOption(FLAG),
+    requireSometimes: custom(
       'true, or a list of names that is not empty',
       (value) =>
         typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
     ),
-    shrink: kind(`false or ${DURATION.expected}`, (value) => FLAG.accepts(value) || DURATION.accepts(value)),
-    races: kind(
+    shrink: custom(
+      `false or ${DURATION.expected}`,
+      (value) => FLAG.accepts(value) || DURATION.accepts(value),
+    ),
+    races: custom(
       "true, or options such as { record: 'npm run test:e2e' }",
       (value) => value === true || isJsonObject(value),
     )
@@ -106,29 +109,29 @@ const TEST = only({
 });
 
 const KNOWN = only({
-  target: kind('a target, spelled as in `tests`', isText),
+  target: custom('a target, spelled as in `tests`', isText),
   variant: TEXT.optional(),
-  param: each(
+  param: oneOrList(
     "values as in `tests`, such as 'mode=stale'",
     (value) => isText(value) && attempt(() => parseParam(value)) !== undefined,
   ).optional(),
-  failure: each(
+  failure: oneOrList(
     "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be excused)",
     (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(parseName(value, 'user').check)),
   ),
-  reason: kind('the reason why the failure is accepted, such as the URL of its issue', isText),
-  expires: kind("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
-  maxShare: kind(
+  reason: custom('the reason why the failure is accepted, such as the URL of its issue', isText),
+  expires: custom("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
+  maxShare: custom(
     'a share of the runs above 0 and up to 1, such as 0.2 for 20%',
     (value) => typeof value === 'number' && value > 0 && value <= 1,
   ).optional(),
 } satisfies Record<keyof KnownFailure, z.ZodType>);
 
-const PROFILE = optional<keyof Profile>({
-  budget: single(DURATION),
+const PROFILE = allOptional<keyof Profile>({
+  budget: fromOption(DURATION),
   seeds: oneOf('tree', 'fresh'),
-  scale: kind('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0),
-  keepGoing: single(FLAG),
+  scale: custom('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0),
+  keepGoing: fromOption(FLAG),
   oldFailures: oneOf('block', 'report'),
 });
 
@@ -137,7 +140,7 @@ const SOME_TESTS = "expected a list with at least one test, such as [{ target: '
 const CONFIG = only({
   tests: z.array(TEST, SOME_TESTS).min(1, SOME_TESTS),
   ...PROFILE,
-  ...optional<Exclude<keyof SuiteConfig, 'tests' | keyof Profile>>({
+  ...allOptional<Exclude<keyof SuiteConfig, 'tests' | keyof Profile>>({
     profiles: z.record(z.string(), only(PROFILE), "expected profiles by name: { night: { budget: '2h' } }"),
     knownFailures: z.array(KNOWN, 'expected a list: [{ target, failure, reason, expires }]'),
     baseSetup: TEXT,
@@ -175,7 +178,7 @@ export function requireConfig(value: unknown, place: Place): asserts value is Su
   }
 }
 
-/** A search for races refuses the field later, with all others that it does not use. */
+/** An entry with `races` is skipped here. Its planning refuses `minRuns`, with all fields that it does not use. */
 function requireMinRuns(test: SuiteTest, where: string): void {
   const { minRuns, expect, races } = test;
   if (minRuns === undefined || races !== undefined) return;
@@ -199,7 +202,7 @@ export function requireProfile({ profiles }: SuiteConfig, name: string, where: s
   );
 }
 
-/** The given file, or the usual one in the given or the working directory. Throws a UsageError if there is none. */
+/** The given file, or the default file in the given or the working directory. Throws a UsageError if there is none. */
 export function findConfig(given = '.'): string {
   const isDirectory = statSync(given, { throwIfNoEntry: false })?.isDirectory() === true;
   const candidates = isDirectory ? FILES.map((name) => join(given, name)) : [given];
@@ -210,7 +213,6 @@ export function findConfig(given = '.'): string {
   );
 }
 
-/** Whether the working directory has a configuration. */
 export function hasConfig(): boolean {
   return FILES.some((name) => existsSync(name));
 }
@@ -221,6 +223,7 @@ export async function loadConfig(file: string): Promise<SuiteConfig> {
       throw new UsageError(`${file}: cannot be loaded: ${whyNotLoaded(error)}`, { cause: error });
     },
   );
+  // A default export with `workloads` is a target, which the user has passed by mistake.
   if (typeof config !== 'object' || config === null || Array.isArray(config) || 'workloads' in config)
     throw new UsageError(
       `${file}: the default export is not a suite; write export default defineSuite({ tests: [{ target: … }] })`,

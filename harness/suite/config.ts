@@ -31,7 +31,7 @@ export interface RaceOptions {
 
 export const DEFAULT_RACES_BUDGET = '10m';
 
-/** The time that an entry may search. Only the target tells whether an entry without `races` searches for them. */
+/** The time for an entry's search for races. An entry without `races` may be one too, depending on its target. */
 export function findSearchBudget({ races }: Pick<EntryOptions, 'races'>): Duration {
   return (races === true ? undefined : races?.budget) ?? DEFAULT_RACES_BUDGET;
 }

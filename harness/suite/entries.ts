@@ -3,6 +3,7 @@
  * user wrote for that entry, so that JUnit and the file of durations recognise it after other tests were added or
  * moved.
  */
+import { defined } from '../base/json.ts';
 import { type EntryOptions, type SuiteTest, describeKindField } from './config.ts';
 
 type Single<T> = { readonly [Field in keyof T]: Exclude<T[Field], readonly unknown[]> };
@@ -15,46 +16,53 @@ export interface Entry
   readonly runs: number;
 }
 
-const USUAL_RUNS = { pass: { sim: 20, real: 1 }, caught: { sim: 200, real: 10 } } as const;
+const DEFAULT_RUNS = { pass: { sim: 20, real: 1 }, caught: { sim: 200, real: 10 } } as const;
 
 /** These fields stay out of an entry's name, because they do not change what is tested. */
-const UNNAMED = ['runs', 'testCount', 'minRuns', 'shrink', 'name', 'coverage', 'caughtBy'];
+const FIELDS_NOT_IN_NAME = ['runs', 'testCount', 'minRuns', 'shrink', 'name', 'coverage', 'caughtBy'];
+/** These fields begin an entry's name, in this order. Other fields follow as `field=value`. */
+const NAME_PREFIXES: Readonly<Partial<Record<string, string>>> = {
+  target: '',
+  variant: '/ ',
+  runtime: 'on ',
+};
 
+/** `profiles` and `requireSometimes` may be lists too, but they do not multiply the entries. */
 export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: SuiteTest, scale = 1): Entry[] {
   // A configuration in JavaScript may compute a field and get `undefined`.
   const fields = Object.entries<unknown>(test).filter(([, value]) => value !== undefined);
-  const combinations = fields.reduce<Record<string, unknown>[]>(
-    (before, [field, value]) =>
-      before.flatMap((one) => [value].flat().map((item) => ({ ...one, [field]: item }))),
-    [{}],
-  );
-  const lists = fields.filter(([, value]) => Array.isArray(value)).map(([field]) => field);
-  const named = test.name === undefined ? fields.map(([field]) => field) : lists;
+  let combinations: Record<string, unknown>[] = [{}];
+  for (const [field, value] of fields)
+    combinations = combinations.flatMap((partial) =>
+      [value].flat().map((item) => ({ ...partial, [field]: item })),
+    );
+  // A name that the user has given needs only the fields in which its entries differ.
+  const namedFields = fields
+    .filter(([, value]) => test.name === undefined || Array.isArray(value))
+    .map(([field]) => field);
   return combinations.map((combination) => {
     const entry = combination as unknown as Single<SuiteTest>;
-    const { expect = 'pass', runtime, testCount, minRuns } = entry;
-    const runs = entry.runs ?? testCount ?? USUAL_RUNS[expect][runtime === 'sim' ? 'sim' : 'real'];
-    const name = [test.name ?? [], wordsOf(combination, named)].flat().join(' ');
-    // The required names are one value, and no list to multiply.
-    const required = requireSometimes === undefined ? {} : { requireSometimes };
-    // A larger scale only offers more runs, to fill a long budget.
-    const minimum = minRuns === undefined ? {} : { minRuns: Math.ceil(minRuns * Math.min(scale, 1)) };
+    const { expect = 'pass', runtime, testCount } = entry;
+    const runs = entry.runs ?? testCount ?? DEFAULT_RUNS[expect][runtime === 'sim' ? 'sim' : 'real'];
+    // A scale above 1 only offers more runs to fill a long budget, and does not raise the minimum.
+    const minRuns = entry.minRuns && Math.ceil(entry.minRuns * Math.min(scale, 1));
     return {
       ...entry,
-      ...required,
-      ...minimum,
-      name,
+      ...defined({ requireSometimes, minRuns }),
+      name: [test.name ?? [], formatFields(combination, namedFields)].flat().join(' '),
       runs: expect === 'pass' ? Math.ceil(runs * scale) : runs,
     };
   });
 }
 
-/** `raft / no-dedup on sim expect=caught nemesis=kill`. */
-function wordsOf(entry: Readonly<Record<string, unknown>>, fields: readonly string[]): string[] {
-  const prefixes: Readonly<Partial<Record<string, string>>> = { target: '', variant: '/ ', runtime: 'on ' };
-  const others = fields.filter((field) => prefixes[field] === undefined && !UNNAMED.includes(field)).sort();
-  return [...Object.keys(prefixes).filter((field) => fields.includes(field)), ...others].map(
-    (field) =>
-      describeKindField(field, entry[field]) ?? `${prefixes[field] ?? `${field}=`}${String(entry[field])}`,
-  );
+/** The parts of a name such as `raft / no-dedup on sim expect=caught nemesis=kill`. */
+function formatFields(entry: Readonly<Record<string, unknown>>, fields: readonly string[]): string[] {
+  const leading = Object.keys(NAME_PREFIXES).filter((field) => fields.includes(field));
+  const others = fields
+    .filter((field) => !leading.includes(field) && !FIELDS_NOT_IN_NAME.includes(field))
+    .sort();
+  return [...leading, ...others].map((field) => {
+    const prefix = NAME_PREFIXES[field] ?? `${field}=`;
+    return describeKindField(field, entry[field]) ?? prefix + String(entry[field]);
+  });
 }

@@ -32,7 +32,7 @@ export interface Base {
   readonly commit: string;
 }
 
-/** Throws a UsageError if the clone lacks the ref, or if the base is the change itself. */
+/** Throws a UsageError if there is no repository, or if the clone lacks the ref. */
 export function findBase(directory: string, ref: string): Base {
   const root = git(directory, ['rev-parse', '--show-toplevel']);
   if (root === undefined)
@@ -45,19 +45,21 @@ export function findBase(directory: string, ref: string): Base {
   return { root, commit };
 }
 
-/** Whether the working directory is the base itself. */
+/** Whether the working tree has exactly the files of the base commit. */
 export function isUnchanged({ root, commit }: Base): boolean {
   return commitOf(root, 'HEAD') === commit && git(root, ['diff', '--quiet', commit]) !== undefined;
 }
 
 /** Writes the files of the base into `<scratch>/base`, and returns that path. */
 export function checkOut({ root, commit }: Base, scratch: string): string {
-  const [path, env] = [join(scratch, 'base'), { ...process.env, GIT_INDEX_FILE: join(scratch, 'index') }];
-  const steps = [
+  const path = join(scratch, 'base');
+  // A separate index leaves the repository's own index untouched.
+  const env = { ...process.env, GIT_INDEX_FILE: join(scratch, 'index') };
+  const commands = [
     ['read-tree', commit],
     ['checkout-index', '--all', `--prefix=${path}/`],
   ];
-  if (steps.every((words) => git(root, words, { env }) !== undefined)) return path;
+  if (commands.every((args) => git(root, args, { env }) !== undefined)) return path;
   throw new HarnessError(`git cannot check out ${commit.slice(0, 10)}`);
 }
 
@@ -72,14 +74,8 @@ export function changedSince({ root, commit }: Base, names: readonly string[]): 
 
 /** The absolute paths of the working tree's files of this name, in any directory, unless git ignores them. */
 export function findFiles({ root }: Base, name: string): string[] {
-  const found = git(root, [
-    'ls-files',
-    '-z',
-    '--cached',
-    '--others',
-    '--exclude-standard',
-    `:(glob)**/${name}`,
-  ]);
+  const pattern = `:(glob)**/${name}`;
+  const found = git(root, ['ls-files', '-z', '--cached', '--others', '--exclude-standard', pattern]);
   if (found === undefined) throw new HarnessError(`git cannot list the files of ${root}`);
   return found.split('\0').flatMap((path) => (path === '' ? [] : join(root, path)));
 }

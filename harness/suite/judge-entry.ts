@@ -1,7 +1,7 @@
 /**
- * The verdict on one entry, over all its runs in all shards. One violation or one failure of the harness makes it red.
- * Runs without a verdict count by the rule of `explore`, so one inconclusive run on a slow machine does not make it
- * red. Together, the runs must meet the entry's requirements.
+ * The verdict on one entry, over all its runs in all shards. One violation or one failure of the harness prevents a
+ * pass. A few runs may have an unknown verdict, as in `explore`, so that one such run on a slow machine does not
+ * block a merge. Together, the runs must meet the entry's requirements.
  */
 import { sum } from '../base/collections.ts';
 import { type AssertionCount, listUnmetAssertions } from '../explore/coverage/tally.ts';
@@ -11,7 +11,7 @@ import { findRunTraits } from '../history/external/run-traits.ts';
 import { type FailedRuns, commandFor } from '../findings/gate/findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
-import { listUntestedClaims, namedWords } from './reach.ts';
+import { listUntestedClaims, formatAssertionNames } from './reach.ts';
 import {
   OUTDATED_NOTE,
   REGRESSION_REMEDY,
@@ -30,9 +30,9 @@ export interface EntryEvidence {
   /** The faults that those runs would have injected. */
   readonly leftFaults: readonly string[];
   /** Whether no shard is missing or cut off. */
-  readonly isWhole: boolean;
+  readonly areShardsComplete: boolean;
   /** False if only one shard of several is judged. */
-  readonly isAll: boolean;
+  readonly hasAllShards: boolean;
   /** The entry's known failures that have expired. */
   readonly expired: Header['known'];
   /** The assertions of its program in the whole suite. Empty if only one shard of several is judged. */
@@ -46,21 +46,21 @@ const SEEDS_KEPT = 20;
 export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const { entry, runs, failures, noTime } = evidence;
   const count = (verdict: RunLine['valid']): number => runs.filter(({ valid }) => valid === verdict).length;
-  // Only all runs together show that a known failure is too frequent, so `--last-failed` gets none of its seeds.
+  // The seeds for `--last-failed`. A known failure that is too frequent gives none, since no single run shows that.
   const blocking = failures
     .filter(({ blocks, shares }) => blocks && shares === undefined)
     .flatMap((group) => group.runs.slice(0, SEEDS_KEPT));
   const succeeded = new Map<string, number>();
   for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
     succeeded.set(f, (succeeded.get(f) ?? 0) + ok);
-  // The warnings of a search begin alike, so a tally would keep only the first.
+  // The warnings of a search for races all begin alike, so a tally would keep only the first.
   const notes =
     findRunTraits(entry).search !== undefined
       ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
       : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
   const leaderChanges = runs.flatMap((run) => run.leaderChanges ?? []);
   const unreachedFaults = listUnreachedFaults(evidence);
-  const ruling = entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence);
+  const ruling = entry.kind === 'caught' ? judgeVariant(evidence) : judgeTest(evidence);
   return {
     name: entry.name,
     ...ruling,
@@ -68,7 +68,7 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     ...(leaderChanges.length > 0 && { leaderChanges: sum(leaderChanges) }),
     ...(unreachedFaults.length > 0 && { unreachedFaults }),
     untested: entry.kind === 'test' ? listUntestedClaims(entry.claims, runs) : [],
-    // Nobody needs remarks on runs that have failed as they should.
+    // Remarks on runs that have failed as expected are of no use.
     ...(notes.length > 0 && ruling.state !== 'caught' && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
@@ -87,12 +87,12 @@ function listUnreachedFaults({ runs, leftFaults }: EntryEvidence): string[] {
   return [...new Set([...families.sort(), ...kinds.sort()])];
 }
 
-function ofTest(evidence: EntryEvidence): Ruling {
+function judgeTest(evidence: EntryEvidence): Ruling {
   const { entry, runs, failures, expired } = evidence;
   const blocking = failures.filter(({ blocks }) => blocks);
   if (blocking.length > 0) {
     const excesses = blocking.flatMap(({ shares = [] }) => shares.filter(({ blocks }) => blocks));
-    const words = [failedWords(blocking, runs), ...new Set(excesses.map((share) => share.words))];
+    const words = [describeFailedRuns(blocking, runs), ...new Set(excesses.map((share) => share.words))];
     return { state: 'failed', words: words.join(' ') };
   }
   if (expired.length > 0) {
@@ -103,78 +103,82 @@ function ofTest(evidence: EntryEvidence): Ruling {
       words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
     };
   }
-  const doubt =
-    troubleIn(evidence) ??
-    doubtOf(evidence) ??
+  const unknown =
+    findRunError(evidence) ??
+    findTooFewVerdicts(evidence) ??
     findTooFewRuns(evidence) ??
-    findMissing(evidence) ??
-    unmetIn(evidence);
-  if (doubt !== undefined) return doubt;
+    findUnmetRequirements(evidence) ??
+    findUnmetAssertions(evidence);
+  if (unknown !== undefined) return unknown;
   if (failures.length > 0) {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
-    return { state, words: `${failedWords(failures, runs)} ${failures[0].note}` };
+    return { state, words: `${describeFailedRuns(failures, runs)} ${failures[0].note}` };
   }
-  const mark = entry.isOutdated === true ? ` The regression ${OUTDATED_NOTE}` : '';
+  const outdatedNote = entry.isOutdated === true ? ` The regression ${OUTDATED_NOTE}` : '';
   if (entry.kind === 'regression')
-    return { state: 'passed', words: `The bug did not occur in ${plural(runs.length, 'run')}.${mark}` };
+    return {
+      state: 'passed',
+      words: `The bug did not occur in ${plural(runs.length, 'run')}.${outdatedNote}`,
+    };
   const passed = runs.filter(({ valid }) => valid === true).length;
   const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had an unknown verdict`;
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };
 }
 
-function ofVariant(evidence: EntryEvidence): Ruling {
-  const { entry, runs, failures, noTime, isWhole } = evidence;
-  const trouble = troubleIn(evidence);
+/** For an entry whose deliberate bug must be caught. */
+function judgeVariant(evidence: EntryEvidence): Ruling {
+  const { entry, runs, failures, noTime, areShardsComplete } = evidence;
+  const runError = findRunError(evidence);
+  if (runError !== undefined) return runError;
   const caught = failures.find(({ status }) => status === 'caught');
   if (caught !== undefined)
-    return (
-      trouble ?? { state: 'caught', words: `Caught within ${plural(runs.length, 'run')}: ${caught.failure}.` }
-    );
-  // Runs that fail in another way often lack evidence too, but more runs would not help then.
-  const doubt = trouble ?? doubtOf(evidence) ?? (failures.length === 0 ? findMissing(evidence) : undefined);
-  if (doubt !== undefined) return doubt;
+    return { state: 'caught', words: `Caught within ${plural(runs.length, 'run')}: ${caught.failure}.` };
+  // Runs that fail in another way often miss requirements too, but the advice to make more runs would not help then.
+  const unknown =
+    findTooFewVerdicts(evidence) ?? (failures.length === 0 ? findUnmetRequirements(evidence) : undefined);
+  if (unknown !== undefined) return unknown;
   const by = entry.caughtBy === undefined ? '' : ` by ${entry.caughtBy}`;
   const missed = `The deliberate bug was not caught${by} in ${plural(runs.length, 'run')}`;
   if (noTime > 0)
     return { state: 'unknown', words: `${missed}, and there was no time for more. Raise the budget.` };
-  if (!isWhole) return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
+  if (!areShardsComplete)
+    return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
   const remedy =
     failures.length === 0
       ? 'Increase `runs`, or choose a workload and faults that trigger the bug.'
-      : `If you expect another failure, name it in the entry's \`caughtBy\`. ${failedWords(failures, runs)}`;
+      : `If you expect another failure, name it in the entry's \`caughtBy\`. ${describeFailedRuns(failures, runs)}`;
   return { state: 'missed', words: `${missed}, so the suite may miss such a bug. ${remedy}` };
 }
 
-function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
-  const own = groups.flatMap((group) => group.runs);
-  const failed = new Set(own.map((run) => run.whole ?? run)).size;
+function describeFailedRuns(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
+  const failed = new Set(groups.flatMap((group) => group.runs).map((run) => run.whole ?? run)).size;
   const names = groups.map(({ failure, finding }) => finding?.name ?? failure);
   return `${failed} of ${plural(runs.length, 'run')} failed: ${names.join('; ')}.`;
 }
 
-function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {
+/** A run that could not be made, because of an error in the user's test or in the harness. */
+function findRunError({ entry, runs }: EntryEvidence): Ruling | undefined {
   const run =
     runs.find(({ trouble }) => trouble === 'usage') ?? runs.find(({ trouble }) => trouble === 'harness');
   if (run === undefined) return undefined;
-  const [state, lead] =
-    run.trouble === 'usage'
-      ? (['refused', 'The test cannot be run'] as const)
-      : (['harness', 'splitbrain itself failed'] as const);
-  return { state, words: `${lead}: ${run.sentence ?? ''}`, command: commandFor(entry, run.seed) };
+  const { sentence = '' } = run;
+  const command = commandFor(entry, run.seed);
+  return run.trouble === 'usage'
+    ? { state: 'refused', words: `The test cannot be run: ${sentence}`, command }
+    : { state: 'harness', words: `splitbrain itself failed: ${sentence}`, command };
 }
 
-function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
+function findUnmetAssertions({ entry, assertions }: EntryEvidence): Ruling | undefined {
   const missing = listUnmetAssertions(assertions, entry.required ?? []);
   if (missing.length === 0) return undefined;
   const remedy = 'Increase `runs`, or choose a workload and faults that make the condition true.';
   return {
     state: 'unknown',
-    words: `Required assertions were never true in a checked run: ${namedWords(missing)}. ${remedy}`,
+    words: `Required assertions were never true in a checked run: ${formatAssertionNames(missing)}. ${remedy}`,
   };
 }
 
-/** Why the runs prove too little. */
-function doubtOf(evidence: EntryEvidence): Ruling | undefined {
+function findTooFewVerdicts(evidence: EntryEvidence): Ruling | undefined {
   const { entry, runs, noTime } = evidence;
   const state = 'unknown';
   if (runs.length === 0) {
@@ -184,8 +188,8 @@ function doubtOf(evidence: EntryEvidence): Ruling | undefined {
         : 'The test did not run.';
     return { state, words: why };
   }
-  if (findRunTraits(entry).isExhaustive) return findOpenPart(evidence);
-  // The runs of a regression are too short to earn a pass each. But any of them may be the one that shows its bug.
+  if (findRunTraits(entry).isExhaustive) return findUntriedPairs(evidence);
+  // The runs of a regression are too short for a verdict each. But any of them may show its bug, so all must be made.
   if (entry.kind === 'regression') {
     const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
     return noTime === 0 ? undefined : { state, words };
@@ -206,39 +210,39 @@ function doubtOf(evidence: EntryEvidence): Ruling | undefined {
   return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
 }
 
-/** No part of an exhaustive search can stand in for another, because each has other pairs. */
-function findOpenPart({ entry, runs, noTime, isWhole }: EntryEvidence): Ruling | undefined {
+/** Each run of an exhaustive search for races tries other pairs of requests, so a pass needs all of them. */
+function findUntriedPairs({ entry, runs, noTime, areShardsComplete }: EntryEvidence): Ruling | undefined {
   const state = 'unknown';
-  const open = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);
-  if (open !== undefined)
-    return { state, words: open.doubt ?? open.sentence ?? '', command: commandFor(entry, open.seed) };
+  const incomplete = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);
+  if (incomplete !== undefined)
+    return {
+      state,
+      words: incomplete.doubt ?? incomplete.sentence ?? '',
+      command: commandFor(entry, incomplete.seed),
+    };
   if (noTime > 0) return { state, words: 'Some pairs were not tried. Raise the budget, or add shards.' };
-  return isWhole ? undefined : { state, words: 'A shard has not finished, so some pairs may be untried.' };
+  return areShardsComplete
+    ? undefined
+    : { state, words: 'A shard has not finished, so some pairs may be untried.' };
 }
 
 /** A run without a verdict has tested nothing, so it does not count towards `minRuns`. */
-function findTooFewRuns({
-  entry: { minRuns = 0 },
-  runs,
-  noTime,
-  isWhole,
-  isAll,
-}: EntryEvidence): Ruling | undefined {
+function findTooFewRuns(evidence: EntryEvidence): Ruling | undefined {
+  const { entry, runs, noTime, areShardsComplete, hasAllShards } = evidence;
+  const { minRuns = 0 } = entry;
   const judged = runs.filter(({ valid }) => valid !== 'unknown').length;
-  if (!isAll || judged >= minRuns) return undefined;
-  const remedy = !isWhole
-    ? 'A shard has not finished.'
-    : judged + noTime >= minRuns
-      ? 'Raise the budget, or add shards.'
-      : 'Raise `runs`, because some runs had an unknown verdict.';
+  if (!hasAllShards || judged >= minRuns) return undefined;
+  let remedy = 'Raise `runs`, because some runs had an unknown verdict.';
+  if (!areShardsComplete) remedy = 'A shard has not finished.';
+  else if (judged + noTime >= minRuns) remedy = 'Raise the budget, or add shards.';
   return {
     state: 'unknown',
     words: `Only ${plural(judged, 'run')} had a verdict, and minRuns is ${formatCount(minRuns)}. ${remedy}`,
   };
 }
 
-function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | undefined {
-  if (!isAll) return undefined;
+function findUnmetRequirements({ entry, runs, noTime, hasAllShards }: EntryEvidence): Ruling | undefined {
+  if (!hasAllShards) return undefined;
   const { requires, kind } = entry;
   const checklist = new Checklist(
     requires,
@@ -247,7 +251,8 @@ function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | un
   for (const run of runs) checklist.add(run.shown, run.seed);
   const { missing } = checklist;
   if (missing.length === 0) return undefined;
-  const more = `${noTime > 0 ? 'raise the budget' : 'give it more runs'}, or change its faults`;
-  const words = `${capitalized(describeMissing(missing, kind === 'regression' ? REGRESSION_REMEDY : more))}.`;
+  const testRemedy = `${noTime > 0 ? 'raise the budget' : 'give it more runs'}, or change its faults`;
+  const remedy = kind === 'regression' ? REGRESSION_REMEDY : testRemedy;
+  const words = `${capitalized(describeMissing(missing, remedy))}.`;
   return { state: 'unknown', words, command: commandFor(entry, missing[0].seed ?? runs[0].seed) };
 }

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
+import { sum } from '../base/collections.ts';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { listRequiredAssertions } from '../explore/coverage/required-assertions.ts';
@@ -48,6 +49,7 @@ export interface EntryRequest {
 }
 
 export interface PlannedEntry {
+  /** What the journal's header records about the entry. */
   readonly about: JournalEntry;
   readonly testbed: Testbed;
   /** The number of runs in all shards together. */
@@ -55,15 +57,16 @@ export interface PlannedEntry {
   readonly seedAt: (run: number) => string;
   /** Estimated real time of one run. */
   readonly runMs: number;
-  /** Present for simulated runs, regressions and races. Only the first two do not start the command in `words`. */
+  /** Present for simulated runs, regressions and races. Other runs are made by the command in `words`. */
   readonly createScenario?: ((seed: string) => Scenario) | undefined;
   /** The faults that a run is to inject, as `family:kind`. Absent for regressions and races. */
   readonly listFaults?: (seed: string) => string[];
   readonly extras?: EvaluateOptions;
-  /** `leftMs` is what remains of the suite's budget. */
+  /** The arguments of the splitbrain command that makes a run. `leftMs` is what remains of the suite's budget. */
   readonly words: (seed: string, leftMs?: number) => string[];
-  /** As in the plan of a test. */
+  /** The names of the failures at which its runs do not stop. */
   readonly known?: readonly string[] | undefined;
+  /** Whether its runs are picked at random, like those of `explore`. */
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
   /** Whether it runs only the seeds that failed in the last suite. */
@@ -76,12 +79,12 @@ export interface PlannedEntry {
   readonly shrinkMs?: number | undefined;
 }
 
-const SHRINK = '20s';
+const DEFAULT_SHRINK_TIME = '20s';
 /** Rough estimates: simulated milliseconds per real one, and the time to start and check a real cluster. */
 const SIM_SPEED = 40;
 const CLUSTER_MS = 10_000;
 const SEEDS_MAX = 1_000_000_000;
-/** How many first seeds are tried, how many runs from each are looked at, and how many should plan each fault. */
+/** `chooseFirstSeed` tries `tried` seeds, looks at `runs` runs from each, and wants each fault in `planning` runs. */
 const SEED_CHOICE = { tried: 200, runs: 20, planning: 2 };
 
 /** Rewrites a target's path from the configuration's directory to the working directory. */
@@ -101,12 +104,12 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
   const subject = await loadSubject(target, options);
   const { testbed, runtime } = subject;
   refuseConflicts(entry, subject);
-  const isSearched =
-    runtime.simulates === true && (entry.search ?? !listGiven(entry).some(([, row]) => row.fixesFaults));
+  const hasFixedFaults = listGiven(entry).some(([, row]) => row.fixesFaults);
+  const isSearched = runtime.simulates === true && (entry.search ?? !hasFixedFaults);
   const { command, requirements, values, runsMin = 1, ...runs } = planRuns(subject, options, isSearched);
   const runCount = Math.max(entry.runs, runsMin);
   const createScenario = runtime.simulates ? runs.createScenario : undefined;
-  const { counted, ...reach } = await planCoverage(entry, testbed);
+  const { counted, ...coverageFields } = await planCoverage(entry, testbed);
   const listPlanned =
     createScenario && ((runSeed: string) => listPlannedRequirements(testbed, createScenario(runSeed)));
   const first = String(
@@ -123,7 +126,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
       minRuns: entry.minRuns,
       command,
       environment: runs.fixed.environment,
-      ...reach,
+      ...coverageFields,
     },
     testbed,
     createScenario,
@@ -137,28 +140,35 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
     survives: findKind(testbed.target, runtime).search?.continuesAfterFailure,
     invocation: runs.invocation,
     failFast: entry.failFast === true,
-    shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),
+    shrinkMs: parseShrinkMs(shrink),
   };
+}
+
+function parseShrinkMs(shrink: string | boolean): number | undefined {
+  if (shrink === false) return undefined;
+  return duration('--shrink', shrink === true ? DEFAULT_SHRINK_TIME : shrink);
 }
 
 export function estimateRunMs(runtime: string, timeLimitMs: number): number {
   return runtime === 'sim' ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS;
 }
 
-/** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
+/** The code and assertions that the runs should reach. A variant stops when it is caught, so it gets no assertions. */
 async function planCoverage(
   { variant, expect, coverage = false, requireSometimes = false }: Entry,
   testbed: Testbed,
 ): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<EvaluateOptions, 'counted'>> {
-  const program =
-    coverage || requireSometimes !== false ? await scanTarget(testbed, variant, coverage) : undefined;
-  const assertions =
-    expect === 'caught' ? [] : (program?.assertions ?? (await listSourceAssertions(testbed.target, variant)));
+  const requiresAssertions = requireSometimes !== false;
+  const listsAssertions = expect !== 'caught';
+  if (!coverage && !requiresAssertions) {
+    const assertions = listsAssertions ? await listSourceAssertions(testbed.target, variant) : [];
+    return assertions.length > 0 ? { assertions } : {};
+  }
+  const program = await scanTarget(testbed, variant, coverage);
   return {
-    ...(assertions.length > 0 && { assertions }),
-    ...(program &&
-      requireSometimes !== false && { required: listRequiredAssertions(program, requireSometimes) }),
-    ...(program && coverage && { points: program.files, counted: program.counted }),
+    ...(listsAssertions && program.assertions.length > 0 && { assertions: program.assertions }),
+    ...(requiresAssertions && { required: listRequiredAssertions(program, requireSometimes) }),
+    ...(coverage && { points: program.files, counted: program.counted }),
   };
 }
 
@@ -210,23 +220,26 @@ function chooseFirstSeed(
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
   if (listPlanned === undefined || !requirements.some(isFaultRequirement)) return String(first);
-  const width = Math.min(runs, SEED_CHOICE.runs);
-  const planned: Set<Requirement>[] = [];
+  const runCount = Math.min(runs, SEED_CHOICE.runs);
+  const cache: Set<Requirement>[] = [];
   const plannedAt = (offset: number): Set<Requirement> =>
-    (planned[offset] ??= listPlanned(String(first + offset)));
-  const named = requirements.filter((one) => isNamedFault(one) || parseClaimRequirement(one) !== undefined);
+    (cache[offset] ??= listPlanned(String(first + offset)));
+  const namedFaults = requirements.filter(
+    (requirement) => isNamedFault(requirement) || parseClaimRequirement(requirement) !== undefined,
+  );
+  const scoreShortfall = (offset: number, fault: Requirement): number => {
+    let missingRuns = Math.min(runCount, SEED_CHOICE.planning);
+    for (let run = 0; run < runCount && missingRuns > 0; run++)
+      if (plannedAt(offset + run).has(fault)) missingRuns--;
+    // A fault that no run plans outweighs all faults that are planned only once.
+    return missingRuns > 1 ? namedFaults.length + 1 : missingRuns;
+  };
   let best = { offset: 0, shortfall: Infinity };
   for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
-    // The budget may allow only the first run.
+    // The budget may allow only the first run, so that run must have a fault, and an attack if one is required.
     if (!plannedAt(offset).has(ANY_FAULT)) continue;
     if (requirements.includes(FAILOVER) && !plannedAt(offset).has(FAILOVER)) continue;
-    let shortfall = 0;
-    for (const fault of named) {
-      let wanted = Math.min(width, SEED_CHOICE.planning);
-      for (let run = 0; run < width && wanted > 0; run++) if (plannedAt(offset + run).has(fault)) wanted--;
-      // A fault that no run plans outweighs all that are planned only once.
-      shortfall += wanted > 1 ? named.length + 1 : wanted;
-    }
+    const shortfall = sum(namedFaults.map((fault) => scoreShortfall(offset, fault)));
     if (shortfall < best.shortfall) best = { offset, shortfall };
   }
   return String(first + best.offset);

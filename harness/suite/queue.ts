@@ -23,61 +23,73 @@ export interface QueuedRun {
   readonly run: number;
 }
 
-interface Progress extends Queued {
+interface EntryProgress extends Queued {
   readonly entry: number;
-  begun: number;
-  ended: number;
+  begunRuns: number;
+  endedRuns: number;
   spentMs: number;
+  /** Whether the entry needs no more runs, although its share is not used up. */
   isClosed: boolean;
 }
 
+/** A lower number goes first. An entry's first run precedes all later runs. */
+const FIRST_RUN_PRIORITY = { regression: 0, caught: 1, test: 1 };
+const LATER_RUN_PRIORITY = { regression: 2, caught: 3, test: 4 };
+
 export class RunQueue {
-  readonly #entries: readonly Progress[];
-  readonly #rotated: readonly Progress[];
+  readonly #entries: readonly EntryProgress[];
+  /** The same entries, in an order that depends on the seed. */
+  readonly #shuffled: readonly EntryProgress[];
 
   constructor(entries: readonly Queued[], seed: string) {
-    const start = { begun: 0, ended: 0, spentMs: 0, isClosed: false };
+    const start = { begunRuns: 0, endedRuns: 0, spentMs: 0, isClosed: false };
     this.#entries = entries.map((queued, entry) => ({ ...queued, ...start, entry }));
-    const rotationOf = ({ name }: Progress): number => fnv1a(`${name}\n${seed}\n${name}`);
-    this.#rotated = this.#entries.toSorted((left, right) => rotationOf(left) - rotationOf(right));
+    const hash = ({ name }: EntryProgress): number => fnv1a(`${name}\n${seed}\n${name}`);
+    this.#shuffled = this.#entries.toSorted((a, b) => hash(a) - hash(b));
   }
 
   /** The next run, if one can begin now with this much of the budget left. */
   take(leftMs: number): QueuedRun | undefined {
-    const isTaken = this.#entries.some(({ isExclusive, begun, ended }) => isExclusive && begun > ended);
-    let best: Progress | undefined;
-    for (const one of this.#rotated) {
-      if (leftOf(one) === 0 || (one.isExclusive && isTaken) || leftMs <= neededMs(one)) continue;
-      if (best === undefined || rankOf(one) < rankOf(best)) best = one;
+    const isClusterBusy = this.#entries.some(
+      ({ isExclusive, begunRuns, endedRuns }) => isExclusive && begunRuns > endedRuns,
+    );
+    let best: EntryProgress | undefined;
+    for (const candidate of this.#shuffled) {
+      const mustWait = candidate.isExclusive && isClusterBusy;
+      if (countRunsLeft(candidate) === 0 || mustWait || leftMs <= estimateNeededMs(candidate)) continue;
+      if (best === undefined || rankNextRun(candidate) < rankNextRun(best)) best = candidate;
     }
-    return best && { entry: best.entry, run: best.share.first + best.begun++ };
+    if (best === undefined) return undefined;
+    const run = best.share.first + best.begunRuns;
+    best.begunRuns++;
+    return { entry: best.entry, run };
   }
 
-  /** `isLast`: the entry needs no more runs. */
+  /** @param isLast whether the entry needs no more runs */
   end({ entry }: QueuedRun, ms: number, isLast: boolean): void {
-    const one = this.#entries[entry];
-    one.ended++;
-    one.spentMs += ms;
-    one.isClosed ||= isLast;
+    const progress = this.#entries[entry];
+    progress.endedRuns++;
+    progress.spentMs += ms;
+    progress.isClosed ||= isLast;
   }
 
   /** For each entry, the runs that it still needs. */
   get left(): number[] {
-    return this.#entries.map(leftOf);
+    return this.#entries.map(countRunsLeft);
   }
 }
 
-function leftOf({ isClosed, share, begun }: Progress): number {
-  return isClosed ? 0 : share.count - begun;
+function countRunsLeft({ isClosed, share, begunRuns }: EntryProgress): number {
+  return isClosed ? 0 : share.count - begunRuns;
 }
 
 /** The budget that the entry's next run needs. A first run, or one that must catch a variant, may always begin. */
-function neededMs({ kind, begun, ended, spentMs, runMs }: Progress): number {
-  if (begun === 0 || kind === 'caught') return 0;
-  return ended === 0 ? runMs : spentMs / ended;
+function estimateNeededMs({ kind, begunRuns, endedRuns, spentMs, runMs }: EntryProgress): number {
+  if (begunRuns === 0 || kind === 'caught') return 0;
+  return endedRuns === 0 ? runMs : spentMs / endedRuns;
 }
 
-function rankOf({ kind, begun, share }: Progress): number {
-  if (begun === 0) return kind === 'regression' ? 0 : 1;
-  return { regression: 2, caught: 3, test: 4 }[kind] + begun / share.count;
+/** Among entries of one priority, the entry that has begun the smallest part of its runs goes first. */
+function rankNextRun({ kind, begunRuns, share }: EntryProgress): number {
+  return begunRuns === 0 ? FIRST_RUN_PRIORITY[kind] : LATER_RUN_PRIORITY[kind] + begunRuns / share.count;
 }

@@ -3,6 +3,7 @@
  * same file of durations. Seeds play no part, so shards with fresh seeds still fit together.
  */
 import { z } from 'zod';
+import { sum } from '../base/collections.ts';
 import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
 import { LIMITS } from '../base/limits.ts';
@@ -26,9 +27,9 @@ export function parseShard(text: string | undefined): Shard {
 
 export interface Work {
   readonly runs: number;
-  /** Real time of one run. If `together` is set, of all runs. */
+  /** The real time of one run, or of all runs if `together` is set. */
   readonly costMs: number;
-  /** Work with the same value goes to one shard, with all its runs. */
+  /** All work with the same value here goes to one shard, with all its runs. */
   readonly together?: string | undefined;
 }
 
@@ -42,37 +43,40 @@ export interface Share {
  * The runs of each piece of work that this shard makes. Runs are assigned longest first, each to the shard with the
  * least load so far. That spreads each entry over all shards, so a wrong duration harms the balance little.
  */
-export function sharesOf(work: readonly Work[], { index, count }: Shard): Share[] {
-  const units = [...Map.groupBy(work.keys(), (place) => work[place].together ?? place).values()].map(
-    (places) => ({
-      places,
-      pieces: work[places[0]].together === undefined ? work[places[0]].runs : 1,
-      costMs: places.reduce((sum, place) => sum + work[place].costMs, 0),
-    }),
-  );
-  const loads = new Float64Array(count);
+export function sharesOf(work: readonly Work[], shard: Shard): Share[] {
+  // A group is one piece of work whose runs are assigned one by one, or several pieces that are assigned at once.
+  const indexesByGroup = Map.groupBy(work.keys(), (index) => work[index].together ?? index);
+  const groups = [...indexesByGroup.values()].map((indexes) => {
+    const { runs, together } = work[indexes[0]];
+    const costMs = sum(indexes.map((index) => work[index].costMs));
+    return { indexes, assignments: together === undefined ? runs : 1, costMs };
+  });
+  const loadsMs = new Float64Array(shard.count);
+  const thisShard = shard.index - 1;
   const shares: Share[] = [];
-  for (const { places, pieces, costMs } of units.sort((left, right) => right.costMs - left.costMs)) {
-    let [before, own] = [0, 0];
-    for (let piece = 0; piece < pieces; piece++) {
-      const least = leastOf(loads);
-      loads[least] += costMs;
-      if (least < index - 1) before++;
-      if (least === index - 1) own++;
+  for (const { indexes, assignments, costMs } of groups.sort((a, b) => b.costMs - a.costMs)) {
+    // Each shard takes consecutive runs, so this shard's runs begin after those of all earlier shards.
+    let toEarlierShards = 0;
+    let toThisShard = 0;
+    for (let assigned = 0; assigned < assignments; assigned++) {
+      const idlest = findIdlestShard(loadsMs);
+      loadsMs[idlest] += costMs;
+      if (idlest < thisShard) toEarlierShards++;
+      if (idlest === thisShard) toThisShard++;
     }
-    for (const place of places) {
-      const { runs, together } = work[place];
-      shares[place] =
-        together === undefined ? { first: before, count: own } : { first: 0, count: own * runs };
+    for (const index of indexes) {
+      const { runs, together } = work[index];
+      if (together === undefined) shares[index] = { first: toEarlierShards, count: toThisShard };
+      else shares[index] = { first: 0, count: toThisShard === 0 ? 0 : runs };
     }
   }
   return shares;
 }
 
-function leastOf(loads: Float64Array): number {
-  let least = 0;
-  for (let place = 1; place < loads.length; place++) if (loads[place] < loads[least]) least = place;
-  return least;
+function findIdlestShard(loadsMs: Float64Array): number {
+  let idlest = 0;
+  for (let index = 1; index < loadsMs.length; index++) if (loadsMs[index] < loadsMs[idlest]) idlest = index;
+  return idlest;
 }
 
 /** Reads the milliseconds of each entry by name, as a suite writes them. Throws a UsageError for another file. */

@@ -1,6 +1,6 @@
 /**
- * Groups the failed runs of a suite, and decides which failures block. A run is excused only if all its kinds of
- * failure are excused. Otherwise a new bug could hide behind a known or an old one.
+ * Groups the failed runs of a suite, and decides which failures block a merge. A run is excused only if all its
+ * failures are excused. Otherwise a new bug could hide behind a known or an old one.
  */
 import { sum } from '../../base/collections.ts';
 import { plural } from '../../base/words.ts';
@@ -21,11 +21,11 @@ export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'bl
   readonly entry: number;
   readonly runs: readonly RunPart[];
   readonly finding?: FindingLine | undefined;
-  /** Those of the known failures in these runs. Absent if the runs block whatever the shares are. */
+  /** The shares of the known failures in these runs. Absent if the runs block whatever the shares are. */
   readonly shares?: readonly JudgedShare[];
 }
 
-/** The kind of failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
+/** The failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
 export function leadOf(
   rules: Rules,
   run: RunFacts & Pick<RunLine, 'failures'>,
@@ -38,13 +38,11 @@ export function leadOf(
     // A variant that fails in another way may be broken by accident, and so proves nothing about its checker.
     return { failure: catching ?? first, status: catching === undefined ? 'failed' : 'caught' };
   }
-  const strange =
+  const unexcused =
     failures.find((failure) => isKept(rules.entries[entry], readFinding(run, failure))) ??
-    failures.find((failure) => knownAs(rules, run, failure) === undefined);
-  return {
-    failure: strange ?? first,
-    status: strange === undefined && failures.length > 0 ? 'known' : 'failed',
-  };
+    failures.find((failure) => findExcuse(rules, run, failure) === undefined);
+  if (unexcused !== undefined) return { failure: unexcused, status: 'failed' };
+  return { failure: first, status: failures.length > 0 ? 'known' : 'failed' };
 }
 
 /** These checks fail for any program that crashes, hangs or does not start, whatever its deliberate bug is. */
@@ -66,7 +64,8 @@ function isExpected(finding: Finding, caughtBy: string | undefined, { faultKinds
 
 type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;
 
-function knownAs(rules: Rules, run: RunFacts, failure: string): Header['known'][number] | undefined {
+/** The entry of `knownFailures` that excuses this failure of the run, if any. */
+function findExcuse(rules: Rules, run: RunFacts, failure: string): Header['known'][number] | undefined {
   const finding = readFinding(run, failure);
   return isKept(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
 }
@@ -78,47 +77,58 @@ function findKnown({ known }: Rules, run: RunFacts, finding: Finding): Header['k
   );
 }
 
-/** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
+/** Whether this may be the failure that a regression guards against, which no known failure can excuse. */
 export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean {
   const keys = [key, withoutPlace(key), { check: key.check }];
   return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
 }
 
-/** A known failure without its message excuses one bug. If it fits several messages, any of them may be new. */
-function withoutAmbiguous(rules: Rules, runs: readonly RunLine[]): Rules {
-  const known = rules.known.map((one) => {
-    const own = runs.filter(({ entry }) => one.entries.includes(entry));
-    const isClear = (name: string): boolean => {
-      if (parseName(name, 'user').origin !== undefined) return true;
-      const fitting = own.flatMap((run) =>
-        (run.failures ?? [])
-          .map((failure) => readFinding(run, failure))
-          .filter((finding) => finding.key.origin !== undefined && isNamed(finding, name, run.faultKinds)),
-      );
-      return new Set(fitting.map(({ key }) => formatFailure(withoutPlace(key)))).size < 2;
+/**
+ * Drops the ambiguous names from the known failures. A name without a message in brackets may excuse only one bug. If
+ * it matches several messages, any of them may be new.
+ */
+function withoutAmbiguousNames(rules: Rules, runs: readonly RunLine[]): Rules {
+  const known = rules.known.map((knownFailure) => {
+    const coveredRuns = runs.filter(({ entry }) => knownFailure.entries.includes(entry));
+    return {
+      ...knownFailure,
+      failures: knownFailure.failures.filter((name) => !isAmbiguous(name, coveredRuns)),
     };
-    return { ...one, failures: one.failures.filter(isClear) };
   });
   return { ...rules, known };
 }
 
-/** Explains a failure that blocks although `knownFailures` seems to list it. */
+function isAmbiguous(name: string, runs: readonly RunLine[]): boolean {
+  if (parseName(name, 'user').origin !== undefined) return false;
+  const matches = runs.flatMap((run) =>
+    (run.failures ?? [])
+      .map((failure) => readFinding(run, failure))
+      .filter((finding) => finding.key.origin !== undefined && isNamed(finding, name, run.faultKinds)),
+  );
+  return new Set(matches.map(({ key }) => formatFailure(withoutPlace(key)))).size > 1;
+}
+
+/** Explains a failure that blocks although `knownFailures` seems to list it. Empty for any other failure. */
 function explainUnexcused(rules: Rules, run: RunFacts, finding: Finding): string {
   if (findKnown(rules, run, finding) === undefined) {
-    const other = rules.known
+    const withOtherFaults = rules.known
       .flatMap(({ entries, failures }) => (entries.includes(run.entry) ? failures : []))
       .find((name) => covers({ ...parseName(name, 'user'), triggers: undefined }, finding.key));
-    return other === undefined
+    return withOtherFaults === undefined
       ? ''
-      : `knownFailures has "${other}", but these runs did not have those faults.`;
+      : `knownFailures has "${withOtherFaults}", but these runs did not have those faults.`;
   }
   return isKept(rules.entries[run.entry], finding)
     ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
 
-export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
-  const rules = withoutAmbiguous(given, runs);
+export function groupFailures(
+  givenRules: Rules,
+  runs: readonly RunLine[],
+  lines: readonly Line[],
+): FailedRuns[] {
+  const rules = withoutAmbiguousNames(givenRules, runs);
   const failed = runs
     .filter(({ valid }) => valid === false)
     .flatMap(createSplitter(lines))
@@ -127,58 +137,67 @@ export function groupFailures(given: Rules, runs: readonly RunLine[], lines: rea
     failed,
     ({ run, failure, status }) => `${run.entry} ${status} ${run.finding?.name ?? failure}`,
   );
-  const tries = lines.filter((line) => line.line === 'base').filter(({ known }) => known === undefined);
-  return [...groups.values()].map((alike) => {
-    const [{ run, failure, status }] = alike;
+  // A line with `known` measures the share of a known failure (known-shares.ts), and is not about one group.
+  const baseLines = lines.filter((line) => line.line === 'base').filter(({ known }) => known === undefined);
+  return [...groups.values()].map((members) => {
+    const [{ run, failure, status }] = members;
     const { entry, finding } = run;
-    const group = {
-      entry,
-      failure,
-      finding,
-      status,
-      runs: alike.map((one) => one.run),
-      blocks: false,
-      note: '',
-    };
+    const groupRuns = members.map((member) => member.run);
+    const group = { entry, failure, finding, status, runs: groupRuns, blocks: false, note: '' };
     // Whether a variant was caught is judged over all its runs.
     if (rules.entries[entry].kind === 'caught') return group;
-    const known = status === 'known' ? knownAs(rules, run, failure) : undefined;
-    if (known !== undefined) return { ...group, note: `Known until ${known.expires}: ${known.reason}` };
-    const own = tries
+    const excuse = status === 'known' ? findExcuse(rules, run, failure) : undefined;
+    if (excuse !== undefined) return { ...group, note: `Known until ${excuse.expires}: ${excuse.reason}` };
+    const groupBaseLines = baseLines
       .filter((line) => line.entry === entry && line.failure === failure)
-      .filter(({ seed }) => seed === undefined || group.runs.some((one) => one.seed === seed));
+      .filter(({ seed }) => seed === undefined || groupRuns.some((groupRun) => groupRun.seed === seed));
     return {
       ...group,
       blocks: true,
-      note: explainUnexcused(given, run, readFinding(run, failure)),
-      ...againstBase(rules, group, own),
+      note: explainUnexcused(givenRules, run, readFinding(run, failure)),
+      ...compareWithBase(rules, group, groupBaseLines),
     };
   });
 }
 
-/** Decides whether a failure is old: at least half of its runs fail on the base too. Any change shifts some runs. */
-function againstBase(rules: Rules, { runs }: FailedRuns, tries: readonly BaseLine[]): Partial<FailedRuns> {
-  const [tried, same] = (['tried', 'same'] as const).map((field) => sum(tries.map((line) => line[field])));
-  const doubt = tries.find((line) => line.doubt !== undefined)?.doubt;
-  if (tried === 0) return doubt === undefined ? {} : { note: `Not rerun on the base commit: ${doubt}.` };
+/**
+ * Decides whether a failure is old, which takes at least half of its runs to fail on the base commit too. Not all of
+ * them must, because any change of the code shifts the timing of some runs.
+ */
+function compareWithBase(
+  rules: Rules,
+  { runs }: FailedRuns,
+  lines: readonly BaseLine[],
+): Partial<FailedRuns> {
+  const tried = sum(lines.map((line) => line.tried));
+  const same = sum(lines.map((line) => line.same));
+  const whyNoExcuse = lines.find((line) => line.doubt !== undefined)?.doubt;
+  if (tried === 0)
+    return whyNoExcuse === undefined ? {} : { note: `Not rerun on the base commit: ${whyNoExcuse}.` };
   const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
   if (2 * same < tried) return { status: 'new', note: `New: ${share}.` };
-  const seen = tries.flatMap((line) => line.seen).map((name) => parseName(name));
+
+  const seen = lines.flatMap((line) => line.seen).map((name) => parseName(name));
   const isNew = (run: RunPart, failure: string): boolean =>
-    knownAs(rules, run, failure) === undefined &&
+    findExcuse(rules, run, failure) === undefined &&
     !seen.some((key) => isSameFinding(readFinding(run, failure), key));
   const unseen = runs.flatMap((run) => run.failures?.filter((failure) => isNew(run, failure)) ?? []).at(0);
   if (unseen !== undefined)
     return { status: 'new', note: `Partly new: the base commit did not show "${unseen}".` };
-  const why = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : doubt;
-  const blocking = why === undefined ? '' : ` It still fails the suite, because ${why}.`;
-  return { status: 'old', blocks: why !== undefined, note: `Old: ${share}.${blocking}` };
+
+  const whyBlocking = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : whyNoExcuse;
+  if (whyBlocking === undefined) return { status: 'old', blocks: false, note: `Old: ${share}.` };
+  return {
+    status: 'old',
+    blocks: true,
+    note: `Old: ${share}. It still fails the suite, because ${whyBlocking}.`,
+  };
 }
 
-/** Takes the excuse from runs that have a known failure which is too frequent. */
-export function applyShares(group: FailedRuns, all: readonly JudgedShare[]): FailedRuns {
+/** Makes the group block if its runs have a known failure that is too frequent. */
+export function applyShares(group: FailedRuns, allShares: readonly JudgedShare[]): FailedRuns {
   if (group.blocks) return group;
-  const shares = all.filter(
+  const shares = allShares.filter(
     ({ entry, seeds }) => entry === group.entry && group.runs.some(({ seed }) => seeds.has(seed)),
   );
   return { ...group, shares, blocks: shares.some(({ blocks }) => blocks) };

@@ -18,20 +18,33 @@ import { type RunPart, describeFailure, rankRepro, readFinding } from './split-r
 
 export interface ListedFinding {
   readonly shown: GateFinding;
-  /** Its runs, with those of its followers. */
+  /** Its runs, including the runs of the findings that are shown under it. */
   readonly runs: readonly RunLine[];
 }
 
-/** A finding can span many entries, so each known failure is told only for the entry where it is worst. */
-function describeShares(groups: readonly FailedRuns[]): string[] {
-  const weigh = ({ blocks, failed, runs }: JudgedShare): number => Number(blocks) + failed / runs;
-  const ranked = groups.flatMap(({ shares = [] }) => shares).sort((a, b) => weigh(b) - weigh(a));
-  return [...Map.groupBy(ranked, ({ known }) => known).values()].map(([{ words }]) => words);
+/** The runs of one target with one failure, before findings with the same cause are linked. */
+interface Candidate extends Finding, ListedFinding {
+  readonly target: string;
+  /** Present for a symptom of a search that keeps going. */
+  readonly line: FindingLine | undefined;
 }
 
-const ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
+/** The findings with one cause, of which reports show the first. */
+interface CauseGroup {
+  readonly members: readonly Candidate[];
+  readonly mayBeOneWith?: readonly string[];
+}
 
-/** @param allRuns the runs of the suite, whether they have failed or not */
+/** Returns the journal's line about the stored directory of a failed run, if the run was stored. */
+type FindStored = (run: RunPart) => KeptLine | FindingLine | undefined;
+
+const STATUS_ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
+
+/**
+ * The findings that block come first.
+ *
+ * @param allRuns the runs of the suite, whether they have failed or not
+ */
 export function listGateFindings(
   { entries }: Rules,
   groups: readonly FailedRuns[],
@@ -40,106 +53,109 @@ export function listGateFindings(
   store: string,
 ): ListedFinding[] {
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [identifyRun(line), line]));
-  const findKept = (run: RunPart): KeptLine | FindingLine | undefined => {
+  const findStored: FindStored = (run) => {
     if (run.finding === undefined) return kept.get(identifyRun(run));
     return run.finding.seed === run.seed ? run.finding : undefined;
   };
-  const sizeOf = (run: RunPart): number => {
-    const { shrunk, hasReport = false } = findKept(run) ?? {};
-    if (hasReport && run.seed === entries[run.entry].kept?.seed) return 0;
-    return rankRepro({ shrunk, hasReport, directory: run.directory });
-  };
-  const alike = Map.groupBy(groups, ({ entry, failure, finding, status, blocks }) =>
+  const bySameFailure = Map.groupBy(groups, ({ entry, failure, finding, status, blocks }) =>
     JSON.stringify([entries[entry].target, entries[entry].variant, finding?.name ?? failure, status, blocks]),
   );
-  const findings = [...alike.values()].map((same): Listed => {
-    const [{ failure, finding, status, blocks, note }] = same;
-    const runs = same.flatMap((group) => group.runs);
-    const example = runs.reduce((best, run) => (sizeOf(run) < sizeOf(best) ? run : best));
-    const entry = entries[example.entry];
-    const shares = describeShares(same);
-    const shown: GateFinding = {
-      targetName: entry.targetName,
-      variant: entry.variant,
-      failure,
-      ...(finding && {
-        name: finding.name,
-        faults: {
-          needs: finding.needs,
-          triggers: finding.triggers,
-          isProved: finding.isProved,
-          smallest: finding.smallest,
-        },
-      }),
-      also: [...new Set(runs.flatMap(({ failures = [] }) => failures))].filter((other) => other !== failure),
-      status,
-      blocks,
-      note,
-      ...(shares.length > 0 && { shares }),
-      runs: runs.length,
-      ...findRunTraits(entry).mark,
-      entries: same.map((group) => entries[group.entry].name),
-      sentence: describeFailure(example, failure),
-      ...exampleOf(entry, example, findKept(example), store),
-    };
-    const wholeRuns = runs.map((run) => run.whole ?? run);
-    return {
-      ...readFinding(example, failure),
-      target: entry.target,
-      shown,
-      runs: wholeRuns,
-      line: example.finding,
-    };
-  });
-  const countRuns = ({ target, shown }: Listed): number =>
+  const candidates = [...bySameFailure.values()].map((same) => joinEntries(same, entries, findStored, store));
+
+  const countRuns = ({ target, shown }: Candidate): number =>
     allRuns.filter(
       ({ entry }) => entries[entry].target === target && entries[entry].variant === shown.variant,
     ).length;
-  // Only findings with the same status share an entry, so that a new one never stands under an excused one.
-  const comparable = Map.groupBy(findings, ({ target, shown }) =>
+  // Only findings with the same status are linked, so that a new finding is never shown under an excused one.
+  const linkable = Map.groupBy(candidates, ({ target, shown }) =>
     JSON.stringify([target, shown.variant, shown.status, shown.blocks]),
   );
+  const causeGroups = [...linkable.values()].flatMap((findings): CauseGroup[] => [
+    ...groupTriaged(findings, countRuns(findings[0])),
+    ...groupByCause(findings.filter(({ line }) => line === undefined)).map((members) => ({ members })),
+  ]);
   const rank = ({ shown: { blocks, status } }: ListedFinding): number =>
-    (blocks ? 0 : ORDER.length) + ORDER.indexOf(status);
-  return [...comparable.values()]
-    .flatMap((own) => [
-      ...groupTriaged(own, countRuns(own[0])),
-      ...groupByCause(own.filter(({ line }) => line === undefined)).map((members) => ({ members })),
-    ])
-    .sort((left, right) => findings.indexOf(left.members[0]) - findings.indexOf(right.members[0]))
+    (blocks ? 0 : STATUS_ORDER.length) + STATUS_ORDER.indexOf(status);
+  return causeGroups
+    .sort((a, b) => candidates.indexOf(a.members[0]) - candidates.indexOf(b.members[0]))
     .flatMap(linkFollowers)
-    .sort((left, right) => rank(left) - rank(right));
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+/** Joins the groups of several entries that have the same failure. The run with the smallest repro is the example. */
+function joinEntries(
+  groups: readonly FailedRuns[],
+  entries: readonly JournalEntry[],
+  findStored: FindStored,
+  store: string,
+): Candidate {
+  const rankExample = (run: RunPart): number => {
+    const { shrunk, hasReport = false } = findStored(run) ?? {};
+    const isRegressionReplay = run.seed === entries[run.entry].kept?.seed;
+    return hasReport && isRegressionReplay ? 0 : rankRepro({ shrunk, hasReport, directory: run.directory });
+  };
+  const [{ failure, finding, status, blocks, note }] = groups;
+  const runs = groups.flatMap((group) => group.runs);
+  const example = runs.reduce((best, run) => (rankExample(run) < rankExample(best) ? run : best));
+  const entry = entries[example.entry];
+  const shares = describeShares(groups);
+  const shown: GateFinding = {
+    targetName: entry.targetName,
+    variant: entry.variant,
+    failure,
+    ...(finding && describeSymptom(finding)),
+    also: [...new Set(runs.flatMap(({ failures = [] }) => failures))].filter((other) => other !== failure),
+    status,
+    blocks,
+    note,
+    ...(shares.length > 0 && { shares }),
+    runs: runs.length,
+    ...findRunTraits(entry).mark,
+    entries: groups.map((group) => entries[group.entry].name),
+    sentence: describeFailure(example, failure),
+    ...describeExample(entry, example, findStored(example), store),
+  };
+  const wholeRuns = runs.map((run) => run.whole ?? run);
+  return {
+    ...readFinding(example, failure),
+    target: entry.target,
+    shown,
+    runs: wholeRuns,
+    line: example.finding,
+  };
+}
+
+function describeSymptom(line: FindingLine): Pick<GateFinding, 'name' | 'faults'> {
+  const { name, needs, triggers, isProved, smallest } = line;
+  return { name, faults: { needs, triggers, isProved, smallest } };
+}
+
+/** A finding can span many entries, so each known failure is described only for the entry where it is worst. */
+function describeShares(groups: readonly FailedRuns[]): string[] {
+  const severity = ({ blocks, failed, runs }: JudgedShare): number => Number(blocks) + failed / runs;
+  const worstFirst = groups.flatMap(({ shares = [] }) => shares).sort((a, b) => severity(b) - severity(a));
+  return [...Map.groupBy(worstFirst, ({ known }) => known).values()].map(([{ words }]) => words);
 }
 
 function identifyRun({ entry, seed }: RunLine | KeptLine): string {
   return `${entry} ${seed}`;
 }
 
-interface Listed extends Finding, ListedFinding {
-  readonly target: string;
-  /** Present for a symptom of a search that keeps going. */
-  readonly line: FindingLine | undefined;
-}
-
-/** The findings with one cause, of which reports show the first. */
-interface CauseGroup {
-  readonly members: readonly Listed[];
-  readonly mayBeOneWith?: readonly string[];
-}
-
-function groupTriaged(findings: readonly Listed[], runCount: number): CauseGroup[] {
-  const symptoms = findings.flatMap((listed) => {
-    const { key, line, runs } = listed;
+/** Groups the symptoms of searches that keep going, by the same evidence as a single search does. */
+function groupTriaged(findings: readonly Candidate[], runCount: number): CauseGroup[] {
+  const symptoms = findings.flatMap((candidate) => {
+    const { key, line, runs } = candidate;
     if (line === undefined) return [];
     const triggers = findTriggersForName(line);
-    return { ...line, key: { ...key, triggers }, runs: runs.length, seeds: runs.map(identifyRun), listed };
+    return { ...line, key: { ...key, triggers }, runs: runs.length, seeds: runs.map(identifyRun), candidate };
   });
   return groupSymptoms(symptoms, runCount).map(({ members, similar }) => ({
-    members: members.map(({ symptom }) => symptom.listed),
+    members: members.map(({ symptom }) => symptom.candidate),
     mayBeOneWith: similar.map(({ name }) => name),
   }));
 }
 
+/** The first member gets the runs of the whole group, and lists the other members as its *followers*. */
 function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFinding[] {
   const [first, ...others] = members;
   const runs = [...new Set(members.flatMap((member) => member.runs))];
@@ -162,32 +178,39 @@ function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFindin
   ];
 }
 
-function exampleOf(
+/** The files of the example run, and the command that repeats it. */
+function describeExample(
   entry: JournalEntry,
   run: RunLine,
-  kept: KeptLine | FindingLine | undefined,
+  stored: KeptLine | FindingLine | undefined,
   store: string,
 ): Pick<GateFinding, 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed } = run;
-  const place = kept?.directory ?? run.directory;
-  const command = commandFor(entry, seed);
-  if (place === undefined) return { seed, command };
-  const path = (name: string): string => fromHere(join(store, place, name));
+  const directory = stored?.directory ?? run.directory;
+  const entryCommand = commandFor(entry, seed);
+  if (directory === undefined) return { seed, command: entryCommand };
+
+  const pathTo = (name: string): string => fromHere(join(store, directory, name));
   const isSimulated = isSimulator(entry.runtime);
-  const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
-  const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
-  const [name = ''] = run.failures ?? [];
-  const finding =
-    isSearchName(parseName(name).check) && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
+  const isRegression = entry.kind === 'regression';
+  // The replay of a regression has its own command, which names the regression's file.
+  const replaysRepro = isSimulated && (!isRegression || entryCommand === undefined);
+  const [failure = ''] = run.failures ?? [];
+  // A search for races has many findings in one run, so its replay must select one.
+  const selectsFinding = isSearchName(parseName(failure).check) && !isRegression;
+  const source = replaysRepro
+    ? quoted(pathTo(RUN_FILES.repro))
+    : `${quoted(pathTo(''))} --runtime ${entry.runtime}`;
+  const selection = selectsFinding ? ` --finding ${quoted(failure)}` : '';
+  const needsReplay = replaysRepro || selectsFinding || entryCommand === undefined;
+  // A real run always writes its report.
+  const hasReport = stored?.hasReport ?? !isSimulated;
   return {
     seed,
-    directory: place,
-    report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
-    ...(hasRepro && entry.runtime === SIM && { repro: path(RUN_FILES.repro) }),
-    shrunk: kept?.shrunk,
-    command:
-      hasRepro || finding !== '' || command === undefined
-        ? withVariables(entry, `npx splitbrain replay ${replay}${finding}`)
-        : command,
+    directory,
+    report: hasReport ? pathTo('report.html') : undefined,
+    ...(replaysRepro && entry.runtime === SIM && { repro: pathTo(RUN_FILES.repro) }),
+    shrunk: stored?.shrunk,
+    command: needsReplay ? withVariables(entry, `npx splitbrain replay ${source}${selection}`) : entryCommand,
   };
 }

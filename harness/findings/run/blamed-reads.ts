@@ -1,6 +1,6 @@
 /**
  * Works on the reads that a checker's problems *blame*: a problem's `culprit` is the history index of the operation
- * that returned a wrong result. known-failures.ts needs two things done with those reads:
+ * that returned a wrong result.
  *
  * - `markIfAfterCrash` tells a node that has lost data from a replica that only lags. If n1 has returned 5, crashes,
  *   and then returns the older 4, it has lost data. If n1 has returned 5 and n2 then returns 4, n2 may just be behind.
@@ -29,7 +29,6 @@ interface SuccessfulCall {
   readonly completion: Operation;
 }
 
-/** The successful calls and the crashes of one run, and the reads that have been discarded so far. */
 export class BlamedReads {
   readonly #history: History;
   readonly #crashes: readonly FaultRecord[];

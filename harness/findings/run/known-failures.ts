@@ -1,7 +1,6 @@
 /**
- * A *known failure* is one that the user has listed by name, such as `linearizable: stale read`, so that it does not
- * fail their suite. This file keeps a known failure from hiding a new one in the same run. Every checker runs through
- * `checkBeyondKnownFailures`, which does three things:
+ * Keeps a known failure from hiding a new one in the same run. Every checker runs through `checkBeyondKnownFailures`,
+ * which does three things:
  *
  * - It marks a wrong read that follows a crash of its node, which gives the failure another name. So a known stale read
  *   from a lagging replica does not cover a node that loses data (blamed-reads.ts).

@@ -5,7 +5,7 @@ import type { Evidence, Symptom } from '../finding.ts';
 import { type Triggers, formatFailure, hasFaults } from '../key.ts';
 import { hasErrorOrigin, haveSimilarFaults, listTriggers } from './join.ts';
 
-/** A symptom with what each comparison needs of it. Messages that vary can give a search hundreds of symptoms. */
+/** A symptom with the values that its comparisons need, computed once because a search can have hundreds of them. */
 export interface Profile<T extends Symptom = Symptom> {
   readonly symptom: T;
   readonly failure: string;
@@ -14,25 +14,26 @@ export interface Profile<T extends Symptom = Symptom> {
   readonly frequency: number;
   /** The sets of faults that reruns or shrinking have shown to be necessary. */
   readonly proved: Triggers;
+  /** Whether an error message or a place in the code identifies the failure. */
   readonly isError: boolean;
 }
 
 /** The kinds of problem of these checks only describe how their single rule was broken. */
 const SINGLE_RULE_CHECKS = ['isolation', 'linearizable'];
-/** Two symptoms come together if at least this share of the rarer symptom's runs also shows the other. */
+/** Two symptoms *occur together* if at least this share of the rarer symptom's runs also shows the other. */
 const SHARED_RUNS_MIN = 1 / 2;
 /** Shared runs are evidence by themselves only if chance explains them at most this often. */
 const CHANCE_MAX = 0.05;
 
 export function createProfile<T extends Symptom>(symptom: T, runCount: number): Profile<T> {
   const { key, seeds, runs, isProved, smallest } = symptom;
-  const ofRepro = smallest === undefined || smallest.needsSettings === true ? [] : [smallest.faults];
+  const reproTriggers = smallest === undefined || smallest.needsSettings === true ? [] : [smallest.faults];
   return {
     symptom,
     failure: formatFailure(key),
     seeds: new Set(seeds),
     frequency: runs / runCount,
-    proved: [...(isProved ? listTriggers(symptom) : []), ...ofRepro],
+    proved: [...(isProved ? listTriggers(symptom) : []), ...reproTriggers],
     isError: hasErrorOrigin(key),
   };
 }
@@ -48,12 +49,12 @@ export function findEvidence(a: Profile, b: Profile): Evidence | undefined {
   if (haveSameLine(a, b) && !haveSameCheck(a, b)) return 'line';
   // Two symptoms with one name are those that join.ts has told apart by their faults.
   if (a.failure === b.failure || areSeparateRules(a, b) || needDifferentFaults(a, b)) return undefined;
-  const areTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
+  const occurTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
   if (haveSameCheck(a, b) && SINGLE_RULE_CHECKS.includes(a.symptom.key.check)) {
     if (explainsFaults(a, b) || explainsFaults(b, a)) return 'faults';
-    return areTogether ? 'runs' : undefined;
+    return occurTogether ? 'runs' : undefined;
   }
-  if (!areTogether) return undefined;
+  if (!occurTogether) return undefined;
   if (needSameFaults(a, b) && !a.isError && !b.isError) return 'faults';
   return measureChance(a, b) <= CHANCE_MAX ? 'runs' : undefined;
 }
@@ -68,17 +69,17 @@ export function areKnownToDiffer(a: Profile, b: Profile, linkedBy: Evidence): bo
 /** Whether there is any evidence for one cause, however weak. */
 export function mayBeOneBug(a: Profile, b: Profile): boolean {
   if (haveSameLine(a, b)) return true;
-  const areTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
-  if (areTogether && (!needDifferentFaults(a, b) || measureChance(a, b) <= CHANCE_MAX)) return true;
+  const occurTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
+  if (occurTogether && (!needDifferentFaults(a, b) || measureChance(a, b) <= CHANCE_MAX)) return true;
   return !areSeparateRules(a, b) && (haveSameCheck(a, b) || needSameFaults(a, b));
 }
 
-/** Whether the smallest repro of `own` shows `other`, and not just the same failure under other faults. */
-function isShownByRepro(own: Profile, other: Profile): boolean {
-  const { smallest } = own.symptom;
+/** Whether the smallest repro of `shrunk` shows `other`, and not just the same failure under other faults. */
+function isShownByRepro(shrunk: Profile, other: Profile): boolean {
+  const { smallest } = shrunk.symptom;
   if (smallest === undefined || !smallest.failures.includes(other.failure)) return false;
   const hasItsFaults = listTriggers(other.symptom).some((needs) => hasFaults(smallest.faults, needs));
-  return hasItsFaults || (!other.symptom.isProved && own.failure !== other.failure);
+  return hasItsFaults || (!other.symptom.isProved && shrunk.failure !== other.failure);
 }
 
 function haveSameLine(a: Profile, b: Profile): boolean {
@@ -89,19 +90,19 @@ function haveSameCheck(a: Profile, b: Profile): boolean {
   return a.symptom.key.check === b.symptom.key.check;
 }
 
-/** Each invariant of an application is a check of its own, and each error message or place is a bug of its own. */
+/** Different invariants of an application count as different bugs, and so do different error messages or places. */
 function areSeparateRules(a: Profile, b: Profile): boolean {
   return (a.isError && b.isError) || (haveSameCheck(a, b) && a.symptom.key.check === INVARIANTS);
 }
 
 function needSameFaults(a: Profile, b: Profile): boolean {
-  return a.proved.some((own) => b.proved.some((other) => own.join() === other.join()));
+  return a.proved.some((triggerA) => b.proved.some((triggerB) => triggerA.join() === triggerB.join()));
 }
 
 /** Whether the faults that are enough for `cause` are among those that `other` needs, or has had in all its runs. */
 function explainsFaults(cause: Profile, other: Profile): boolean {
   const { smallest } = cause.symptom;
-  // Every fault can lose or delay a message, so a bug that needs no more than that shows under any of them.
+  // Any fault can lose or delay a message. So a bug that needs only lost or late messages shows under every fault.
   if (smallest?.needsSettings === true && smallest.faults.length === 0) return true;
   const triggers = other.proved.length > 0 ? other.proved : listTriggers(other.symptom);
   const isContained = (needs: readonly string[]): boolean =>
@@ -116,9 +117,12 @@ function needDifferentFaults(a: Profile, b: Profile): boolean {
     const { symptom: unproved } = a.proved.length === 0 ? a : b;
     return needsNone && unproved.needs.length > 0 && measureSharedRuns(a, b) < 1;
   }
-  const overlap = (own: readonly string[], other: readonly string[]): boolean =>
-    own.some((fault) => other.includes(fault)) || haveSimilarFaults([own, other]);
-  return !needSameFaults(a, b) && !a.proved.some((own) => b.proved.some((other) => overlap(own, other)));
+  const overlap = (triggerA: readonly string[], triggerB: readonly string[]): boolean =>
+    triggerA.some((fault) => triggerB.includes(fault)) || haveSimilarFaults([triggerA, triggerB]);
+  return (
+    !needSameFaults(a, b) &&
+    !a.proved.some((triggerA) => b.proved.some((triggerB) => overlap(triggerA, triggerB)))
+  );
 }
 
 /** The share of the rarer symptom's runs that also show the other symptom. */

@@ -1,10 +1,10 @@
 /**
  * Everything that triage.ts knows about the failures with one name: the runs that showed them, and their causes.
  *
- * A *witness* is a run that has shown the failure. An *investigation* repeats a witness with fewer faults (needs.ts),
- * to find a *cause*: a set of faults that the failure needs. A cause *explains* each run that had all of its faults.
- * One name can have several causes, because two bugs can break the same rule. For example, writes may be lost both
- * under `kill` and under `partition`. Runs on real clusters are never repeated, so nearly all of them stay unexplained.
+ * An *investigation* repeats a witness with fewer faults (needs.ts), to find a *cause*: a set of faults that the
+ * failure needs. A cause *explains* each run that had all of its faults. One name can have several causes, because two
+ * bugs can break the same rule. For example, writes may be lost both under `kill` and under `partition`. Runs on real
+ * clusters are never repeated, so nearly all of them stay unexplained.
  */
 import type { Symptom } from '../finding.ts';
 import { type Triggers, hasFaults, parseName } from '../key.ts';
@@ -47,7 +47,7 @@ export class FailureRecord {
     this.#isReal = isReal;
   }
 
-  /** The number of investigations that have ended, with or without symptom a cause. */
+  /** The number of investigations that have ended, whether they found a cause or not. */
   get investigationCount(): number {
     return this.#investigatedSeeds.size;
   }

@@ -1,6 +1,6 @@
 /**
- * Groups the symptoms of a search into findings, by the evidence for a common cause. A search and `splitbrain merge`
- * both use these rules, which do not depend on the order of the symptoms.
+ * Groups the symptoms of a search into findings, by the evidence for a common cause. The result does not depend on the
+ * order of the symptoms.
  *
  * A wrong join is worse than a missed one: the user fixes one bug, and believes that both are gone. So the strongest
  * evidence is applied first, and no join may bring two symptoms together that are known to differ. Without that rule,
@@ -43,8 +43,9 @@ export function groupSymptoms<T extends Symptom>(
   const accepted: Link<T>[] = [];
   for (const link of listLinks(profiles)) {
     const [left = [], right = []] = link.pair.map((profile) => groupByProfile.get(profile));
-    if (left === right || left.some((a) => right.some((b) => areKnownToDiffer(a, b, link.evidence))))
-      continue;
+    if (left === right) continue;
+    const wouldJoinDifferentBugs = left.some((a) => right.some((b) => areKnownToDiffer(a, b, link.evidence)));
+    if (wouldJoinDifferentBugs) continue;
     const joined = [...left, ...right].sort(compareClarity);
     for (const profile of joined) groupByProfile.set(profile, joined);
     accepted.push(link);
@@ -79,6 +80,7 @@ function listMembers<T extends Symptom>(
   const members = new Map<Profile<T>, SymptomGroup<T>['members'][number]>([
     [first, { symptom: first.symptom }],
   ]);
+  // A breadth-first search: the loop also visits the members that it adds.
   for (const member of members.keys())
     for (const { pair, evidence } of links.filter((link) => link.pair.includes(member)))
       for (const profile of pair) members.getOrInsert(profile, { symptom: profile.symptom, evidence });

@@ -1,6 +1,5 @@
 /**
- * Decides which failures with the same name are one symptom. triage.ts and `splitbrain merge` both use these rules,
- * which do not depend on the order of the runs.
+ * Decides which failures with the same name are one symptom. The result does not depend on the order of the runs.
  *
  * Different triggers may mean different bugs. But ten entries for one bug would clutter the report, so failures that
  * may be the same bug are joined. The rules, in the order in which they apply:

@@ -1,6 +1,6 @@
 /**
- * Finds the faults that a simulated failure needs, for triage.ts. For example, a run with `kill`, `pause` and
- * `partition` that also fails with `kill` alone, but not without it, needs `kill`. There are three phases:
+ * Finds the faults that a simulated failure needs. For example, a run with `kill`, `pause` and `partition` that also
+ * fails with `kill` alone, but not without it, needs `kill`. There are three phases:
  *
  * 1. Repeat the failing scenario without its scheduled faults, since many races need none.
  * 2. Remove more and more of the suspected faults, and keep each removal after which the failure still shows.
@@ -15,7 +15,6 @@ import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { hasNoFaultAtAll, hasScheduledFaults, keepFaults, withoutAnyFault } from './scenarios.ts';
 
-/** A run that has shown a certain failure: a run of the search, or a rerun of such a run. */
 export interface Witness {
   readonly scenario: Scenario;
   readonly outcome: Pick<Outcome, 'symptoms' | 'operations'> & { readonly failure: Failure };
@@ -29,7 +28,6 @@ export interface Witness {
   readonly hasCrashedOrTimedOut: boolean;
 }
 
-/** The result of a successful investigation of a failure. */
 export interface Cause {
   /** The faults that the failure needs together. Empty if it needs no scheduled fault. */
   readonly needs: readonly string[];

@@ -2,8 +2,7 @@
  * Removes faults from scenarios, for a search that goes on after its first failure (triage.ts). Such a search repeats a
  * failing run with fewer faults to learn which faults the failure needs. It then avoids those faults in most new runs,
  * so that one frequent bug does not hide the others. Faults are only ever removed, and never planned anew, so the rest
- * of a scenario stays what its seed has picked. `withKeepGoing` and `withKnownFailures` also keep a single run from
- * ending at a failure.
+ * of a scenario stays what its seed has picked.
  *
  * A fault is named `family:kind`, such as `statements:reply`. The name of a family alone, such as `kill`, matches all
  * of its kinds. *Mild* faults only slow an instance down. They widen races, but never count as the cause of a failure.
@@ -57,13 +56,11 @@ export function keepFaults(scenario: Scenario, keptNames: readonly string[]): Sc
  */
 export function withoutAnyFault(scenario: Scenario): Scenario {
   const faultySetting = listUnscheduledTroubles(scenario).at(0);
-  // `without` is the scenario without that one setting.
   if (faultySetting !== undefined) return withoutAnyFault(faultySetting.without);
   const withoutProgressCheck = scenario.progressLimitMs > 0 ? { ...scenario, progressLimitMs: 0 } : scenario;
   return keepFaults(withoutProgressCheck, []);
 }
 
-/** Whether the scenario has nothing that `withoutAnyFault` would remove. */
 export function hasNoFaultAtAll(scenario: Scenario): boolean {
   return withoutAnyFault(scenario) === scenario;
 }

@@ -1,6 +1,6 @@
 /**
- * Sorts the failures of a search into symptoms. `explore --keep-going` and suites pass it every run. Every failure of a
- * run counts, and not only the failure that decides its verdict.
+ * Sorts the failures of a search into symptoms. Every failure of a run counts, and not only the one that decides its
+ * verdict.
  *
  * 1. Failures are told apart by name. Each name has a record of its runs (failure-record.ts).
  * 2. They are then told apart by the faults that they need. In the simulator, an *investigation* finds these faults by
@@ -9,7 +9,6 @@
  * 3. A run or a checker may stop at its first failure. So failing runs are also repeated with their failures listed as
  *    known, which uncovers the names that a user would meet next with `--known-failure`.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { isKnownFailure } from '../finding.ts';
 import { formatName, parseName } from '../key.ts';
@@ -54,7 +53,7 @@ export class Triage {
   /** By the scenario as JSON. Several failures of one run ask for the same reruns. */
   readonly #reruns = new Map<string, Promise<Outcome | undefined>>();
   /** Failing runs that may hide further failures. Each scenario lists the failures that it has shown as known. */
-  readonly #covered: Pick<Witness, 'scenario' | 'seed' | 'after'>[] = [];
+  readonly #runsToUncover: Pick<Witness, 'scenario' | 'seed' | 'after'>[] = [];
   #rerunsMs = 0;
   #uncoveringMs = 0;
   #fruitlessCount = 0;
@@ -83,15 +82,17 @@ export class Triage {
   /** Call for every run of the search, whether it has failed or not. */
   add(scenario: Scenario, outcome: Outcome): void {
     this.#runCount++;
-    this.#planUncovering(
-      this.#recordFailures(scenario, outcome, { seed: scenario.seed, after: this.#runCount }),
-    );
+    const newFailures = this.#recordFailures(scenario, outcome, {
+      seed: scenario.seed,
+      after: this.#runCount,
+    });
+    this.#planUncovering(newFailures);
   }
 
   /**
-   * Looks for the faults that one unexplained failure needs, or else behind the failures of one run. Resolves with
-   * false if there is nothing to do, or if the reruns have used up their share. Several calls may be in progress at
-   * once, and then take different failures.
+   * Looks for the faults that one unexplained failure needs, or else for the failures that one run has hidden. Resolves
+   * with false if there is nothing to do, or if the reruns have used up their share. Several calls may be in progress
+   * at once, and then take different failures.
    */
   async investigate(rerun: Rerun): Promise<boolean> {
     const next = this.#pickNextInvestigation();
@@ -113,20 +114,21 @@ export class Triage {
     return true;
   }
 
-  /** @param witnessesByName the new failures of one run */
+  /** Queues a rerun in which the new failures of one run count as known, so that the run goes on past them. */
   #planUncovering(witnessesByName: ReadonlyMap<string, Witness>): void {
     const witness = witnessesByName.values().next().value;
     if (witness === undefined || witness.hasCrashedOrTimedOut || this.#isReal) return;
     const { scenario, seed, after } = witness;
     const known = [...(scenario.known ?? []), ...witnessesByName.keys()];
-    if (this.#covered.length < UNCOVERING.fruitlessMax)
-      this.#covered.push({ scenario: { ...scenario, known }, seed, after });
+    if (this.#runsToUncover.length < UNCOVERING.fruitlessMax)
+      this.#runsToUncover.push({ scenario: { ...scenario, known }, seed, after });
   }
 
   async #uncover(rerun: Rerun): Promise<boolean> {
     const { budgetMs = Infinity } = this.#options;
     const hasTime = this.#uncoveringMs < UNCOVERING.budgetShare * budgetMs;
-    const run = hasTime && this.#fruitlessCount < UNCOVERING.fruitlessMax ? this.#covered.shift() : undefined;
+    if (!hasTime || this.#fruitlessCount >= UNCOVERING.fruitlessMax) return false;
+    const run = this.#runsToUncover.shift();
     if (run === undefined) return false;
     const startMs = performance.now();
     const outcome = await rerun(run.scenario);
@@ -150,10 +152,8 @@ export class Triage {
     const key = JSON.stringify(scenario);
     if (!this.#reruns.has(key) && this.#mayRerun) {
       const startMs = performance.now();
-      this.#reruns.set(
-        key,
-        rerun(scenario).finally(() => (this.#rerunsMs += performance.now() - startMs)),
-      );
+      const outcome = rerun(scenario).finally(() => (this.#rerunsMs += performance.now() - startMs));
+      this.#reruns.set(key, outcome);
     }
     return this.#reruns.get(key);
   }
@@ -199,7 +199,7 @@ export class Triage {
 
   #addWitness(name: string, witness: Witness): void {
     const afterMs = Math.round(performance.now() - this.#startedAtMs);
-    const record = getOrInsert(this.#recordsByName, name, () => {
+    const record = this.#recordsByName.getOrInsertComputed(name, () => {
       const seconds = (afterMs / MS_PER_SECOND).toFixed(1);
       this.#options.announce?.(`failure: ${name} (seed ${witness.seed}, after ${seconds} s)`);
       return new FailureRecord(name, { isReal: this.#isReal });

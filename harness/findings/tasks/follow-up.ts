@@ -25,16 +25,16 @@ export interface ShrinkTimes {
 }
 
 interface FindingsContext extends StoreContext {
-  /** Absent: nothing is shrunk. */
+  /** Without it, nothing is shrunk. */
   readonly shrinking?: ShrinkTimes | undefined;
 }
 
-type Followed = Symptom & Pick<SearchSymptom, 'example'>;
+type SymptomWithExample = Symptom & Pick<SearchSymptom, 'example'>;
 
 export async function followUpFindings(triage: Triage, context: FindingsContext): Promise<SearchFinding[]> {
   const { symptoms, runCount } = triage;
   const stored = await storeSymptoms(symptoms, runCount, context);
-  const followed = new Map<TriagedSymptom, Followed>(
+  const followed = new Map<TriagedSymptom, SymptomWithExample>(
     symptoms.map((symptom) => {
       const { witness: _witness, ...fields } = symptom;
       return [symptom, fields];
@@ -43,12 +43,12 @@ export async function followUpFindings(triage: Triage, context: FindingsContext)
   const waiting = new Map(stored);
   let leftMs = context.shrinking?.allMs ?? 0;
   while (waiting.size > 0) {
-    const { symptom, run, shares } = pickNext(followed, waiting, { runCount, hasTime: leftMs > 0 });
+    const { symptom, run, toShrinkCount } = pickNext(followed, waiting, { runCount, hasTime: leftMs > 0 });
     waiting.delete(symptom);
-    // Later symptoms get the time that earlier ones did not need.
-    const shareMs = Math.max(1, leftMs / shares);
-    const budgetMs =
-      shares === 0 ? undefined : context.shrinking && Math.min(context.shrinking.eachMs, shareMs);
+    let budgetMs: number | undefined;
+    // The remaining time is divided anew each time, so later symptoms get what earlier ones did not need.
+    if (context.shrinking !== undefined && toShrinkCount > 0)
+      budgetMs = Math.min(context.shrinking.eachMs, Math.max(1, leftMs / toShrinkCount));
     const failure = await followUp(run, { ...context, budgetMs });
     leftMs -= failure.shrunk?.tookMs ?? 0;
     followed.set(symptom, describeFollowed(symptom, failure, context));
@@ -58,30 +58,32 @@ export async function followUpFindings(triage: Triage, context: FindingsContext)
 
 /**
  * The symptom to follow up next. Each repro may join groups, so they are formed anew each time. The first symptom of
- * each group is shrunk. The time that is left tests the symptoms that only share runs with their group. `shares` is the
- * number of symptoms that divide the remaining time, or 0 if this symptom needs no shrinking.
+ * each group is shrunk. Any time that is left goes to the symptoms that have joined their group only by shared runs,
+ * which is the weakest evidence. `toShrinkCount` is the number of symptoms that divide the remaining time, or 0 if this
+ * symptom is not to be shrunk.
  */
 function pickNext(
-  followed: ReadonlyMap<TriagedSymptom, Followed>,
+  followed: ReadonlyMap<TriagedSymptom, SymptomWithExample>,
   waiting: ReadonlyMap<TriagedSymptom, StoredFailure>,
   { runCount, hasTime }: { readonly runCount: number; readonly hasTime: boolean },
-): { symptom: TriagedSymptom; run: StoredFailure; shares: number } {
+): { symptom: TriagedSymptom; run: StoredFailure; toShrinkCount: number } {
   const members = groupSymptoms([...followed.values()], runCount).flatMap((group) => group.members);
   const listWaiting = (wanted: Evidence | undefined): [TriagedSymptom, StoredFailure][] =>
     [...waiting].filter(([triaged]) =>
       members.some(({ symptom, evidence }) => symptom === followed.get(triaged) && evidence === wanted),
     );
+  // The first symptom of a group is the only one without evidence.
   const firsts = listWaiting(undefined);
   const toShrink = firsts.length === 0 && hasTime ? listWaiting('runs') : firsts;
-  const [[symptom, run]] = [...toShrink, ...waiting];
-  return { symptom, run, shares: toShrink.length };
+  const [symptom, run] = toShrink.at(0) ?? [...waiting][0];
+  return { symptom, run, toShrinkCount: toShrink.length };
 }
 
 function describeFollowed(
   symptom: TriagedSymptom,
   failure: StoredFailure & FollowedUp,
   context: FindingsContext,
-): Followed {
+): SymptomWithExample {
   const { witness, ...fields } = symptom;
   const { record, shrunk } = failure;
   const example = {
@@ -108,7 +110,7 @@ function describeSmallest(shrunk: ShrunkFailure, { testbed }: FindingsContext): 
   return { failures: listFailureNames(outcome), faults, needsSettings };
 }
 
-function describeFinding({ members, similar }: SymptomGroup<Followed>): SearchFinding {
+function describeFinding({ members, similar }: SymptomGroup<SymptomWithExample>): SearchFinding {
   const symptoms = members.map(({ symptom: { key, ...fields }, evidence }): SearchSymptom => {
     return { name: formatName(key), failure: formatFailure(key), ...fields, evidence };
   });
@@ -126,7 +128,7 @@ function describeFinding({ members, similar }: SymptomGroup<Followed>): SearchFi
   };
 }
 
-/** A smallest run that fails without a fault that seemed to be needed has the last word. */
+/** Updates the symptom's needs if its shrunk run fails without a fault that seemed to be needed. */
 function correctNeeds(
   symptom: TriagedSymptom,
   shrunk: ShrunkFailure | undefined,
@@ -134,9 +136,9 @@ function correctNeeds(
 ): Partial<TriagedSymptom> {
   if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(symptom.key)) return {};
   if (hasNoFaultAtAll(shrunk.scenario)) return { needs: [], triggers: undefined, isProved: true };
-  const left = listSuspectedFaults(listPlannedKinds(shrunk.scenario), testbed.families);
+  const remainingFaults = listSuspectedFaults(listPlannedKinds(shrunk.scenario), testbed.families);
   // Other runs of a symptom with several triggers had other faults.
-  if (listTriggers(symptom).length > 1 || !hasFaults(symptom.needs, left)) return {};
+  if (listTriggers(symptom).length > 1 || !hasFaults(symptom.needs, remainingFaults)) return {};
   const isProved = symptom.isProved || (runtime.simulates === true && shrunk.isProved === true);
-  return { needs: left, isProved: isProved && left.length > 0 };
+  return { needs: remainingFaults, isProved: isProved && remainingFaults.length > 0 };
 }

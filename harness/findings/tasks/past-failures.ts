@@ -3,7 +3,7 @@ import { attempt } from '../../base/attempt.ts';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { parseParam, readParam } from '../../base/loading/parameters.ts';
-import { withKeepGoing, withKnownFailures as avoidKnown } from '../search/scenarios.ts';
+import { withKeepGoing, withKnownFailures } from '../search/scenarios.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
 import type { KnownFailure, SuiteConfig } from '../../suite/config.ts';
@@ -11,13 +11,14 @@ import { findFaultTypo } from '../gate/fault-typos.ts';
 import type { ShardPlan } from '../../suite/journal.ts';
 import { type PlannedEntry, resolveTarget } from '../../suite/plan-entry.ts';
 
+/** The suite's configuration, its directory, and the formatter for the places of its fields. */
 interface Source {
   readonly config: SuiteConfig;
   readonly home: string;
   readonly place: Place;
 }
 
-/** Only a search may leave out faults. Other entries make the runs that their options describe. */
+/** For `keepGoing`. Only a search may leave out faults. Other entries make the runs that their options describe. */
 export function goPastFailures(entry: PlannedEntry): PlannedEntry {
   const { about, isSearched, createScenario, survives = false } = entry;
   if (about.kind !== 'test') return entry;
@@ -33,13 +34,15 @@ export function goPastFailures(entry: PlannedEntry): PlannedEntry {
 /** Lets the entry's runs go on past a failure that the gate may excuse, so that the other checks see a whole run. */
 export function withKnown<Planned extends PlannedEntry>(
   entry: Planned,
-  place: number,
-  all: ShardPlan['known'],
+  entryIndex: number,
+  knownFailures: ShardPlan['known'],
   mayBeOld: boolean,
 ): Planned {
-  const { about } = entry;
-  const known = all.filter(({ entries }) => entries.includes(place)).flatMap(({ failures }) => failures);
-  return about.kind === 'caught' || (known.length === 0 && !mayBeOld) ? entry : continuePast(entry, known);
+  const names = knownFailures
+    .filter(({ entries }) => entries.includes(entryIndex))
+    .flatMap(({ failures }) => failures);
+  const mayBeExcused = names.length > 0 || mayBeOld;
+  return mayBeExcused && entry.about.kind !== 'caught' ? continuePast(entry, names) : entry;
 }
 
 /** Gives the entry its own `caughtBy`. A crash or an assertion must then not end a run before that failure shows. */
@@ -51,7 +54,7 @@ export function withExpectedFailure(entry: PlannedEntry, caughtBy: string | unde
 function continuePast<Planned extends PlannedEntry>(entry: Planned, known: readonly string[]): Planned {
   const { createScenario } = entry;
   const addKnown = (scenario: Scenario): Scenario =>
-    entry.isTriaged === true ? avoidKnown(scenario, known) : { ...scenario, known };
+    entry.isTriaged === true ? withKnownFailures(scenario, known) : { ...scenario, known };
   return {
     ...entry,
     known,
@@ -59,7 +62,7 @@ function continuePast<Planned extends PlannedEntry>(entry: Planned, known: reado
   };
 }
 
-/** Refuses a known failure that matches no test: it is a typing mistake that would later turn the gate red. */
+/** Finds the entries of each known failure. One that matches no test is refused, because it is probably misspelt. */
 export function matchKnownFailures(
   { config, home, place }: Source,
   entries: readonly PlannedEntry[],
@@ -67,20 +70,20 @@ export function matchKnownFailures(
   const targets = config.tests.flatMap(({ target }) => target);
   return (config.knownFailures ?? []).flatMap((known, index) => {
     const { target, variant, failure, reason, expires } = known;
-    const here = resolveTarget(home, target);
-    const own = [...entries.keys()].filter((at) => {
-      const { about, testbed } = entries[at];
+    const resolved = resolveTarget(home, target);
+    const matching = [...entries.keys()].filter((entryIndex) => {
+      const { about, testbed } = entries[entryIndex];
       const isSameProgram =
         about.variant === variant && fitsParam(known, readParam(testbed.modules.targetModule));
-      return about.target === here && isSameProgram && about.kind !== 'caught';
+      return about.target === resolved && isSameProgram && about.kind !== 'caught';
     });
     // Seeds that are repeated because they have failed say nothing about how often a failure occurs.
-    const maxShare = own.some((at) => entries[at].isRepeat) ? undefined : known.maxShare;
-    if (own.length > 0)
-      return { entries: own, failures: [failure].flat(), reason, expires, ...defined({ maxShare }) };
-    // Filters and profiles may have left out the entries that it is for.
+    const maxShare = matching.some((entryIndex) => entries[entryIndex].isRepeat) ? undefined : known.maxShare;
+    if (matching.length > 0)
+      return { entries: matching, failures: [failure].flat(), reason, expires, ...defined({ maxShare }) };
+    // It is not an error if the configuration has a matching test, which filters or profiles have left out.
     const params = config.tests
-      .filter((test) => [test.target].flat().some((other) => resolveTarget(home, other) === here))
+      .filter((test) => [test.target].flat().some((other) => resolveTarget(home, other) === resolved))
       .flatMap((test) => [test.param].flat());
     if (params.some((param) => fitsParam(known, param))) return [];
     if (params.length > 0)
@@ -100,7 +103,7 @@ function fitsParam({ param: wanted }: KnownFailure, param: string | undefined): 
   const values = attempt(() => parseParam(param));
   return [wanted]
     .flat()
-    .some((one) => [...parseParam(one)].every(([name, value]) => values?.get(name) === value));
+    .some((text) => [...parseParam(text)].every(([name, value]) => values?.get(name) === value));
 }
 
 /** Throws a UsageError for a misspelt fault in `knownFailures`. Returns warnings about those that may be misspelt. */

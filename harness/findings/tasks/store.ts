@@ -31,7 +31,7 @@ export interface StoreContext extends FailureContext {
   readonly directories?: ReadonlyMap<string, string> | undefined;
 }
 
-/** Each stored run costs a rerun. So many symptoms come from messages that vary, and an interrupted user is waiting. */
+/** Each stored run costs a rerun. More symptoms than this come only from messages that vary from run to run. */
 const STORED_MAX = { usual: 50, interrupted: 3 };
 
 /** The first symptom of each finding comes first, in case not all can be stored. */
@@ -55,7 +55,7 @@ export async function storeSymptoms(
   return stored;
 }
 
-/** @param names the failures of all symptoms, which a smaller run may show as well */
+/** @param names the failures of all symptoms. They are listed as known, because a shrunk run may show them too. */
 async function storeSymptom(
   symptom: TriagedSymptom,
   names: readonly string[],
@@ -65,29 +65,39 @@ async function storeSymptom(
   const { key, witness } = symptom;
   const name = formatFailure(key);
   const { symptoms, failure: deciding } = witness.outcome;
-  const decides = symptoms === undefined || symptoms.names[0] === name;
-  const failure = decides ? deciding : { kind: key.check, summary: name };
-  // With known failures, a run of node programs would no longer end at its broken assertion.
-  const isAsFound = decides && witness.scenario.keepsGoing !== true;
-  const scenario = isAsFound
+  const decidesRun = symptoms === undefined || symptoms.names[0] === name;
+  const failure = decidesRun ? deciding : { kind: key.check, summary: name };
+  // With known failures, a run of node programs would no longer end at its broken assertion. So they are added only
+  // if the run needs them.
+  const needsNoChange = decidesRun && witness.scenario.keepsGoing !== true;
+  const scenario = needsNoChange
     ? witness.scenario
-    : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], symptom);
-  const real = directories?.get(witness.seed);
-  const directory = real === undefined || decides ? real : await copyRun(real, name, context);
+    : withOthersKnown(witness.scenario, [...(symptoms?.names ?? []), ...names], symptom);
+  const realDirectory = directories?.get(witness.seed);
+  const needsCopy = realDirectory !== undefined && !decidesRun;
+  const directory = needsCopy ? await copyRun(realDirectory, name, context) : realDirectory;
   const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
-  const own = stored.record && findDecidingCheck(stored.record.results, false);
-  if (decides || own === undefined) return stored;
-  if (real === undefined)
-    keepRepro(stored.directory, { scenario, failure: own, ...(await locateFailure(context.runtime)) });
-  return { ...stored, failure: own };
+
+  // The stored run has the real summary of the failure, in place of its name.
+  const storedFailure = stored.record && findDecidingCheck(stored.record.results, false);
+  if (decidesRun || storedFailure === undefined) return stored;
+  if (realDirectory === undefined)
+    keepRepro(stored.directory, {
+      scenario,
+      failure: storedFailure,
+      ...(await locateFailure(context.runtime)),
+    });
+  return { ...stored, failure: storedFailure };
 }
 
-/** The scenario in which these failures are known, except the one that is to decide. */
-function setAside(scenario: Scenario, others: readonly string[], symptom: TriagedSymptom): Scenario {
-  const known = [...new Set([...(scenario.known ?? []), ...others])].filter((one) => !isNamed(symptom, one));
-  // The rest of a run would only cost time. Other failures get their names when the run is over.
-  const stops = symptom.key.check === INVARIANTS && scenario.keepsGoing === true;
-  return { ...scenario, ...(known.length > 0 && { known }), ...(stops && { failFast: true }) };
+/** The scenario in which these failures are known, except for the symptom's failure, which then decides the run. */
+function withOthersKnown(scenario: Scenario, others: readonly string[], symptom: TriagedSymptom): Scenario {
+  const known = [...new Set([...(scenario.known ?? []), ...others])].filter(
+    (name) => !isNamed(symptom, name),
+  );
+  // A run can stop at a violated invariant, whose name is known at once. Other failures are named only after the run.
+  const canStop = symptom.key.check === INVARIANTS && scenario.keepsGoing === true;
+  return { ...scenario, ...(known.length > 0 && { known }), ...(canStop && { failFast: true }) };
 }
 
 /** A real run cannot be made again. So a further symptom in it gets a copy, whose results begin with that failure. */
@@ -95,8 +105,8 @@ async function copyRun(from: string, name: string, { store, testbed }: StoreCont
   const record = await loadRun(from);
   const { directory } = createRun(store, testbed.target.name, record.plan.seed);
   cpSync(from, directory, { recursive: true, filter: (path) => basename(path) !== 'data' });
-  const toFront = <T>(items: readonly T[], isOwn: (item: T) => boolean): T[] =>
-    items.toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)));
+  const toFront = <T>(items: readonly T[], isWanted: (item: T) => boolean): T[] =>
+    items.toSorted((a, b) => Number(isWanted(b)) - Number(isWanted(a)));
   const checks = toFront(record.results.checks, (check) => namedFailures(check).includes(name)).map(
     (check) => ({
       ...check,

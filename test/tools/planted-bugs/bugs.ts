@@ -65,8 +65,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'shards-repeat-runs': {
     file: 'harness/suite/shards.ts',
-    correct: '{ first: before, count: own }',
-    wrong: '{ first: 0, count: own }',
+    correct: '{ first: toEarlierShards, count: toThisShard }',
+    wrong: '{ first: 0, count: toThisShard }',
   },
   'last-shard-never-missing': {
     file: 'harness/suite/attempts.ts',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { packFlags } from '../../../../harness/explore/coverage/flags.ts';
 import { entriesOf } from '../../../../harness/suite/entries.ts';
-import { assertionsOf, coverageOf } from '../../../../harness/suite/reach.ts';
+import { countAssertionsByEntry, coverageOf } from '../../../../harness/suite/reach.ts';
 import { lcovText } from '../../../../reports/coverage.ts';
 
 describe('the assertions of a suite', () => {
@@ -13,8 +13,9 @@ describe('the assertions of a suite', () => {
     { target: 'a', variant: 'broken' },
   ];
   const runsOfFirst = (entry, valid) =>
-    assertionsOf({ entries }, [{ entry, valid, asserted: { sometimes: ['a reset'], always: [] } }])[0][0]
-      .runs;
+    countAssertionsByEntry({ entries }, [
+      { entry, valid, asserted: { sometimes: ['a reset'], always: [] } },
+    ])[0][0].runs;
 
   it('should add up over the runtimes of one program', () => assert.equal(runsOfFirst(1, true), 1));
   it('should not count the runs of a variant', () => assert.equal(runsOfFirst(2, true), 0));
