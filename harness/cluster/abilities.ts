@@ -27,6 +27,7 @@ type Trait =
   | 'disk'
   /** The harness edits the files in that directory. */
   | 'files'
+  /** It intercepts system calls. */
   | 'strace'
   /** Only applications have it. */
   | 'application'
@@ -315,9 +316,8 @@ export function getAbilities(platform: Platform): Abilities {
 
 /** The abilities that have any of these traits. */
 export function listAbilities(...wanted: Trait[]): Ability[] {
-  return ROWS.filter(([, { traits = [] }]) => wanted.some((trait) => traits.includes(trait))).map(
-    ([name]) => name,
-  );
+  const rows = ROWS.filter(([, { traits = [] }]) => wanted.some((trait) => traits.includes(trait)));
+  return rows.map(([ability]) => ability);
 }
 
 /** Gives each of these abilities the same reason for being missing. */
@@ -325,12 +325,12 @@ export function explainLack(abilities: Iterable<Ability>, why: string): Lacks {
   return Object.fromEntries([...abilities].map((ability) => [ability, why]));
 }
 
-/** Removes abilities from a runtime, and keeps the obstacle for its refusals. Without an obstacle, nothing changes. */
-export function withoutAbilities<Able extends { readonly abilities: Abilities; readonly lacks?: Lacks }>(
-  runtime: Able,
-  removed: readonly Ability[],
-  obstacle: string | undefined,
-): Able {
+/**
+ * Removes abilities from a runtime. `obstacle` is the reason that users see. If it is undefined, nothing is removed.
+ */
+export function withoutAbilities<
+  WithAbilities extends { readonly abilities: Abilities; readonly lacks?: Lacks },
+>(runtime: WithAbilities, removed: readonly Ability[], obstacle: string | undefined): WithAbilities {
   if (obstacle === undefined) return runtime;
   const abilities = new Map([...runtime.abilities].filter(([ability]) => !removed.includes(ability)));
   return { ...runtime, abilities, lacks: { ...runtime.lacks, ...explainLack(removed, obstacle) } };

@@ -1,6 +1,6 @@
 /**
- * How a user's code reaches the nodes of an outside system: a system that was not written for splitbrain. Clients and
- * the functions `ready`, `leads`, `clock` and `setup` all get the same access.
+ * How a user's code reaches the nodes of an external system. Clients and the functions `ready`, `leads`, `clock` and
+ * `setup` all get the same `Access`. The second half of the file is internal: what the cluster provides to build it.
  */
 import type { Json, JsonObject } from '../base/json.ts';
 import type { BackgroundEvent } from '../history/external/background.ts';
@@ -184,7 +184,7 @@ export interface ClientSockets {
    * called each time that a driver sends the step's request again by itself.
    */
   during<T>(step: string, work: () => Promise<T>, onDriverRetry?: () => void): Promise<T>;
-  /** Whether the client's latest step may have written a byte to any connection, `beyond` some requests. */
+  /** Whether the client's latest step may have written a byte to any connection, apart from `beyond` known requests. */
   hasSent(beyond?: number): boolean;
   /** The sockets that have sent and received since the latest step began, except those that carry HTTP/1. */
   listTraffic(): CountedTraffic[];
@@ -192,27 +192,27 @@ export interface ClientSockets {
   destroy(): void;
 }
 
-/** A fault between the clients of an outside system and some of its nodes. */
+/** A fault between the clients of an external system and some of its nodes. */
 export interface ClientTrouble {
   /** `cut-off` stalls all connections. The others drop, delay or cut an answer, or send a request twice. */
   readonly kind: 'cut-off' | 'drop' | 'delay' | 'cut' | 'twice';
   readonly nodes: readonly NodeId[];
-  /** The first answer is always struck, and this share of the later ones. */
+  /** The fault always affects the first response, and this share of the later ones. */
   readonly share: number;
   readonly delayMs: number;
 }
 
-/** What the proxies have seen of a trouble. */
+/** What the proxies have counted during a `ClientTrouble`. */
 export interface TroubleTally {
-  /** Requests that it could have struck. */
+  /** The requests that the fault could have affected. */
   readonly requests: number;
-  /** Answers that were withheld, copies that were answered, or connections that were cut off. */
+  /** The responses that were withheld, the duplicates that got a response, or the connections that were cut off. */
   readonly struck: number;
   /** Why the trouble cannot have the effect that it should, with the remedy. */
   readonly obstacle: string | undefined;
 }
 
-/** The proxies in front of the addresses that clients dial (external/clients/proxies.ts). A trouble is an object. */
+/** The proxies in front of the nodes (external/clients/proxies.ts). They identify a fault by its object. */
 export interface ClientTroubles {
   begin(trouble: ClientTrouble): void;
   /** Ends this trouble, and resolves when it holds no connection any more. Calling it twice is safe. */
@@ -229,21 +229,21 @@ export interface SystemUsers extends Pick<Access, 'session'> {
 
 export interface InstanceSettings {
   readonly env: Readonly<Record<string, string>>;
-  /** All the ports at which it reaches the cluster. */
+  /** All the ports at which the instance reaches the cluster. */
   readonly ports: readonly number[];
 }
 
-/** A local program of an application whose changes of files can be stopped (project/files). */
+/** A local program of an application that can be kept from changing files for a while (project/files). */
 export interface GuardedProgram {
   readonly node: NodeId;
-  /** Where its guard looks for orders. */
+  /** The directory through which the harness tells the program's guard when to block changes. */
   readonly directory: string;
   /** Whether it is an instance or a worker, and not a service. */
   readonly isInstance: boolean;
   readonly listPids: () => number[];
 }
 
-/** The part of a cluster that clients of an outside system use (external/clients/client.ts). */
+/** The part of a cluster that clients of an external system use (external/clients/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
   readonly entries: readonly NodeId[];
@@ -274,8 +274,8 @@ export interface SystemAccess {
   /** The databases that invariants can query. */
   databases?(): readonly DatabaseAddress[];
   /**
-   * What an application's first instance is told. With an address, it is what one would be told that listens there, and
-   * reaches the services without their proxies.
+   * The settings of an application's first instance. With `address`, those of an extra instance that listens there and
+   * bypasses the services' proxies.
    */
   describeInstance?(address?: string): InstanceSettings;
   /** Passes on what the nodes report, beginning with any earlier events, until the returned function is called. */

@@ -1,15 +1,16 @@
 /**
- * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*.
- * Faults and the phases of a run see it through this file. harness/external/app implements it.
+ * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*. A
+ * proxy in front of each database sees every statement. Faults and the search for races control those proxies through
+ * this contract, which harness/external/app implements. A *poll* is a statement with which a worker looks for a job.
  */
 import type { Reading, Reply, Statement, Traits } from '../history/external/statement.ts';
 import type { NodeId } from '../node/program.ts';
 
 /** A database as the harness reaches it, without faults. */
 export interface DatabaseAddress {
-  /** The name of its role. */
+  /** The name of the database's role in the target. */
   readonly name: string;
-  /** Its `protocol`. */
+  /** The `protocol` of that role, such as `postgres`. */
   readonly wire: string;
   /** `host:port`. */
   readonly address: string;
@@ -22,17 +23,19 @@ export interface StatementTrouble {
   readonly kind: 'delay' | 'idle' | 'reply' | 'transaction' | 'commit';
   /** The instances whose connections it affects. */
   readonly from: readonly NodeId[];
-  /** The first occasion is always taken, as are the `turns` of each type of commit, and this share of the others. */
+  /**
+   * The fault always affects its first opportunity and the `turns` of each type of commit, and this share of the rest.
+   */
   readonly share: number;
-  /** How many replies each type of commit loses without being left to chance; default: 1. */
+  /** How many replies each type of commit is certain to lose. Default: 1. */
   readonly turns?: number | undefined;
   /** The longest delay of a statement. */
   readonly delayMs: number;
 }
 
 /**
- * What a server says about its commands (Redis) or functions (PostgreSQL), in lower case. The rest is in doubt.
- * MySQL lists its stored functions as `writes`, and only those are in doubt.
+ * The commands (Redis) or functions (PostgreSQL) that a server lists as reading or writing, in lower case. Any other
+ * may write. For MySQL, `writes` lists the stored functions, and all other functions only read.
  */
 export interface Catalog {
   readonly reads: readonly string[];
@@ -44,7 +47,7 @@ export interface StatementTally {
   readonly affected: number;
   /** For `commit`: further statements that lost their reply, and may have been reads. */
   readonly doubtful?: number;
-  /** Whether a certain write has been committed since the clients began. */
+  /** Whether a statement that is known to write has been committed since the clients began. */
   readonly hasWrites?: boolean;
   /** Whether an instance has ever connected through the proxy. */
   readonly wasUsed: boolean;
@@ -54,11 +57,11 @@ export interface StatementTally {
 export interface Breakpoint {
   readonly service: NodeId;
   readonly template: string;
-  /** Among the statements with this template from now on. The first is 1. */
+  /** Which of the coming statements with this template is meant, counted from 1. */
   readonly occurrence: number;
-  /** `hold` and `break` act before it arrives. `lose` breaks the connection in place of its reply. */
+  /** `hold` and `break` act before the statement reaches the database. `lose` breaks the connection at its reply. */
   readonly action: 'hold' | 'break' | 'lose';
-  /** With `lose`: whether only the statements count that find something, because workers also send it while idle. */
+  /** With `lose`: count only the polls that find a job, because idle workers send the same statement. */
   readonly isClaim?: boolean;
   /** Whether a broken connection ends with RST, or with FIN. Default: by chance. */
   readonly resets?: boolean | undefined;
@@ -68,23 +71,23 @@ export interface Breakpoint {
 export interface Position {
   /** The connection's two ports (links/connection-name.ts). */
   readonly ports: string;
-  /** The bytes that the connection had carried before the chunk in which the statement ends, and with that chunk. */
+  /** The number of bytes sent on the connection before and after the chunk in which the statement ends. */
   readonly bytes: readonly [number, number];
-  /** The bytes that had come back with the chunk in which its reply ends. Absent unless that chunk was passed on. */
+  /** The number of bytes received up to the chunk in which the reply ends. Absent unless that chunk was forwarded. */
   received?: number;
 }
 
 export interface TracedStatement extends Statement, Position {
   /** Unique in its proxy. */
   readonly id: number;
-  /** That of its traits. A commit is named after the last write of its transaction. */
+  /** The same as `traits.template`, except that a commit is named after the last write of its transaction. */
   readonly template: string;
   /** See `Traits.pollName`. */
   readonly pollName: string;
   readonly traits: Traits;
   readonly reading: Reading;
   readonly reply: Reply;
-  /** Equal for replies with equal data. Absent while it is open. */
+  /** A checksum of the reply's data. Absent until the reply has arrived. */
   readonly checksum?: number | undefined;
   /** The database that its connection has chosen within the service. Absent for the default of Redis. */
   readonly database?: string | undefined;
@@ -100,35 +103,37 @@ export interface TracedStatement extends Statement, Position {
 }
 
 export interface Trace {
-  /** Those that are open, or have ended since the last trace. */
+  /** The statements that await their reply, or have got it since the last trace. */
   readonly statements: readonly TracedStatement[];
   /** The id of the latest statement of each open transaction that has written. Some ORMs never end one that reads. */
   readonly uncommitted: readonly number[];
-  /** The same for each open transaction, whatever it has done. */
+  /** The id of the latest statement of each open transaction, even if it has only read. */
   readonly unended: readonly number[];
   /** Whether more has been sent on the connection of a statement that is held. */
   readonly hasQueue: boolean;
 }
 
 export interface Application {
-  /** With the workers. */
+  /** The instances, including the workers. */
   readonly instances: readonly NodeId[];
   /** The services that are nodes. */
   readonly databases: readonly NodeId[];
   /** The databases and the mocks. Each has a proxy. */
   readonly services: readonly NodeId[];
-  /** Starts the trouble at every database. The returned function ends it, and is safe to repeat. */
+  /** Starts the fault at every database. The returned function ends it, and may be called twice. */
   disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>>;
   /**
-   * Whether a transaction is open whose type has not yet lost a reply to the active `commit` trouble. If the caller
-   * `isPatient`, also whether a type is about to have a further turn, or its last retry.
+   * Whether the active `commit` fault should last longer, because an open transaction's type has not lost a reply yet.
+   * With `isPatient`, also if a type is about to lose another of its `turns`, or to be retried for the last time.
    */
   awaitsCommit(isPatient?: boolean): Promise<boolean>;
   /** The services to which an instance has connected through their proxies. */
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
-  /** Breaks the instance's connections, and each new one, until the returned function is called. That says how many. */
+  /**
+   * Breaks the instance's open and new connections until the returned function is called, which returns their number.
+   */
   turnAway(instance: NodeId): Promise<() => Promise<number>>;
   /** Makes the proxy of a database accept or refuse connections. Ignores other nodes. */
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
@@ -142,9 +147,9 @@ export interface Application {
   drop(instance: NodeId): Promise<void>;
   /** The names of the statements with which instances had looked for jobs before the first `steer`. */
   listEarlyPolls(): Promise<string[]>;
-  /** Those who have connected to a service through its proxy. */
+  /** The nodes that have connected to a service through its proxy. */
   listCallers(): Promise<NodeId[]>;
-  /** What has passed since `steer`, for each of `services`. */
+  /** The statements since `steer`, as one trace for each of `services`. */
   takeTraces(): Promise<Trace[]>;
   /** Whether the code of any instance has called `step()` yet. */
   hasSteps(): Promise<boolean>;

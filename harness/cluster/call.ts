@@ -32,13 +32,13 @@ export async function callNode(
     { address, dial: address, path: pathname, method: 'POST', headers: HEADERS, body: JSON.stringify(body) },
     timeoutMs,
   );
-  if ('response' in outcome) return replyOf(outcome.response.status, outcome.response.text);
+  if ('response' in outcome) return parseReply(outcome.response.status, outcome.response.text);
   const { isSent, error } = outcome;
   return isSent ? { kind: 'lost', error } : unreachable(error);
 }
 
 /** Converts an HTTP response, as harness/node/client-port.ts writes it, into a reply. */
-function replyOf(status: number, text: string): Reply {
+function parseReply(status: number, text: string): Reply {
   const body = tryParseJson(text);
   if (body === undefined) {
     return { kind: 'lost', error: `status ${status} with a body that is not JSON: ${text.slice(0, 200)}` };

@@ -1,15 +1,10 @@
 /**
- * The cluster's contract: how the harness runs nodes, reaches them and injects faults. Docker, local processes and the
- * simulator implement it, and the code above it works with all of them.
+ * The cluster's contract: how the harness runs nodes, reaches them and injects faults. Every runtime implements it.
  *
- * The contract has a small core that every cluster must have, and optional parts (`Parts`) for faults: links, disks,
- * clocks and so on. A cluster that cannot inject a fault lacks the part or the method. So a cluster of programs that
- * know nothing of splitbrain can start with the core alone. `withEveryPart` (full-cluster.ts) refuses calls to what is
- * missing.
- *
- * Each runtime also has abilities (abilities.ts), so that a test that needs a missing ability is refused before
- * anything starts. A method resolves when its action is complete. Probes (probe.ts) tell whether the action had its
- * effect.
+ * It has a small core, and optional parts (`Parts`) for faults of links, disks, clocks and so on. `withEveryPart`
+ * (full-cluster.ts) refuses calls to missing parts. A runtime also declares its abilities (abilities.ts), so that a
+ * test that needs a missing one is refused before anything starts. A method resolves when its action is complete, and
+ * probes (probe.ts) tell whether the action had its effect.
  */
 import assert from 'node:assert';
 import type { Json, JsonObject } from '../base/json.ts';
@@ -159,7 +154,7 @@ export interface ClusterPlan {
   readonly abilities?: ReadonlySet<Ability>;
   /** Every node gets these as `NodeContext.options`. */
   readonly options: JsonObject;
-  /** The share of the program's `rarely` points that are open; default: none. */
+  /** The share of the program's `rarely` calls that are enabled. Default: none. */
   readonly rarePaths?: number;
   /** Seeds the nodes' randomness. */
   readonly seed: string;
@@ -305,11 +300,11 @@ export interface Cluster extends Partial<Parts> {
   stop(): Promise<void>;
 }
 
-/** Why a fault has touched nothing of the system. */
+/** Why a confirmed fault had no effect on the system. */
 export interface Miss {
-  /** With the remedy. */
+  /** The reason and the remedy, for the user. */
   readonly why: string;
-  /** Whether the system was seen to get around the fault. Otherwise it may have had nothing to disturb. */
+  /** True if the system was seen to bypass the fault. Otherwise the fault may only have had nothing to disturb. */
   readonly isBypassed?: boolean;
 }
 
@@ -458,7 +453,7 @@ export interface Runtime {
   readonly firstNumber?: number;
   /** The default of `--nemesis`, if it is not the usual one. */
   readonly nemesis?: string;
-  /** That default for an application whose instances are devices, given the restarts that it survives. */
+  /** The default of `--nemesis` for an application whose instances are devices, given which restarts it survives. */
   readonly listDeviceFaults?: (survives: Readonly<Record<'device' | 'server', boolean>>) => string;
   /**
    * Whether time stands still while the harness works. An observer can then take as long as it needs, and its actions

@@ -32,14 +32,14 @@ interface Effects {
 }
 
 type Kind = keyof Effects;
-type Of<K extends Kind> = Extract<Condition, { readonly of: K }>;
+type ConditionOfKind<K extends Kind> = Extract<Condition, { readonly of: K }>;
 type Place<K extends Kind> = K extends 'links' ? Link : NodeId;
 
 interface Rules<K extends Kind> {
   readonly none: Effects[K];
   readonly add: (a: Effects[K], b: Effects[K]) => Effects[K];
   /** The links or nodes that a condition disturbs, and its effect on each. */
-  readonly effects: (condition: Of<K>) => Iterable<readonly [Place<K>, Effects[K]]>;
+  readonly effects: (condition: ConditionOfKind<K>) => Iterable<readonly [Place<K>, Effects[K]]>;
   /** Applies the new effect to each link or node. */
   readonly apply: (
     cluster: FullCluster,
@@ -94,19 +94,19 @@ export function effectOf<K extends Kind>(
   place: Place<K>,
   conditions: readonly Condition[],
 ): Effects[K] {
-  return sumsOf(kind, conditions).get(keyOf(place)) ?? KINDS[kind].none;
+  return sumEffects(kind, conditions).get(toKey(place)) ?? KINDS[kind].none;
 }
 
-/** The sum of all conditions of this kind on each link or node that one of them disturbs, by `keyOf`. */
-function sumsOf<K extends Kind>(kind: K, conditions: readonly Condition[]): Map<string, Effects[K]> {
+/** The sum of all conditions of this kind on each link or node that one of them disturbs, by `toKey`. */
+function sumEffects<K extends Kind>(kind: K, conditions: readonly Condition[]): Map<string, Effects[K]> {
   const { none, add, effects } = KINDS[kind];
   const sums = new Map<string, Effects[K]>();
   for (const condition of conditions) {
     if (condition.of !== kind) continue;
     // A condition counts once for a place, even if it names the place twice.
     const seen = new Set<string>();
-    for (const [place, effect] of effects(condition as Of<K>)) {
-      const key = keyOf(place);
+    for (const [place, effect] of effects(condition as ConditionOfKind<K>)) {
+      const key = toKey(place);
       if (!seen.has(key)) sums.set(key, add(sums.get(key) ?? none, effect));
       seen.add(key);
     }
@@ -117,17 +117,17 @@ function sumsOf<K extends Kind>(kind: K, conditions: readonly Condition[]): Map<
 /** Applies the sum of `conditions` to all links and nodes that `changed` disturbs. */
 export function applyConditions<K extends Kind>(
   cluster: FullCluster,
-  changed: Of<K>,
+  changed: ConditionOfKind<K>,
   conditions: readonly Condition[],
 ): Promise<void> {
   const kind: K = changed.of;
   const { none, effects, apply } = KINDS[kind];
-  const sums = sumsOf(kind, conditions);
-  const changes = Array.from(effects(changed), ([place]) => [place, sums.get(keyOf(place)) ?? none] as const);
+  const sums = sumEffects(kind, conditions);
+  const changes = Array.from(effects(changed), ([place]) => [place, sums.get(toKey(place)) ?? none] as const);
   return apply(cluster, changes);
 }
 
-function keyOf(place: Link | NodeId): string {
+function toKey(place: Link | NodeId): string {
   return typeof place === 'string' ? place : linkName(place);
 }
 
@@ -145,11 +145,11 @@ async function shapeTogether(
   changes: readonly (readonly [Link, LinkShape])[],
 ): Promise<void> {
   const groups = Map.groupBy(changes, ([, shape]) => JSON.stringify(shape));
-  for (const group of groups.values())
-    await cluster.links.shape(
-      group.map(([link]) => link),
-      group[0][1],
-    );
+  for (const group of groups.values()) {
+    const links = group.map(([link]) => link);
+    const [[, shape]] = group;
+    await cluster.links.shape(links, shape);
+  }
 }
 
 /** Delays add up, the lower rate applies, and shares combine as independent probabilities. */
@@ -157,16 +157,16 @@ function addShapes(a: LinkShape, b: LinkShape): LinkShape {
   return defined({
     delayMs: sum(a.delayMs, b.delayMs),
     jitterMs: sum(a.jitterMs, b.jitterMs),
-    rate: both(a.rate, b.rate, Math.min),
-    loss: both(a.loss, b.loss, either),
-    duplicate: both(a.duplicate, b.duplicate, either),
-    reorder: both(a.reorder, b.reorder, (one, other) => ({
-      share: either(one.share, other.share),
+    rate: combine(a.rate, b.rate, Math.min),
+    loss: combine(a.loss, b.loss, combineChances),
+    duplicate: combine(a.duplicate, b.duplicate, combineChances),
+    reorder: combine(a.reorder, b.reorder, (one, other) => ({
+      share: combineChances(one.share, other.share),
       byMs: Math.max(one.byMs, other.byMs),
     })),
-    corrupt: both(a.corrupt, b.corrupt, either),
+    corrupt: combine(a.corrupt, b.corrupt, combineChances),
     closeMs: sum(a.closeMs, b.closeMs),
-    unresolved: both(a.unresolved, b.unresolved, (one, other) => one || other),
+    unresolved: combine(a.unresolved, b.unresolved, (one, other) => one || other),
   });
 }
 
@@ -174,7 +174,7 @@ function addSkews(a: ClockSkew, b: ClockSkew): ClockSkew {
   return defined({
     offsetMs: sum(a.offsetMs, b.offsetMs),
     driftMs: sum(a.driftMs, b.driftMs),
-    strobe: both(a.strobe, b.strobe, (one, other) => ({
+    strobe: combine(a.strobe, b.strobe, (one, other) => ({
       offsetMs: one.offsetMs + other.offsetMs,
       everyMs: Math.min(one.everyMs, other.everyMs),
     })),
@@ -183,8 +183,8 @@ function addSkews(a: ClockSkew, b: ClockSkew): ClockSkew {
 
 function addTroubles(a: DiskTrouble, b: DiskTrouble): DiskTrouble {
   return defined({
-    full: both(a.full, b.full, (one, other) => one || other),
-    failing: both(a.failing, b.failing, either),
+    full: combine(a.full, b.full, (one, other) => one || other),
+    failing: combine(a.failing, b.failing, combineChances),
     // If two faults make different operations fail, all those operations fail with the combined probability.
     failingOn: failingOnBoth(a, b),
     slowMs: sum(a.slowMs, b.slowMs),
@@ -198,15 +198,15 @@ function failingOnBoth(a: DiskTrouble, b: DiskTrouble): readonly DiskOperation[]
   return operations.length === 0 ? undefined : [...new Set(operations)];
 }
 
-function both<T>(a: T | undefined, b: T | undefined, join: (a: T, b: T) => T): T | undefined {
+function combine<T>(a: T | undefined, b: T | undefined, join: (a: T, b: T) => T): T | undefined {
   return a === undefined || b === undefined ? (a ?? b) : join(a, b);
 }
 
 const sum = (a: number | undefined, b: number | undefined): number | undefined =>
-  both(a, b, (one, other) => one + other);
+  combine(a, b, (one, other) => one + other);
 
 /** The probability that at least one of two independent things happens. */
-const either = (a: number, b: number): number => 1 - (1 - a) * (1 - b);
+const combineChances = (a: number, b: number): number => 1 - (1 - a) * (1 - b);
 
 /** Whether these conditions slow down everything that the node does, so that answers may come too late. */
 export function isSlowed(node: NodeId, conditions: readonly Condition[]): boolean {

@@ -13,7 +13,6 @@ export interface Bytes {
   subarray(start: number, end: number): Uint8Array;
 }
 
-/** The files by name. */
 export type Contents = ReadonlyMap<string, Bytes>;
 
 /** Overwrites bytes of a file in place, or truncates it. */
@@ -34,7 +33,7 @@ const BLOCKS_MIN = 8;
 
 /** Flips a bit at each place. Here a place selects a bit, not a byte. */
 export function flipBits(contents: Contents, places: readonly number[]): Damage<FlippedBit> {
-  const files = new Files(contents);
+  const files = new EditedFiles(contents);
   const done = places.flatMap((place): FlippedBit[] => {
     const at = files.locate(place, 8);
     if (at === undefined) return [];
@@ -49,7 +48,7 @@ export function flipBits(contents: Contents, places: readonly number[]): Damage<
 
 /** Restores the bits that are still as `flipBits` left them. The caller checks that each file is still the same one. */
 export function unflipBits(contents: Contents, bits: readonly FlippedBit[]): readonly Edit[] {
-  const files = new Files(contents);
+  const files = new EditedFiles(contents);
   // Last flip first, because several flips may have hit the same byte.
   for (const { file, offset, was, is } of bits.toReversed()) {
     const bit = was ^ is;
@@ -61,7 +60,7 @@ export function unflipBits(contents: Contents, bits: readonly FlippedBit[]): rea
 
 /** Truncates a file at each place, one after the other. */
 export function truncateFiles(contents: Contents, places: readonly number[]): Damage<TruncatedFile> {
-  const files = new Files(contents);
+  const files = new EditedFiles(contents);
   const done = places.flatMap((place): TruncatedFile[] => {
     const at = files.locate(place);
     if (at === undefined) return [];
@@ -80,14 +79,15 @@ export function swapBlocks(
   contents: Contents,
   pairs: readonly (readonly [number, number])[],
 ): Damage<SwappedBlocks> {
-  const files = new Files(contents);
+  const files = new EditedFiles(contents);
   const size = blockBytes(files.total);
-  const done = pairs.flatMap(([one, other]): SwappedBlocks[] => {
-    const a = files.blockAt(one, size);
-    const b = files.blockAt(other, size);
+  const done = pairs.flatMap(([first, second]): SwappedBlocks[] => {
+    const a = files.blockAt(first, size);
+    const b = files.blockAt(second, size);
     if (a === undefined || b === undefined) return [];
     const bytes = Math.min(size, files.size(a.file) - a.offset, files.size(b.file) - b.offset);
-    const [inA, inB] = [files.slice(a, bytes), files.slice(b, bytes)];
+    const inA = files.slice(a, bytes);
+    const inB = files.slice(b, bytes);
     if (Buffer.compare(inA, inB) === 0) return [];
     files.write(a.file, a.offset, inB);
     files.write(b.file, b.offset, inA);
@@ -101,8 +101,7 @@ function blockBytes(total: number): number {
   return Math.min(BLOCK_BYTES, 2 ** Math.floor(Math.log2(Math.max(1, total / BLOCKS_MIN))));
 }
 
-/** The files with all edits so far applied. */
-class Files {
+class EditedFiles {
   readonly edits: Edit[] = [];
   readonly #contents: Contents;
   readonly #sizes: Map<string, number>;
@@ -139,12 +138,12 @@ class Files {
     return slice;
   }
 
-  /** The file and offset of a place. The offset counts `parts` units per byte, such as 8 for bits. */
-  locate(place: number, parts = 1): BlockPlace | undefined {
-    let offset = Math.floor(place * this.total * parts);
+  /** The file and offset of a place. With 8 units per byte, the offset counts bits. */
+  locate(place: number, unitsPerByte = 1): BlockPlace | undefined {
+    let offset = Math.floor(place * this.total * unitsPerByte);
     for (const [file, length] of this.#sizes) {
-      if (offset < length * parts) return { file, offset };
-      offset -= length * parts;
+      if (offset < length * unitsPerByte) return { file, offset };
+      offset -= length * unitsPerByte;
     }
     return undefined;
   }

@@ -2,12 +2,9 @@
  * Applies damage (damage.ts) to the real files below a directory, while their program may be running. Each file stays
  * open from the first read to the last write, so an edit never hits another file that has taken its name.
  *
- * Databases preallocate files: etcd starts with 128 MB of zeros around a few kB of data. Such zeros do not count as
- * contents, or hardly any damage would hit the data.
- *
- * Among many files, most bytes are in logs and in files that a test never uses, such as PostgreSQL's templates. And a
- * program that notices damage in one file often replaces the others too. So there, one round of bit flips goes to one
- * recently written file, and the next round to another.
+ * Preallocated zeros do not count as content, or hardly any damage would hit the data: etcd starts with 128 MB of zeros
+ * around a few kB. If there are many files, most bytes are in logs and in files that a test never reads, such as
+ * PostgreSQL's templates. So each round of bit flips then goes to one recently written file, a different one each time.
  */
 import assert from 'node:assert';
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, readdirSync, writeSync } from 'node:fs';
@@ -15,21 +12,14 @@ import { dirname, join } from 'node:path';
 import { sum } from '../base/collections.ts';
 import { createRandom } from '../base/random.ts';
 import type { FlippedBit, SwappedBlocks, TruncatedFile } from './cluster.ts';
-import {
-  type Bytes,
-  type Contents,
-  type Damage,
-  flipBits,
-  swapBlocks,
-  truncateFiles,
-  unflipBits,
-} from './damage.ts';
+import { flipBits, swapBlocks, truncateFiles, unflipBits } from './damage.ts';
+import type { Bytes, Contents, Damage } from './damage.ts';
 
 /** Zeros at the end of a file count as preallocated if there are at least this many. */
 const UNUSED_BYTES_MIN = 4096;
-const FEW_FILES = 8;
-const RECENT_FILES = 16;
-/** A log that rotates always has a new, large file. So each turn divides the chances of its folder by this number. */
+const FEW_FILES_MAX = 8;
+const RECENT_FILES_MAX = 16;
+/** A rotating log always has a new, large file. So each choice of a file divides the weight of its folder by this. */
 const FOLDER_DISCOUNT = 16;
 const ZEROS = Buffer.alloc(65_536);
 
@@ -37,8 +27,7 @@ export class Directory {
   readonly path: string;
   /** The identity of the file in which each bit was flipped. */
   readonly #flippedIn = new Map<string, string>();
-  /** The files that `#focus` has chosen. */
-  readonly #chosen = new Set<string>();
+  readonly #chosenFiles = new Set<string>();
 
   constructor(path: string) {
     this.path = path;
@@ -46,21 +35,26 @@ export class Directory {
 
   flip(places: readonly number[]): readonly FlippedBit[] {
     return this.#damage((files) => {
-      const damage = flipBits(files.size > FEW_FILES ? this.#focus(files, places) : usedParts(files), places);
-      for (const bit of damage.done) this.#flippedIn.set(keyOf(bit), fileOf(files, bit).identity);
+      const contents = files.size > FEW_FILES_MAX ? this.#chooseRecentFile(files, places) : usedParts(files);
+      const damage = flipBits(contents, places);
+      for (const bit of damage.done) this.#flippedIn.set(toKey(bit), requireOpenFile(files, bit).identity);
       return damage;
     });
   }
 
   unflip(bits: readonly FlippedBit[]): void {
     this.#damage((files) => {
-      const left = bits.filter((bit) => this.#flippedIn.get(keyOf(bit)) === files.get(bit.file)?.identity);
+      const inSameFile = bits.filter(
+        (bit) => this.#flippedIn.get(toKey(bit)) === files.get(bit.file)?.identity,
+      );
       // Damage may be repaired long after it was done, when the program has used the byte for something else.
       const isUnchanged = ({ file, offset }: FlippedBit): boolean =>
-        left.some((bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset));
-      return { edits: unflipBits(files, left.filter(isUnchanged)), done: [] };
+        inSameFile.some(
+          (bit) => bit.file === file && bit.offset === offset && bit.is === this.byte(file, offset),
+        );
+      return { edits: unflipBits(files, inSameFile.filter(isUnchanged)), done: [] };
     });
-    for (const bit of bits) this.#flippedIn.delete(keyOf(bit));
+    for (const bit of bits) this.#flippedIn.delete(toKey(bit));
   }
 
   truncate(places: readonly number[]): readonly TruncatedFile[] {
@@ -72,7 +66,7 @@ export class Directory {
   }
 
   hasFiles(): boolean {
-    return this.#names('').length > 0;
+    return this.#listFiles('').length > 0;
   }
 
   /** Undefined if the file is missing or too short. */
@@ -90,20 +84,19 @@ export class Directory {
     write();
   }
 
-  /** Chooses one file, with a chance by its size. Returns all files once each has had its turn. */
-  #focus(files: OpenFiles, places: readonly number[]): Contents {
-    const fresh = [...files].filter(([name, { length }]) => length > 0 && !this.#chosen.has(name));
-    const recent = usedParts(
-      new Map(fresh.sort(([, a], [, b]) => b.writtenMs - a.writtenMs).slice(0, RECENT_FILES)),
-    );
-    const chosenByFolder = Map.groupBy(this.#chosen, (name) => dirname(name));
+  /** Chooses one file at random, weighted by size. Returns all files if each has been chosen before. */
+  #chooseRecentFile(files: OpenFiles, places: readonly number[]): Contents {
+    const candidates = [...files].filter(([name, { length }]) => length > 0 && !this.#chosenFiles.has(name));
+    candidates.sort(([, a], [, b]) => b.writtenMs - a.writtenMs);
+    const recent = usedParts(new Map(candidates.slice(0, RECENT_FILES_MAX)));
+    const chosenByFolder = Map.groupBy(this.#chosenFiles, (name) => dirname(name));
     const weigh = ([name, { length }]: [string, Bytes]): number =>
       length / FOLDER_DISCOUNT ** (chosenByFolder.get(dirname(name))?.length ?? 0);
     let rest = createRandom(places.join()).next() * sum([...recent].map(weigh));
     for (const [name, bytes] of recent) {
       rest -= weigh([name, bytes]);
       if (rest >= 0) continue;
-      this.#chosen.add(name);
+      this.#chosenFiles.add(name);
       return new Map([[name, bytes]]);
     }
     return usedParts(files);
@@ -112,12 +105,12 @@ export class Directory {
   #damage<T>(plan: (files: OpenFiles) => Damage<T>): readonly T[] {
     const files = new Map<string, OpenFile>();
     try {
-      for (const name of this.#names('').sort())
+      for (const name of this.#listFiles('').sort())
         ifReachable(() => files.set(name, new OpenFile(join(this.path, name))));
       const { edits, done } = plan(files);
       this.withRoom(() => {
         for (const edit of edits) {
-          const { descriptor } = fileOf(files, edit);
+          const { descriptor } = requireOpenFile(files, edit);
           if ('length' in edit) ftruncateSync(descriptor, edit.length);
           else writeSync(descriptor, edit.bytes, 0, edit.bytes.length, edit.offset);
         }
@@ -129,11 +122,11 @@ export class Directory {
   }
 
   /** Skips links, and hidden files at the top level, which belong to the node's runtime (node/durable-file.ts). */
-  #names(parent: string): string[] {
+  #listFiles(parent: string): string[] {
     const entries = ifReachable(() => readdirSync(join(this.path, parent), { withFileTypes: true })) ?? [];
     return entries.flatMap((entry) => {
       const name = join(parent, entry.name);
-      if (entry.isDirectory()) return this.#names(name);
+      if (entry.isDirectory()) return this.#listFiles(name);
       return entry.isFile() && (parent !== '' || !name.startsWith('.')) ? [name] : [];
     });
   }
@@ -183,13 +176,13 @@ function usedParts(files: OpenFiles): Contents {
   return new Map(Array.from(files, ([name, file]) => [name, file.usedPart()]));
 }
 
-function fileOf(files: OpenFiles, { file }: { readonly file: string }): OpenFile {
+function requireOpenFile(files: OpenFiles, { file }: { readonly file: string }): OpenFile {
   const open = files.get(file);
   assert(open !== undefined, `cannot corrupt ${file}, because the file is not open`);
   return open;
 }
 
-function keyOf({ file, offset, was, is }: FlippedBit): string {
+function toKey({ file, offset, was, is }: FlippedBit): string {
   return `${offset} ${was} ${is} ${file}`;
 }
 

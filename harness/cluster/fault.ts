@@ -97,32 +97,23 @@ export function plannedAim({ parameters }: FaultPlan): string | undefined {
   return isJsonObject(parameters) && typeof parameters['aim'] === 'string' ? parameters['aim'] : undefined;
 }
 
-/** The abilities that a kind requires of the runtime. */
-export function requiredAbilities(
-  { needs, explicit }: Pick<FaultFamily, 'needs' | 'explicit'>,
-  kind: string,
-): readonly Ability[] {
+type FamilyNeeds = Pick<FaultFamily, 'needs' | 'explicit'>;
+
+export function requiredAbilities({ needs, explicit }: FamilyNeeds, kind: string): readonly Ability[] {
   if (isList(needs)) return needs;
   return needs[splitKind(kind).kind] ?? explicit?.needs ?? [];
 }
 
-/** Why this kind does not reach the system, if so. */
-export function findLack(
-  family: Pick<FaultFamily, 'needs' | 'explicit'>,
-  kind: string,
-  lacks: Cluster['lacks'],
-): string | undefined {
-  return (
-    lacks &&
-    requiredAbilities(family, kind)
-      .map((ability) => lacks[ability])
-      .find(Boolean)
-  );
+/** Why the cluster cannot inject this kind into its system, if it cannot. */
+export function findLack(family: FamilyNeeds, kind: string, lacks: Cluster['lacks']): string | undefined {
+  if (lacks === undefined) return undefined;
+  const reasons = requiredAbilities(family, kind).map((ability) => lacks[ability]);
+  return reasons.find(Boolean);
 }
 
 /** How a runtime provides a kind of fault: emulated if any needed ability is, undefined if one is missing. */
 export function findInjectionMethod(
-  family: Pick<FaultFamily, 'needs' | 'explicit'>,
+  family: FamilyNeeds,
   kind: string,
   abilities: Abilities,
 ): Way | undefined {
@@ -143,7 +134,7 @@ export function supportedKinds(family: FaultFamily, abilities: Abilities): strin
     .filter((kind) => requiredAbilities(family, kind).every((ability) => abilities.has(ability)));
 }
 
-const OF_LINKS = listAbilities('link');
+const LINK_ABILITIES = listAbilities('link');
 
 /** Whether this kind makes no sense for a lone node. */
 export function needsPeers(
@@ -151,7 +142,7 @@ export function needsPeers(
   kind: string,
 ): boolean {
   if (family.withPeers?.includes(splitKind(kind).kind) === true) return true;
-  return requiredAbilities(family, kind).some((ability) => OF_LINKS.includes(ability));
+  return requiredAbilities(family, kind).some((ability) => LINK_ABILITIES.includes(ability));
 }
 
 function isList(needs: FaultFamily['needs']): needs is readonly Ability[] {

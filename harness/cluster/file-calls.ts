@@ -1,6 +1,6 @@
 /**
- * The contract of faults below an unmodified program, in the system calls by which it makes its files durable. A fault
- * gives a rule, and learns which calls the rule has met. harness/external/strace implements it.
+ * The contract of faults in the system calls with which an unmodified program makes its files durable. A fault sets a
+ * rule, and learns which calls the rule has matched. harness/external/strace implements it.
  */
 
 export type FileCall = 'sync' | 'rename' | 'unlink';

@@ -1,16 +1,14 @@
 /**
- * The cluster as faults and memberships use it: with every part of the contract. Calling a part or method that the
- * runtime lacks is refused with a UsageError, because a fault that silently does nothing would be worse.
- *
- * Users know this type as `Cluster`. Programs written for version 0.1 call all faults on the cluster itself, as in
- * `cluster.breakDisk(node, trouble)`. `RELEASED` maps those names to the parts, and new abilities do not need an entry.
+ * The cluster as faults and memberships use it, which the package exports as `Cluster`. It has every part of the
+ * contract. A method that the runtime lacks rejects with a UsageError, so that no fault silently does nothing.
  */
 import { UsageError } from '../base/errors.ts';
 import { PARTS, type Cluster, type Parts } from './cluster.ts';
 
 export type AllParts = { readonly [Part in keyof Parts]: Required<Parts[Part]> };
 
-const RELEASED = {
+/** The API also has these methods on the cluster itself: `breakDisk` is `disks.break`. New abilities get no entry. */
+const SHORTCUTS = {
   cut: ['links', 'cut'],
   heal: ['links', 'heal'],
   reset: ['links', 'reset'],
@@ -37,27 +35,29 @@ type Method<Place> = Place extends readonly [infer Part extends keyof Parts, inf
   ? AllParts[Part][Name & keyof AllParts[Part]]
   : never;
 
-type Released = { readonly [Name in keyof typeof RELEASED]: Method<(typeof RELEASED)[Name]> };
+type Shortcuts = { readonly [Name in keyof typeof SHORTCUTS]: Method<(typeof SHORTCUTS)[Name]> };
 
 /** Controls the nodes under test and injects faults. Methods that the runtime does not support reject. */
-export type FullCluster = Cluster & AllParts & Released;
+export type FullCluster = Cluster & AllParts & Shortcuts;
 
 type Call = (...parameters: unknown[]) => unknown;
 
 /** Adds to a cluster the parts and methods that it lacks; they reject with a UsageError. */
 export function withEveryPart(cluster: Cluster): FullCluster {
-  const parts = Object.keys(PARTS).map((part) => [part, completed(cluster, part as keyof Parts)] as const);
+  const parts = Object.keys(PARTS).map(
+    (part) => [part, withRefusingStubs(cluster, part as keyof Parts)] as const,
+  );
   const added: Record<string, unknown> = Object.fromEntries(parts);
-  for (const [name, [part, method]] of Object.entries(RELEASED))
+  for (const [name, [part, method]] of Object.entries(SHORTCUTS))
     added[name] = (...parameters: unknown[]) => (added[part] as Record<string, Call>)[method](...parameters);
   // A proxy is slow, and every request and probe needs these two.
   added['time'] = cluster.time;
   added['call'] = (...request: Parameters<Cluster['call']>) => cluster.call(...request);
-  const rest = new Proxy({}, { get: (_, name) => bound(cluster, name) });
-  return Object.setPrototypeOf(added, rest) as FullCluster;
+  const fallback = new Proxy({}, { get: (_, name) => readBound(cluster, name) });
+  return Object.setPrototypeOf(added, fallback) as FullCluster;
 }
 
-function completed(cluster: Cluster, part: keyof Parts): object {
+function withRefusingStubs(cluster: Cluster, part: keyof Parts): object {
   const refuse = (method: string) => (): Promise<never> =>
     Promise.reject(
       new UsageError(
@@ -68,16 +68,18 @@ function completed(cluster: Cluster, part: keyof Parts): object {
     {},
     {
       get(_, method) {
-        const own = bound(cluster[part] ?? {}, method);
+        const value = readBound(cluster[part] ?? {}, method);
         // `await` looks for a `then` method, so `then` must not get a stub.
-        return own === undefined && typeof method === 'string' && method !== 'then' ? refuse(method) : own;
+        return value === undefined && typeof method === 'string' && method !== 'then'
+          ? refuse(method)
+          : value;
       },
     },
   );
 }
 
 /** The value of a property. A method is bound to its object, so that it can use its private fields. */
-function bound(owner: object, name: string | symbol): unknown {
+function readBound(owner: object, name: string | symbol): unknown {
   const value: unknown = Reflect.get(owner, name);
   return typeof value === 'function' ? (value as Call).bind(owner) : value;
 }

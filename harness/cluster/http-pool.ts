@@ -144,21 +144,21 @@ export class HttpPool {
   /** Returns a function that fails the request, unless it has ended. */
   #send(request: OutgoingRequest, receiver: Receiver): (why: string) => void {
     const idle = getOrInsert(this.#idle, request.dial, () => []);
-    let connection = idle.pop();
-    while (connection?.socket?.destroyed === true) connection = idle.pop();
-    const used = connection ?? this.#createConnection(request, idle);
-    this.#busy.add(used);
+    let reusable = idle.pop();
+    while (reusable?.socket?.destroyed === true) reusable = idle.pop();
+    const connection = reusable ?? this.#createConnection(request, idle);
+    this.#busy.add(connection);
     let state: 'unsent' | 'sent' | 'ended' = 'unsent';
     const fail = (error: Error): void => {
       if (state === 'ended') return;
       const isSent = state === 'sent';
       state = 'ended';
-      this.#busy.delete(used);
-      close(used, error);
+      this.#busy.delete(connection);
+      close(connection, error);
       receiver.fail(isSent, error);
     };
     const { method, path, body } = request;
-    used.client.dispatch(
+    connection.client.dispatch(
       // Without `reset: false`, undici would close the connection after a DELETE with a body.
       { method: method.toUpperCase(), path, body, headers: toRequestHeaders(request.headers), reset: false },
       {
@@ -171,11 +171,11 @@ export class HttpPool {
         },
         onResponseEnd: () => {
           // undici takes a reset for the end of a body that has no length, although a part may be missing.
-          if (used.socket?.errored) fail(used.socket.errored);
+          if (connection.socket?.errored) fail(connection.socket.errored);
           if (state === 'ended') return;
           state = 'ended';
-          this.#busy.delete(used);
-          idle.push(used);
+          this.#busy.delete(connection);
+          idle.push(connection);
           receiver.end();
         },
         onResponseError: (_, error) => fail(translateError(error)),

@@ -1,9 +1,6 @@
 /**
- * The fault ledger: which active faults affect which nodes, links and disks. All fault families of a run share it.
- * Faults overlap, so a link heals, and a node counts as healthy, only when the last fault that affects it ends. That is
- * how a fault heals without disturbing any other.
- *
- * The ledger is composed of small trackers, one for each subject.
+ * The fault ledger records which active faults affect which nodes, links and disks, in one tracker for each subject.
+ * Faults overlap, so a link heals, and a node counts as healthy, only when the last fault that affects it ends.
  */
 import type { NodeId } from '../node/program.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
@@ -16,8 +13,7 @@ import { probeRole } from './probe.ts';
 import { oneAtATime, settleAll } from '../base/settle.ts';
 
 const STATUS_TIMEOUT_MS = 500;
-/** Milliseconds between two surveys of the members. */
-const SURVEY_MS = 100;
+const MEMBER_POLL_MS = 100;
 
 export interface FaultLedger
   extends NodeTracker, CutTracker, ConditionTracker, DiskTracker, ClientCuts, MemberTracker {
@@ -34,9 +30,8 @@ export interface Leader {
 }
 
 /**
- * Makes the ledger of a cluster, with a `membership` if the members of the target can change.
- *
- * @param followLeader given by a run that follows its leader, and so knows more than one question to the nodes shows
+ * @param membership present if the members of the target can change
+ * @param followLeader present if the run tracks its leader, which is more reliable than asking the nodes once
  */
 export function createLedger(
   cluster: Cluster,
@@ -63,7 +58,7 @@ export function createLedger(
     ...createClientCuts(full, () => cuts.cutLinks()),
     ...members,
     async settleMembers(limitMs) {
-      // A node that a broken disk has left down is the harness's to restart. If that fails, the node stays down.
+      // The harness must restart a member that a disk fault has crashed. If that fails, the node stays down.
       await disks.revive(members.members()).catch(() => undefined);
       return members.settleMembers(limitMs);
     },
@@ -79,15 +74,15 @@ interface NodeTracker {
   /** Marks a node as affected by a fault. `release` removes the mark. */
   strike(node: NodeId): void;
   release(node: NodeId): void;
-  /** Notes that a fault has taken a node down or let it come back. That spoils probes which are under way. */
+  /** Counts that a fault has stopped or restarted a node, which invalidates the probes that are in progress. */
   noteUpheaval(): void;
-  /** The number of those upheavals so far. */
+  /** The number of calls of `noteUpheaval` so far. */
   upheavals(): number;
 }
 
 function trackNodes(tracker: MemberTracker): NodeTracker {
-  const struck = new Marks();
-  const healthy = (): NodeId[] => tracker.members().filter((node) => !struck.has(node));
+  const affected = new NodeCounter();
+  const healthy = (): NodeId[] => tracker.members().filter((node) => !affected.has(node));
   let upheavals = 0;
   return {
     healthy,
@@ -95,13 +90,13 @@ function trackNodes(tracker: MemberTracker): NodeTracker {
       upheavals++;
     },
     upheavals: () => upheavals,
-    strike: (node) => struck.add(node),
-    release: (node) => struck.remove(node),
+    strike: (node) => affected.add(node),
+    release: (node) => affected.remove(node),
   };
 }
 
 /** Counts for each node how many faults have marked it. */
-class Marks {
+class NodeCounter {
   readonly #marks: NodeId[] = [];
 
   has(node: NodeId): boolean {
@@ -214,43 +209,43 @@ interface DiskTracker {
 }
 
 function trackDisks(cluster: Cluster, tracker: NodeTracker, imposed: ConditionTracker): DiskTracker {
-  const distrusted = new Marks();
-  /** Nodes whose disk was broken at some time since they last started. */
-  const shaken = new Set<NodeId>();
-  /** Nodes whose disk has been sound since their last start began. */
-  const spared = new Set<NodeId>();
+  const brokenDisks = new NodeCounter();
+  const brokenSinceStart = new Set<NodeId>();
+  /** Nodes whose disk has had no fault since their last restart began. */
+  const healthySinceRestart = new Set<NodeId>();
   /** The repairs of each node's lasting damage, the latest first. */
   const repairs = new Map<NodeId, (() => Promise<void>)[]>();
   const restartRepaired = async (node: NodeId, version?: string): Promise<void> => {
-    const own = repairs.get(node) ?? [];
+    const nodeRepairs = repairs.get(node) ?? [];
     repairs.delete(node);
-    for (const repair of own) await repair();
+    for (const repair of nodeRepairs) await repair();
     await restart(node, version);
   };
   const restart = async (node: NodeId, version?: string): Promise<void> => {
-    if (!distrusted.has(node)) spared.add(node);
+    if (!brokenDisks.has(node)) healthySinceRestart.add(node);
     try {
       await cluster.restart(node, version);
-      if (spared.has(node) && !repairs.has(node)) shaken.delete(node);
+      if (healthySinceRestart.has(node) && !repairs.has(node)) brokenSinceStart.delete(node);
     } catch (error) {
       if (isSlowed(node, imposed.conditions()) && (await cluster.state(node)) === 'running') return;
       if (repairs.has(node)) return restartRepaired(node, version);
-      if (spared.has(node)) throw error;
-      if (!distrusted.has(node)) await restart(node, version);
+      // A start that fails on a healthy disk is the program's bug. If the disk has healed meanwhile, try again.
+      if (healthySinceRestart.has(node)) throw error;
+      if (!brokenDisks.has(node)) await restart(node, version);
     }
   };
   return {
     distrust(node) {
-      distrusted.add(node);
-      shaken.add(node);
-      spared.delete(node);
+      brokenDisks.add(node);
+      brokenSinceStart.add(node);
+      healthySinceRestart.delete(node);
     },
-    trust: (node) => distrusted.remove(node),
+    trust: (node) => brokenDisks.remove(node),
     leaveDamage: (node, repair) => void repairs.set(node, [repair, ...(repairs.get(node) ?? [])]),
     restart,
-    isShaken: (node) => shaken.has(node),
+    isShaken: (node) => brokenSinceStart.has(node),
     async revive(nodes) {
-      const suspects = nodes.filter((node) => shaken.has(node) && tracker.healthy().includes(node));
+      const suspects = nodes.filter((node) => brokenSinceStart.has(node) && tracker.healthy().includes(node));
       const states = await Promise.all(suspects.map((node) => cluster.state(node)));
       const dead = suspects.filter((_, index) => states[index] === 'down');
       await settleAll(dead.map((node) => (repairs.has(node) ? restartRepaired(node) : restart(node))));
@@ -288,7 +283,7 @@ function trackMembers(cluster: FullCluster, membership: Membership | undefined):
   const survey = async (): Promise<MembershipView | undefined> => {
     const views = await Promise.all([...nodes, ...spares].map((node) => membership.view(cluster, node)));
     const merged = mergeViews(views.filter((view) => view !== undefined));
-    // An undecided change does not change the members yet. Nor does an old view, as of a node that was removed.
+    // The members change only by a decided view that is not older than the last, as a removed node's view may be.
     if (merged !== undefined && merged.epoch >= latestEpoch) ({ members, epoch: latestEpoch } = merged);
     return merged;
   };
@@ -305,7 +300,7 @@ function trackMembers(cluster: FullCluster, membership: Membership | undefined):
         await settleAll(down.map((node) => cluster.restart(node)));
         const settled = view !== undefined && !view.pending && down.length === 0;
         if (settled || time.now() >= deadline) return view;
-        await time.sleep(SURVEY_MS);
+        await time.sleep(MEMBER_POLL_MS);
       }
     },
     membership,

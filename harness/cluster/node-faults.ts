@@ -5,26 +5,22 @@
  * A running node gets its fault state by a request. A node that is down reads it from a file when it starts. A paused
  * node gets it when its runtime resumes it and calls `tell`.
  */
-import { defined } from '../base/json.ts';
+import { defined, type JsonObject } from '../base/json.ts';
 import { HarnessError } from '../base/errors.ts';
 import { eventually, poll } from '../base/polling.ts';
-import type { JsonObject } from '../base/json.ts';
 import { sleep } from '../base/time.ts';
 import { DIED_AT_MOMENT, type Ambush, type FaultState } from '../node/fault-state.ts';
 import type { NodeId } from '../node/program.ts';
 import type { ClockSkew, Cluster, CrashPoint, DiskTrouble } from './cluster.ts';
 
 /** Timeout for a running node to accept its fault state. A slow node takes a while. */
-const TOLD_MS_MAX = 10_000;
+const DELIVERY_TIMEOUT_MS = 10_000;
 /** Timeout of one request. After it, the state of the node is checked again. */
-const ANSWER_MS_MAX = 1000;
-/** Timeout for a node to go down after its power is cut. */
-const POWER_MS_MAX = 3000;
-/** Timeout for a node to use up its memory. */
-const MEMORY_MS_MAX = 30_000;
+const REQUEST_TIMEOUT_MS = 1000;
+const DEATH_TIMEOUT_MS = 3000;
+const MEMORY_TIMEOUT_MS = 30_000;
 const POLL_MS = 5;
-/** Time between two looks at a node that may die in an ambush. */
-const WATCH_MS = 10;
+const AMBUSH_POLL_MS = 10;
 
 export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kill'> {
   /** Writes the text to `NodeConfig.troubleFile`. A slow node also reads the file after each event. */
@@ -32,8 +28,7 @@ export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kil
   readLog(node: NodeId): Promise<string>;
 }
 
-/** An ambush whose node has not been seen to die in it. */
-interface Laid {
+interface ActiveAmbush {
   readonly id: number;
   readonly node: NodeId;
   readonly died: (moment: string) => void;
@@ -42,9 +37,9 @@ interface Laid {
 /** Holds the desired fault state of each node of a cluster, and delivers it. */
 export class NodeFaultInjector {
   readonly #cluster: InjectableCluster;
-  readonly #wanted = new Map<NodeId, FaultState>();
-  readonly #laid = new Map<Ambush, Laid>();
-  #crashes = 0;
+  readonly #faultStates = new Map<NodeId, FaultState>();
+  readonly #activeAmbushes = new Map<Ambush, ActiveAmbush>();
+  #lastCrashId = 0;
 
   constructor(cluster: InjectableCluster) {
     this.#cluster = cluster;
@@ -68,22 +63,22 @@ export class NodeFaultInjector {
 
   readonly crashes = {
     arm: (node: NodeId, crash: CrashPoint | undefined): Promise<void> =>
-      this.#change(node, { crash: crash === undefined ? undefined : { ...crash, id: ++this.#crashes } }),
+      this.#change(node, { crash: crash === undefined ? undefined : { ...crash, id: ++this.#lastCrashId } }),
     ambush: async (node: NodeId, ambush: Ambush, died: (moment: string) => void): Promise<void> => {
-      const id = ++this.#crashes;
-      this.#laid.set(ambush, { id, node, died });
+      const id = ++this.#lastCrashId;
+      this.#activeAmbushes.set(ambush, { id, node, died });
       await this.#change(node, { ambush: { ...ambush, id } });
       // If the runtime fails, `callOff` meets the same error and reports it.
-      this.#watch(ambush).catch(() => undefined);
+      this.#watch(node, ambush).catch(() => undefined);
     },
     callOff: async (node: NodeId, ambush: Ambush): Promise<void> => {
       try {
         // Every ambush has a seed of its own.
-        if (this.#wanted.get(node)?.ambush?.seed === ambush.seed)
+        if (this.#faultStates.get(node)?.ambush?.seed === ambush.seed)
           await this.#change(node, { ambush: undefined });
-        await this.#look(ambush, true);
+        await this.#reportDeath(ambush);
       } finally {
-        this.#laid.delete(ambush);
+        this.#activeAmbushes.delete(ambush);
       }
     },
   };
@@ -92,8 +87,8 @@ export class NodeFaultInjector {
     /** A node that is paused or too busy to tear its last write is killed instead. */
     cut: async (node: NodeId): Promise<void> => {
       if ((await this.#cluster.state(node)) === 'running') {
-        await this.#cluster.call(node, '_/power-cut', {}, POWER_MS_MAX);
-        if (await this.#isDownWithin(node, POWER_MS_MAX)) return;
+        await this.#cluster.call(node, '_/power-cut', {}, DEATH_TIMEOUT_MS);
+        if (await this.#isDownWithin(node, DEATH_TIMEOUT_MS)) return;
       }
       await this.#cluster.kill(node);
     },
@@ -107,20 +102,20 @@ export class NodeFaultInjector {
         throw new HarnessError(
           `cannot make ${node} run out of memory: the node is ${state}, and must be running`,
         );
-      const reply = await this.#cluster.call(node, '_/eat', { limitMiB }, ANSWER_MS_MAX);
+      const reply = await this.#cluster.call(node, '_/eat', { limitMiB }, REQUEST_TIMEOUT_MS);
       if (reply.kind === 'refused')
         throw new HarnessError(`cannot make ${node} run out of memory: ${reply.error}`);
-      if (await this.#isDownWithin(node, MEMORY_MS_MAX)) return;
+      if (await this.#isDownWithin(node, MEMORY_TIMEOUT_MS)) return;
       throw new HarnessError(
         `the out-of-memory fault failed: ${node} did not reach its limit of ${limitMiB} MiB within ` +
-          `${MEMORY_MS_MAX} ms`,
+          `${MEMORY_TIMEOUT_MS} ms`,
       );
     },
   };
 
   /** The content of the node's fault file, for a runtime that has to write it before a start. */
   textFor(node: NodeId): string {
-    return JSON.stringify(this.#wanted.get(node) ?? { revision: 0 });
+    return JSON.stringify(this.#faultStates.get(node) ?? { revision: 0 });
   }
 
   /**
@@ -128,15 +123,18 @@ export class NodeFaultInjector {
    * HarnessError when neither happens in time.
    */
   async tell(node: NodeId): Promise<void> {
-    const trouble = this.#wanted.get(node);
+    const trouble = this.#faultStates.get(node);
     if (trouble === undefined) return;
     const send = async (): Promise<string | undefined> => {
       if ((await this.#cluster.state(node)) !== 'running') return undefined;
       const body = trouble as unknown as JsonObject;
-      const reply = await this.#cluster.call(node, '_/trouble', body, ANSWER_MS_MAX);
+      const reply = await this.#cluster.call(node, '_/trouble', body, REQUEST_TIMEOUT_MS);
       return reply.kind === 'answer' ? undefined : reply.error;
     };
-    const error = await poll(send, (seen) => seen === undefined, { withinMs: TOLD_MS_MAX, everyMs: POLL_MS });
+    const error = await poll(send, (seen) => seen === undefined, {
+      withinMs: DELIVERY_TIMEOUT_MS,
+      everyMs: POLL_MS,
+    });
     if (error !== undefined) throw new HarnessError(`cannot change the fault settings of ${node}: ${error}`);
   }
 
@@ -144,29 +142,28 @@ export class NodeFaultInjector {
     node: NodeId,
     change: { readonly [Field in keyof FaultState]?: FaultState[Field] | undefined },
   ): Promise<void> {
-    const { revision = 0, ...old } = this.#wanted.get(node) ?? {};
-    this.#wanted.set(node, { ...defined({ ...old, ...change }), revision: revision + 1 });
+    const { revision = 0, ...old } = this.#faultStates.get(node) ?? {};
+    this.#faultStates.set(node, { ...defined({ ...old, ...change }), revision: revision + 1 });
     // The file comes first: a slow node reads it, and a node that dies now starts with it.
     await this.#cluster.writeFaultFile(node, this.textFor(node));
     await this.tell(node);
   }
 
-  async #watch(ambush: Ambush): Promise<void> {
-    while (this.#laid.has(ambush)) {
-      await this.#look(ambush, false);
-      await sleep(WATCH_MS);
+  async #watch(node: NodeId, ambush: Ambush): Promise<void> {
+    while (this.#activeAmbushes.has(ambush)) {
+      if ((await this.#cluster.state(node)) === 'down') await this.#reportDeath(ambush);
+      await sleep(AMBUSH_POLL_MS);
     }
   }
 
-  /** Reports the death if the node's log has it. The last look also finds a node that is just dying. */
-  async #look(ambush: Ambush, isLast: boolean): Promise<void> {
-    const laid = this.#laid.get(ambush);
-    if (laid === undefined) return;
-    const { id, node, died } = laid;
-    if (!isLast && (await this.#cluster.state(node)) !== 'down') return;
-    const moment = momentIn(await this.#cluster.readLog(node), id);
-    if (moment === undefined || !(await this.#isDownWithin(node, POWER_MS_MAX))) return;
-    if (this.#laid.delete(ambush)) died(moment);
+  /** Calls `died` if the node's log says that it died in this ambush, once the node is down. */
+  async #reportDeath(ambush: Ambush): Promise<void> {
+    const active = this.#activeAmbushes.get(ambush);
+    if (active === undefined) return;
+    const { id, node, died } = active;
+    const moment = findMomentOfDeath(await this.#cluster.readLog(node), id);
+    if (moment === undefined || !(await this.#isDownWithin(node, DEATH_TIMEOUT_MS))) return;
+    if (this.#activeAmbushes.delete(ambush)) died(moment);
   }
 
   #isDownWithin(node: NodeId, withinMs: number): Promise<boolean> {
@@ -176,7 +173,7 @@ export class NodeFaultInjector {
 }
 
 /** The moment at which this log says that its node died in this ambush. */
-function momentIn(log: string, id: number): string | undefined {
+function findMomentOfDeath(log: string, id: number): string | undefined {
   const start = log.lastIndexOf(`"${DIED_AT_MOMENT}"`);
   const end = log.indexOf('\n', start);
   if (start === -1 || end === -1) return undefined;

@@ -56,5 +56,5 @@ export function forEachEnd(
 ): Promise<void> {
   const otherEnd = ({ from, to }: Link): NodeId => (end === 'to' ? from : to);
   const groups = [...Map.groupBy(links, (link) => link[end])];
-  return settleAll(groups.map(async ([node, own]) => work(node, own.map(otherEnd))));
+  return settleAll(groups.map(async ([node, nodeLinks]) => work(node, nodeLinks.map(otherEnd))));
 }

@@ -13,7 +13,7 @@ import type { Cluster } from './cluster.ts';
 
 const LINES_SHOWN = 5;
 
-/** What it takes to find out why an external system did not start. */
+/** What run/start.ts needs to find out why an external system did not start. */
 export interface StartTrouble {
   /** Absent if the system under test is not what failed: a database that it uses, or the target's `setup`. */
   readonly failure: StartFailure | undefined;
@@ -27,7 +27,7 @@ export interface StartTrouble {
   readonly isExclusive: boolean;
 }
 
-/** An external system did not start. That is a mistake in its target, unless it can start (run/start.ts). */
+/** An external system did not start. That counts as a mistake in its target, unless another attempt succeeds. */
 export class NotStarted extends UsageError {
   readonly trouble: StartTrouble;
 
@@ -47,7 +47,7 @@ export interface FailedStart {
 }
 
 /** Returns a UsageError if the program itself is wrong. */
-export function notStarted({ node, seen, log, isFirst }: FailedStart): HarnessError | UsageError {
+export function createStartError({ node, seen, log, isFirst }: FailedStart): HarnessError | UsageError {
   const mistake = isFirst ? mistakeInLog(node, log) : undefined;
   if (mistake !== undefined) return mistake;
   const shown = log === '' ? 'Its log is empty.' : `Its last log lines:\n${lastLines(log, LINES_SHOWN)}`;
@@ -56,13 +56,13 @@ export function notStarted({ node, seen, log, isFirst }: FailedStart): HarnessEr
 
 /** The mistake in the node's program, from the last lines of its log. */
 export function mistakeInLog(node: NodeId, log: string): UsageError | undefined {
-  const words = lastLines(log, LINES_SHOWN).split('\n').map(programWords);
-  const last = words.findLast((line) => line !== undefined);
+  const messages = lastLines(log, LINES_SHOWN).split('\n').map(readCrashMessage);
+  const last = messages.findLast((line) => line !== undefined);
   return last === undefined ? undefined : new UsageError(`${node} did not start: ${last}`);
 }
 
 /** The message of a log entry about a crash, or about a start that does not complete. */
-function programWords(line: string): string | undefined {
+function readCrashMessage(line: string): string | undefined {
   const entry = tryParseJson(line);
   if (!isJsonObject(entry)) return undefined;
   const { event, message, stack } = entry;
@@ -75,7 +75,7 @@ export function lastLines(text: string, count: number): string {
   return text.trim().split('\n').slice(-count).join('\n');
 }
 
-/** An interruption does not wait until the cluster has started. */
+/** Starts the cluster, but rejects as soon as the signal aborts. */
 export async function startUnlessAborted(
   cluster: Pick<Cluster, 'start'>,
   signal?: AbortSignal,

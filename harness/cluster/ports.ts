@@ -9,29 +9,28 @@ import { tryReadFile } from '../base/attempt.ts';
 import { HarnessError } from '../base/errors.ts';
 
 /** Below the default ephemeral ranges of Linux (32768-60999) and macOS (49152-65535). */
-const LOWEST = 20_000;
-const BOUND = 32_000;
-/** `reservePort` uses the ports from here up to LOWEST, which `choosePort` never returns. */
+const LOWEST_PORT = 20_000;
+const PORT_LIMIT = 32_000;
+/** `reservePort` uses the ports from here up to LOWEST_PORT, which `choosePort` never returns. */
 const RESERVED_LOWEST = 12_000;
 const ATTEMPTS_MAX = 100;
 export const LOOPBACK = '127.0.0.1';
 
-/** The range of ports, for messages. */
-export const PORT_RANGE = `${LOWEST} to ${BOUND - 1}`;
+export const PORT_RANGE = `${LOWEST_PORT} to ${PORT_LIMIT - 1}`;
 
 /** A random port of the range, for a remote machine on which the harness cannot test whether it is free. */
 export function drawPort(): number {
-  return randomInt(LOWEST, BOUND);
+  return randomInt(LOWEST_PORT, PORT_LIMIT);
 }
 
 /** A port on which no program of this machine listens now. It is not reserved: the caller must handle a conflict. */
 export async function choosePort(): Promise<number> {
-  const bound = Math.min(BOUND, ephemeralLowest());
+  const bound = Math.min(PORT_LIMIT, readEphemeralStart());
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const port = randomInt(LOWEST, bound);
+    const port = randomInt(LOWEST_PORT, bound);
     if (await isPortFree(port)) return port;
   }
-  throw noFreePort(LOWEST, bound);
+  throw createNoPortError(LOWEST_PORT, bound);
 }
 
 export interface ReservedPort {
@@ -45,12 +44,12 @@ export interface ReservedPort {
  */
 export async function reservePort(): Promise<ReservedPort> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const port = 2 * randomInt(RESERVED_LOWEST / 2, LOWEST / 2);
-    const lock = await occupy(port + 1);
+    const port = 2 * randomInt(RESERVED_LOWEST / 2, LOWEST_PORT / 2);
+    const lock = await tryOccupy(port + 1);
     if (lock !== undefined && (await isPortFree(port))) return { port, release: () => void lock.close() };
     lock?.close();
   }
-  throw noFreePort(RESERVED_LOWEST, LOWEST);
+  throw createNoPortError(RESERVED_LOWEST, LOWEST_PORT);
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
@@ -71,8 +70,7 @@ export async function listenOnLoopback(server: Server, port = 0, host = LOOPBACK
   return (server.address() as AddressInfo).port;
 }
 
-/** Undefined if the port is taken. */
-function occupy(port: number): Promise<Server | undefined> {
+function tryOccupy(port: number): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy());
   return listenOnLoopback(server, port).then(
     () => server,
@@ -80,7 +78,7 @@ function occupy(port: number): Promise<Server | undefined> {
   );
 }
 
-function noFreePort(lowest: number, bound: number): HarnessError {
+function createNoPortError(lowest: number, bound: number): HarnessError {
   return new HarnessError(
     `No free port on ${LOOPBACK}: ${ATTEMPTS_MAX} ports tried between ${lowest} and ${bound}. Run ss -ltn to ` +
       'see which ports are in use.',
@@ -88,7 +86,7 @@ function noFreePort(lowest: number, bound: number): HarnessError {
 }
 
 /** Start of this system's ephemeral range, if it lies within the range of this file. */
-function ephemeralLowest(): number {
+function readEphemeralStart(): number {
   const lowest = Number.parseInt(tryReadFile('/proc/sys/net/ipv4/ip_local_port_range'), 10);
-  return lowest > LOWEST ? lowest : BOUND;
+  return lowest > LOWEST_PORT ? lowest : PORT_LIMIT;
 }

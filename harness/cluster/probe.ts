@@ -3,7 +3,7 @@
  * connection to the receiver, in line with the program's messages, and the receiver remembers what it heard
  * (harness/node/network/network.ts). Probes use the core of the cluster contract alone, so they work on every runtime.
  */
-import { isJsonObject, type JsonObject } from '../base/json.ts';
+import { defined, isJsonObject, type JsonObject } from '../base/json.ts';
 import type { PeerConnections } from '../node/network/connections.ts';
 import type { NodeId } from '../node/program.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
@@ -23,16 +23,13 @@ const ROUND_MS = 250;
 /** Timeout of a request. A busy node answers within it. */
 export const ANSWER_MS = 1000;
 
-/**
- * Sends a request to splitbrain's own handlers in the node (harness/node/request-router.ts). All probes go through this
- * function. For outside systems, the cluster answers in the node's place.
- */
+/** Calls one of splitbrain's own handlers in the node (node/request-router.ts), or the cluster in its place. */
 function ask(cluster: Cluster, node: NodeId, path: string, body: JsonObject, ms: number): Promise<Reply> {
   return cluster.call(node, `_/${path}`, body, ms);
 }
 
 /** The object that the node answered with. Undefined if it did not answer. */
-function bodyOf(reply: Reply): JsonObject | undefined {
+function readBody(reply: Reply): JsonObject | undefined {
   return reply.kind === 'answer' && isJsonObject(reply.body) ? reply.body : undefined;
 }
 
@@ -111,7 +108,7 @@ export function countPingsOnEach(
   waits: PingWaits,
   bytes = 0,
 ): Promise<(PingCounts | undefined)[]> {
-  return Promise.all(links.map((link) => countOn(cluster, link, times, waits, bytes)));
+  return Promise.all(links.map((link) => countPingsOnLink(cluster, link, times, waits, bytes)));
 }
 
 export function addPings(counts: readonly (PingCounts | undefined)[]): PingCounts {
@@ -120,7 +117,7 @@ export function addPings(counts: readonly (PingCounts | undefined)[]): PingCount
   return { sent: total('sent'), heard: total('heard'), copies: total('copies'), onTime: total('onTime') };
 }
 
-async function countOn(
+async function countPingsOnLink(
   cluster: Cluster,
   link: Link,
   times: number,
@@ -150,7 +147,7 @@ async function askHeard(
   nonce: string,
   times: number,
 ): Promise<{ readonly probes: number; readonly copies: number } | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'heard', { nonce, times }, ANSWER_MS));
+  const body = readBody(await ask(cluster, node, 'heard', { nonce, times }, ANSWER_MS));
   if (body === undefined) return undefined;
   const { probes = 0, copies = 0 } = body;
   return { probes: Number(probes), copies: Number(copies) };
@@ -164,7 +161,7 @@ export async function probeClock(
 ): Promise<number | undefined> {
   const { time } = cluster;
   const asked = time.wall();
-  const body = bodyOf(await ask(cluster, node, 'health', {}, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'health', {}, timeoutMs));
   const wall = body?.['wall'];
   return typeof wall === 'number' ? wall - (asked + time.wall()) / 2 : undefined;
 }
@@ -183,7 +180,7 @@ export async function probeDisk(
   node: NodeId,
   timeoutMs: number,
 ): Promise<DiskProbe | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'disk', {}, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'disk', {}, timeoutMs));
   if (body === undefined) return undefined;
   const { written, ms, error } = body;
   const failure = typeof error === 'string' ? { error } : {};
@@ -197,9 +194,8 @@ export async function probeByte(
   file: string,
   offset: number,
 ): Promise<number | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'disk', { file, offset }, ANSWER_MS));
-  if (body === undefined) return undefined;
-  const { byte } = body;
+  const body = readBody(await ask(cluster, node, 'disk', { file, offset }, ANSWER_MS));
+  const byte = body?.['byte'];
   return typeof byte === 'number' ? byte : undefined;
 }
 
@@ -220,15 +216,13 @@ export async function probeRole(
   node: NodeId,
   timeoutMs: number,
 ): Promise<RoleProbe | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'status', {}, timeoutMs));
-  const { shards, group } = (cluster.system && body) ?? {};
-  return (
-    body && {
-      ...readRole(body),
-      ...(Array.isArray(shards) && { shards: shards.map(String) }),
-      ...(typeof group === 'string' && { group }),
-    }
-  );
+  const body = readBody(await ask(cluster, node, 'status', {}, timeoutMs));
+  if (body === undefined) return undefined;
+  // A node program's status may have fields of these names with another meaning.
+  if (cluster.system === undefined) return readRole(body);
+  const shards = Array.isArray(body['shards']) ? body['shards'].map(String) : undefined;
+  const group = typeof body['group'] === 'string' ? body['group'] : undefined;
+  return { ...readRole(body), ...defined({ shards, group }) };
 }
 
 export function readRole({ role, epoch }: { readonly role?: unknown; readonly epoch?: unknown }): RoleProbe {
@@ -241,7 +235,7 @@ export async function probePoints(
   node: NodeId,
   timeoutMs: number,
 ): Promise<Readonly<Record<string, number>> | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'points', {}, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'points', {}, timeoutMs));
   if (body === undefined) return undefined;
   const counts = Object.entries(body).filter(([, count]) => typeof count === 'number');
   return Object.fromEntries(counts) as Record<string, number>;
@@ -253,15 +247,13 @@ export async function probeConnections(
   node: NodeId,
   timeoutMs: number,
 ): Promise<Readonly<Record<NodeId, PeerConnections>> | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'connections', {}, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'connections', {}, timeoutMs));
   return body as Record<NodeId, PeerConnections> | undefined;
 }
 
-/**
- * Makes the sender close the link's connection. Returns whether there was one; undefined if the sender does not answer.
- */
+/** Closes the link's connection at the sender. Returns whether there was one, or undefined without an answer. */
 export async function hangUp(cluster: Cluster, link: Link, timeoutMs: number): Promise<boolean | undefined> {
-  const body = bodyOf(await ask(cluster, link.from, 'hang-up', { to: link.to }, timeoutMs));
+  const body = readBody(await ask(cluster, link.from, 'hang-up', { to: link.to }, timeoutMs));
   if (body === undefined) return undefined;
   return body['closed'] === true;
 }
@@ -272,7 +264,7 @@ export async function probeDescriptors(
   node: NodeId,
   timeoutMs: number,
 ): Promise<boolean | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'descriptors', {}, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'descriptors', {}, timeoutMs));
   if (body === undefined) return undefined;
   return body['opened'] === true;
 }
@@ -284,7 +276,7 @@ export async function probeProcessor(
   cpuMs: number,
   timeoutMs: number,
 ): Promise<{ readonly cpuMs: number; readonly ms: number } | undefined> {
-  const body = bodyOf(await ask(cluster, node, 'processor', { cpuMs }, timeoutMs));
+  const body = readBody(await ask(cluster, node, 'processor', { cpuMs }, timeoutMs));
   if (body === undefined) return undefined;
   return { cpuMs: Number(body['cpuMs']), ms: Number(body['ms']) };
 }
@@ -321,7 +313,7 @@ async function probeLink(
     // Only a request that is sent after the whole wait can prove silence.
     const last = time.now() >= deadline;
     const reply = await ask(cluster, link.to, 'heard', { nonce, times }, ANSWER_MS);
-    if (bodyOf(reply)?.['heard'] === true) return 'heard';
+    if (readBody(reply)?.['heard'] === true) return 'heard';
     if (last) return reply.kind === 'answer' ? 'silent' : 'unasked';
     await time.sleep(pollMs);
   }

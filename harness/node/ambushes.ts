@@ -1,7 +1,4 @@
-/**
- * The ambush that waits for a simulated node. It outlives restarts, while each start of the node has its own moments
- * (moments.ts). A real node keeps it in a file instead (fault-state.ts).
- */
+/** Keeps a simulated node's ambush (moments.ts) across restarts. A real node keeps it in a file (fault-state.ts). */
 import type { Ambush } from './fault-state.ts';
 import { Moments, type MomentsOptions } from './moments.ts';
 
@@ -9,24 +6,24 @@ export interface AmbushesOptions extends Pick<MomentsOptions, 'hasUnsyncedData'>
   /** Milliseconds on a monotonic clock. */
   now(): number;
   die(moment: string, byPowerFailure: boolean): void;
-  /** Runs `report` in a later event: the harness must not continue in the middle of a node's. */
+  /** Runs `report` in a later event, because the harness must not continue in the middle of a node's event. */
   defer(report: () => void): void;
 }
 
 export class Ambushes {
-  /** Those of the node's current start. */
+  /** The moments of the node's current incarnation. Undefined while the node is down. */
   moments: Moments | undefined;
   readonly #options: AmbushesOptions;
-  #laid: { readonly ambush: Ambush; readonly died: (moment: string) => void } | undefined;
-  /** Tells the harness of a death in an ambush, unless it has been told. */
-  #report: (() => void) | undefined;
+  #active: { readonly ambush: Ambush; readonly died: (moment: string) => void } | undefined;
+  /** Present from a death in an ambush until the harness has been told of it. */
+  #pendingReport: (() => void) | undefined;
 
   constructor(options: AmbushesOptions) {
     this.#options = options;
   }
 
   get isWaiting(): boolean {
-    return this.#laid !== undefined;
+    return this.#active !== undefined;
   }
 
   /** Call at each start of the node. */
@@ -36,7 +33,7 @@ export class Ambushes {
       die: (moment, { torn }) => this.#die(moment, torn),
       hasUnsyncedData: this.#options.hasUnsyncedData,
     });
-    if (this.#laid?.ambush.on.includes('start') === true) this.moments.lay(this.#laid.ambush);
+    if (this.#active?.ambush.on.includes('start') === true) this.moments.lay(this.#active.ambush);
     return this.moments;
   }
 
@@ -47,25 +44,26 @@ export class Ambushes {
   }
 
   lay(ambush: Ambush, died: (moment: string) => void): void {
-    this.#laid = { ambush, died };
+    this.#active = { ambush, died };
     this.moments?.lay(ambush);
   }
 
+  /** Cancels this ambush, but no later one. A death that has not been reported yet is reported first. */
   callOff(ambush: Ambush): void {
-    this.#report?.();
-    if (this.#laid?.ambush !== ambush) return;
-    this.#laid = undefined;
+    this.#pendingReport?.();
+    if (this.#active?.ambush !== ambush) return;
+    this.#active = undefined;
     this.moments?.lay(undefined);
   }
 
   #die(moment: string, torn: boolean): void {
-    const laid = this.#laid;
-    this.#laid = undefined;
+    const active = this.#active;
+    this.#active = undefined;
     this.#options.die(moment, torn);
-    this.#report = () => {
-      this.#report = undefined;
-      laid?.died(moment);
+    this.#pendingReport = () => {
+      this.#pendingReport = undefined;
+      active?.died(moment);
     };
-    this.#options.defer(() => this.#report?.());
+    this.#options.defer(() => this.#pendingReport?.());
   }
 }

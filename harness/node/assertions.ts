@@ -15,19 +15,19 @@ import type { NodeLog } from './program.ts';
 /** Which rare paths a run takes. The same on all of its nodes. */
 export type RarePaths = {
   readonly seed: string;
-  /** The share of the points that are open. */
+  /** The share of the `rarely` calls, by name, that are enabled. */
   readonly share: number;
 };
 
-/** How often an open point takes its rare path. Never always, because the usual path must make progress. */
-const CHANCES = [0.03, 0.15, 0.5];
+/** The possible chances that an enabled `rarely` returns true. None is 1, because the usual path must make progress. */
+const RARE_PATH_CHANCES = [0.03, 0.15, 0.5];
 
 /** The most names of `always` that a node logs. A name with a changing value in it must not fill the log. */
 const NAMES_MAX = { held: 1000, failed: 100, failedAlike: 10 };
 /** The most characters of details. A log line that is too long may be split or cut. */
 const DETAILS_MAX = 2000;
 
-let ofRunningNode: () => NodeAssertions | undefined = () => undefined;
+let findAssertions: () => NodeAssertions | undefined = () => undefined;
 
 /**
  * Asserts an invariant in a node program. A false condition fails the run, and the report shows the time and this line.
@@ -37,9 +37,9 @@ let ofRunningNode: () => NodeAssertions | undefined = () => undefined;
  * always(log.applied <= log.committed, 'only committed entries are applied', log);
  */
 export function always(condition: boolean, name: string, details?: JsonObject): void {
-  const assertions = ofRunningNode();
+  const assertions = findAssertions();
   if (assertions !== undefined) assertions.always(condition, name, details);
-  else if (!condition || misuseOf(condition, name) !== undefined)
+  else if (!condition || describeMisuse(condition, name) !== undefined)
     throw new Error(`the invariant "${name}" is broken`);
 }
 
@@ -50,7 +50,7 @@ export function always(condition: boolean, name: string, details?: JsonObject): 
  * const onSnapshotChunk = (offset: number) => sometimes(offset > 0, 'a snapshot arrives in pieces');
  */
 export function sometimes(condition: boolean, name: string): void {
-  if (condition) ofRunningNode()?.reached(name);
+  if (condition) findAssertions()?.reached(name);
 }
 
 /**
@@ -61,20 +61,19 @@ export function sometimes(condition: boolean, name: string): void {
  * @example if (log.length > LIMIT || rarely('compact early')) compact();
  */
 export function rarely(name: string): boolean {
-  return ofRunningNode()?.isRare(name) ?? false;
+  return findAssertions()?.isRare(name) ?? false;
 }
 
 /** For runtimes: says how to find the assertions of the node whose code is running. */
-export function hostAssertions(find: () => NodeAssertions | undefined): void {
-  ofRunningNode = find;
+export function setAssertionsFinder(find: () => NodeAssertions | undefined): void {
+  findAssertions = find;
 }
 
-/** An entry of the node's log. */
 export type Logged = readonly [level: keyof NodeLog, event: string, fields: JsonObject];
 
 export interface AssertionsPlan {
   readonly log: (...entry: Logged) => void;
-  /** Milliseconds since the epoch, without clock faults. Only in a container do their offsets remain. */
+  /** Milliseconds since the epoch, without clock faults. A container's system clock still includes their offsets. */
   readonly wall: () => number;
   /** Absent if the run takes no rare paths. */
   readonly rare?: (RarePaths & { readonly random: () => Random }) | undefined;
@@ -95,25 +94,25 @@ export class NodeAssertions {
   }
 
   always(condition: unknown, name: unknown, details?: unknown): void {
-    const misuse = misuseOf(condition, name);
+    const misuse = describeMisuse(condition, name);
     if (misuse !== undefined) this.#fail(String(name), { mistake: misuse });
     else if (!condition) this.#fail(name as string, details);
-    else if (this.#held.size < NAMES_MAX.held && isNew(this.#held, name as string))
+    else if (this.#held.size < NAMES_MAX.held && addIfNew(this.#held, name as string))
       this.#plan.log('debug', 'always', { name: name as string, held: true });
   }
 
   #fail(name: string, details: unknown): void {
     if (this.#failed.has(name) || this.#failed.size >= NAMES_MAX.failed) return;
-    // The values in one name must not use up the room for other names.
-    const template = (text: string): string => text.replaceAll(/\d+|".*"/g, '');
-    const alike = [...this.#failed].filter((other) => template(other) === template(name));
+    // Names that differ only in numbers and quoted text must not use up the limit for other names.
+    const withoutValues = (text: string): string => text.replaceAll(/\d+|".*"/g, '');
+    const alike = [...this.#failed].filter((other) => withoutValues(other) === withoutValues(name));
     if (alike.length >= NAMES_MAX.failedAlike) return;
-    // In a bundle, the harness has no folder by which to tell its frames from the program's.
+    // A bundle has no folders that tell the harness from the program, so the caller is the first frame in another file.
     const stack = stackHere();
     const at = placeName(stack.find(({ file }) => file !== stack[0].file && file !== ''));
-    const more = details === undefined ? {} : { details: toLoggable(details) };
-    this.record('error', 'always', { name, held: false, at, trueTime: this.#plan.wall(), ...more });
-    // Last, because a function can be stopped anywhere and started again.
+    const loggedDetails = details === undefined ? {} : { details: toLoggable(details) };
+    this.record('error', 'always', { name, held: false, at, trueTime: this.#plan.wall(), ...loggedDetails });
+    // This comes last, because a function of the program can be stopped at any line and then started again.
     this.#failed.add(name);
   }
 
@@ -124,7 +123,7 @@ export class NodeAssertions {
   }
 
   reached(name: string): void {
-    if (isNew(this.#reached, name)) this.#plan.log('debug', 'sometimes', { name, held: true });
+    if (addIfNew(this.#reached, name)) this.#plan.log('debug', 'sometimes', { name, held: true });
   }
 
   isRare(name: string): boolean {
@@ -133,7 +132,7 @@ export class NodeAssertions {
     let chance = this.#chances.get(name);
     if (chance === undefined) {
       const point = createRandom(rare.seed).fork(`rare/${name}`);
-      chance = point.chance(rare.share) ? point.pick(CHANCES) : 0;
+      chance = point.chance(rare.share) ? point.pick(RARE_PATH_CHANCES) : 0;
       this.#chances.set(name, chance);
       if (chance > 0) log('debug', 'rare-path-open', { name, chance });
     }
@@ -141,14 +140,14 @@ export class NodeAssertions {
   }
 }
 
-function isNew(names: Set<string>, name: string): boolean {
+function addIfNew(names: Set<string>, name: string): boolean {
   if (names.has(name)) return false;
   names.add(name);
   return true;
 }
 
 /** Finds the wrong arguments with which an `always` could never fail. Programs run without a type check. */
-function misuseOf(condition: unknown, name: unknown): string | undefined {
+function describeMisuse(condition: unknown, name: unknown): string | undefined {
   if (typeof name !== 'string') return `expected always(condition, name), got ${describeValue(name)} as name`;
   if (typeof condition === 'function') return 'expected true or false, got a function; call it';
   return condition instanceof Promise ? 'expected true or false, got a promise; await it' : undefined;

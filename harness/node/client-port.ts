@@ -27,14 +27,8 @@ import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
 import { REQUEST_BYTES_MAX } from './network/frames.ts';
 import { Refusal, type NodeLog, type RequestHandler } from './program.ts';
-import {
-  Refused,
-  RequestRouter,
-  encoded,
-  logThrown,
-  mistakeIn,
-  type RouterOptions,
-} from './request-router.ts';
+import { Refused, RequestRouter, encodeAnswer, findProgramBug, logThrown } from './request-router.ts';
+import type { RouterOptions } from './request-router.ts';
 
 export interface ClientPortOptions extends Omit<RouterOptions, 'identity'> {
   readonly host: string;
@@ -84,29 +78,26 @@ export class ClientPort extends RequestRouter {
       const handler = this.#route(request);
       const body = await readBody(request);
       this.#options.beforeEvent();
-      const given = await handler(body);
-      answer(
-        response,
-        200,
-        encoded(nameIn(request), handler, given, (value) => JSON.stringify(value)),
-      );
-      this.#options.answered?.(nameIn(request));
+      const result = await handler(body);
+      const name = getHandlerName(request);
+      sendJson(response, 200, encodeAnswer<string>(name, handler, result, JSON.stringify));
+      this.#options.answered?.(name);
     } catch (error) {
-      const mistake = { mistake: mistakeIn(error) };
+      const mistake = findProgramBug(error);
       if (error instanceof Refusal) {
         const status = error instanceof Refused ? error.status : 409;
         const { message, details } = error;
-        answer(response, status, JSON.stringify({ error: message, refused: true, details, ...mistake }));
+        sendJson(response, status, JSON.stringify({ error: message, refused: true, details, mistake }));
         return;
       }
       logThrown(this.#options.log, request.url ?? '', error);
-      answer(response, 500, JSON.stringify({ error: messageOf(error), refused: false, ...mistake }));
+      sendJson(response, 500, JSON.stringify({ error: messageOf(error), refused: false, mistake }));
     }
   }
 
   #route(request: IncomingMessage): RequestHandler {
     const { method, headers } = request;
-    const name = nameIn(request);
+    const name = getHandlerName(request);
     if (name === '') return () => this.#help(headers.host ?? `${this.#options.host}:${this.#options.port}`);
     const handler = this.find(name);
     if (method !== 'POST' && !this.isOwn(name))
@@ -126,7 +117,7 @@ export class ClientPort extends RequestRouter {
   }
 }
 
-function nameIn({ url = '/' }: IncomingMessage): string {
+function getHandlerName({ url = '/' }: IncomingMessage): string {
   return url.slice(1);
 }
 
@@ -163,7 +154,7 @@ function readText(request: IncomingMessage): Promise<string> {
   });
 }
 
-function answer(response: ServerResponse, status: number, json: string): void {
+function sendJson(response: ServerResponse, status: number, json: string): void {
   const text = `${json}\n`;
   const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) };
   response.writeHead(status, headers).end(text);

@@ -14,22 +14,23 @@ export const realClock: NodeClock = {
   monotonic: () => performance.now(),
 };
 
-/** The system's clocks. Each read of the wall clock adds the skew that `trouble` returns. */
-export function skewedClock(trouble: () => ClockFault | undefined): NodeClock {
+/** The system's clocks. Each read of the wall clock adds the skew that `readFault` returns. */
+export function skewedClock(readFault: () => ClockFault | undefined): NodeClock {
   return {
     wall() {
       const now = realClock.wall();
-      const skew = trouble();
+      const skew = readFault();
       return skew === undefined ? now : now + aheadMs(skew, now - skew.since);
     },
     monotonic: () => realClock.monotonic(),
   };
 }
 
-/** How far a skewed clock is ahead of true time, `forMs` milliseconds after the skew began. */
-export function aheadMs({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs: number): number {
-  const jumped = strobe !== undefined && Math.floor(forMs / strobe.everyMs) % 2 === 0 ? strobe.offsetMs : 0;
-  return offsetMs + (driftMs * forMs) / 1000 + jumped;
+/** How far a skewed clock is ahead of true time, `elapsedMs` milliseconds after the skew began. */
+export function aheadMs({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, elapsedMs: number): number {
+  const isStrobeOn = strobe !== undefined && Math.floor(elapsedMs / strobe.everyMs) % 2 === 0;
+  const strobeMs = isStrobeOn ? strobe.offsetMs : 0;
+  return offsetMs + (driftMs * elapsedMs) / 1000 + strobeMs;
 }
 
 /** CPU time in milliseconds, by default of this thread. */

@@ -8,7 +8,6 @@ import type { RarePaths } from './assertions.ts';
 import type { NodeId } from './program.ts';
 import { anyObject, matching, mismatch, nonEmptyText, object, optional, textList } from './schema.ts';
 
-/** The environment variable with the `NodeConfig` as JSON. */
 export const NODE_CONFIG_VARIABLE = 'SPLITBRAIN_NODE';
 
 /** Exit code of a node whose port was taken (the errno of EADDRINUSE). The runtime can then choose other ports. */

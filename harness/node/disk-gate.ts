@@ -14,7 +14,6 @@ export type FileOperation = 'read' | 'sync' | 'replace' | 'remove';
 
 export interface DiskGateOptions {
   readonly trouble: () => DiskTrouble;
-  /** Draws which operations fail. */
   readonly random: Random;
   /** Called before the program receives an answer. A slow node spends its time here. */
   readonly beforeEvent: () => void;
@@ -37,14 +36,14 @@ export class DiskGate {
     const { trouble, random } = this.#options;
     const { slowMs = 0 } = trouble();
     if (slowMs > 0) await sleep(slowMs);
-    await this.#unlessCut();
-    const error = failureOf(trouble(), operation, path, random);
+    await this.#hangIfCut();
+    const error = pickInjectedError(trouble(), operation, path, random);
     if (error !== undefined) throw error;
   }
 
   /** Call before the program receives the answer. Never settles after a power failure. */
   async leave(): Promise<void> {
-    await this.#unlessCut();
+    await this.#hangIfCut();
     this.#options.beforeEvent();
   }
 
@@ -57,7 +56,7 @@ export class DiskGate {
     return this.#isCut;
   }
 
-  async #unlessCut(): Promise<void> {
+  async #hangIfCut(): Promise<void> {
     if (this.#isCut) await new Promise(() => undefined);
   }
 }
@@ -66,7 +65,7 @@ export class DiskGate {
 export type SystemError = Error & { readonly code: string };
 
 /** The error to inject, if any. A durable change is a write and a sync, but gets only one random draw. */
-function failureOf(
+function pickInjectedError(
   { full = false, failing = 0, failingOn }: DiskTrouble,
   operation: FileOperation,
   path: string,

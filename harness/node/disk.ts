@@ -1,8 +1,5 @@
-/**
- * The disk of a real node: a flat directory of durable files (durable-file.ts).
- */
+/** The disk of a real node: a flat directory of durable files (durable-file.ts). */
 import { mkdir } from 'node:fs/promises';
-import { getOrInsert } from '../base/collections.ts';
 import type { Random } from '../base/random.ts';
 import type { DiskGate } from './disk-gate.ts';
 import { DurableFile } from './durable-file.ts';
@@ -11,16 +8,14 @@ import type { ByteRange, NodeDisk } from './program.ts';
 /** Valid file names: no folders, no hidden files. */
 const NAME = /^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$/;
 
-/** Throws an Error if programs may not use this file name. */
 export function requireFlatName(name: string): void {
   if (NAME.test(name)) return;
   throw new Error(`file name '${name}': expected letters, digits and ._- without folders`);
 }
 
-/** Throws a RangeError if the range is invalid. */
 export function requireRange(range: ByteRange | undefined): void {
-  if (range === undefined || [range.offset, range.length].every((n) => Number.isSafeInteger(n) && n >= 0))
-    return;
+  if (range === undefined) return;
+  if ([range.offset, range.length].every((n) => Number.isSafeInteger(n) && n >= 0)) return;
   throw new RangeError(`range of ${range.length} bytes at ${range.offset}: expected whole numbers from 0`);
 }
 
@@ -42,7 +37,7 @@ export async function openDisk(directory: string, gate: DiskGate): Promise<OpenD
   await mkdir(directory, { recursive: true });
   const files = new Map<string, DurableFile>();
   const file = (name: string): DurableFile =>
-    getOrInsert(files, name, () => {
+    files.getOrInsertComputed(name, () => {
       requireFlatName(name);
       return new DurableFile(directory, name, gate);
     });

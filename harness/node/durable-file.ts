@@ -41,9 +41,8 @@ export class DurableFile {
   /** Settles when the system has finished the last write. */
   #writing: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
-  #last: Promise<unknown> = Promise.resolve();
-  /** Number of operations that have not completed. */
-  #pending = 0;
+  #lastOperation: Promise<unknown> = Promise.resolve();
+  #pendingCount = 0;
 
   constructor(directory: string, name: string, gate: DiskGate) {
     this.#gate = gate;
@@ -55,14 +54,14 @@ export class DurableFile {
   /** Whether this object has no state, and so can be discarded. */
   get isUnused(): boolean {
     const isClean = this.#batch.pieces.length === 0 && this.#failure === undefined;
-    return isClean && this.#pending === 0 && this.#handle === undefined;
+    return isClean && this.#pendingCount === 0 && this.#handle === undefined;
   }
 
   /** The synced and the unsynced content, or undefined if there is no file. */
   read({ offset, length }: ByteRange = { offset: 0, length: Infinity }): Promise<Uint8Array | undefined> {
     return this.#enqueue(async () => {
       await this.#gate.enter('read', this.#path);
-      const synced = await unlessAbsent(readRange(this.#path, { offset, length }));
+      const synced = await ignoreMissing(readRange(this.#path, { offset, length }));
       const { pieces } = this.#batch;
       if (pieces.length === 0) return synced?.bytes;
       const { size = 0, bytes = new Uint8Array() } = synced ?? {};
@@ -81,7 +80,7 @@ export class DurableFile {
     const batch = this.#batch;
     batch.commit ??= this.#enqueue(() => {
       if (this.#batch === batch) this.#batch = emptyBatch();
-      return this.#orPoison(() => this.#write(batch.pieces));
+      return this.#disableOnFailure(() => this.#write(batch.pieces));
     });
     return batch.commit;
   }
@@ -94,7 +93,7 @@ export class DurableFile {
     // Later appends must follow the new content.
     this.#batch = emptyBatch();
     await this.#enqueue(() =>
-      this.#orPoison(async () => {
+      this.#disableOnFailure(async () => {
         await this.#gate.enter('replace', this.#path);
         await this.#close();
         await withFile(this.#temporaryPath, 'w', async (file) => {
@@ -110,10 +109,10 @@ export class DurableFile {
   remove(): Promise<void> {
     this.#batch = emptyBatch();
     return this.#enqueue(() =>
-      this.#orPoison(async () => {
+      this.#disableOnFailure(async () => {
         await this.#gate.enter('remove', this.#path);
         await this.#close();
-        await unlessAbsent(unlink(this.#path));
+        await ignoreMissing(unlink(this.#path));
         await this.#syncDirectory();
       }),
     );
@@ -126,22 +125,23 @@ export class DurableFile {
   async tear(random: Random): Promise<void> {
     // The kernel completes a write that is under way. The file's size is known only after that.
     await this.#writing.catch(() => undefined);
-    this.#leaveTorn(random);
+    this.#writeTornPrefix(random);
     await this.#handle?.close();
   }
 
-  #leaveTorn(random: Random): void {
-    const unsynced = Buffer.concat(this.#pending === 0 ? this.#batch.pieces : this.#committing);
+  #writeTornPrefix(random: Random): void {
+    // While an operation is in progress, only its own data can have reached the disk.
+    const unsynced = Buffer.concat(this.#pendingCount === 0 ? this.#batch.pieces : this.#committing);
     if (unsynced.length === 0 || this.#failure !== undefined || this.#gate.isFull) return;
     const torn = unsynced.subarray(0, random.int(unsynced.length + 1));
-    const size = this.#handle === undefined ? sizeOf(this.#path) : this.#size;
-    perhapsEmptyLastSector(torn, size, random);
+    const size = this.#handle === undefined ? readFileSize(this.#path) : this.#size;
+    maybeZeroLastSector(torn, size, random);
     writeAt(this.#path, torn, size);
   }
 
   /** Closes the file after all pending operations. Unsynced data is lost. */
   async close(): Promise<void> {
-    await this.#last;
+    await this.#lastOperation;
     await this.#close();
   }
 
@@ -183,36 +183,33 @@ export class DurableFile {
   }
 
   #enqueue<T>(task: () => Promise<T>): Promise<T> {
-    this.#pending++;
-    const result = this.#last.then(() => {
+    this.#pendingCount++;
+    const result = this.#lastOperation.then(() => {
       if (this.#failure !== undefined) throw this.#failure;
       return task();
     });
-    this.#last = result.catch(() => undefined).then(() => this.#pending--);
+    this.#lastOperation = result.catch(() => undefined).then(() => this.#pendingCount--);
     return result.finally(() => this.#gate.leave());
   }
 
-  async #orPoison(task: () => Promise<void>): Promise<void> {
+  async #disableOnFailure(task: () => Promise<void>): Promise<void> {
     try {
       await task();
     } catch (error) {
-      this.#failure = outOfUse(this.#path, error);
+      this.#failure = createUnusableFileError(this.#path, error);
       throw this.#failure;
     }
   }
 }
 
 /** The error that all later operations on a file get after a failure. It keeps the failure's `code`, such as ENOSPC. */
-export function outOfUse(file: string, failure: unknown): Error {
+export function createUnusableFileError(file: string, failure: unknown): Error {
   const error = new Error(`${file} is out of use until a restart: ${String(failure)}`, { cause: failure });
   return Object.assign(error, { code: (failure as NodeJS.ErrnoException).code });
 }
 
-/**
- * Randomly empties the last sector of a torn write, and returns the number of emptied bytes. `offset` is the position
- * of the write in its file.
- */
-export function perhapsEmptyLastSector(torn: Uint8Array, offset: number, random: Random): number {
+/** At random, zeroes the last sector of a write that was torn at file position `offset`. Returns the zeroed count. */
+export function maybeZeroLastSector(torn: Uint8Array, offset: number, random: Random): number {
   const lastSector = Math.floor((offset + torn.length - 1) / SECTOR_BYTES) * SECTOR_BYTES;
   if (!random.chance(EMPTY_SECTOR_PROBABILITY)) return 0;
   return torn.subarray(Math.max(0, lastSector - offset)).fill(0).length;
@@ -242,7 +239,7 @@ async function withFile<T>(path: string, flags: string, use: (file: FileHandle) 
   }
 }
 
-async function unlessAbsent<T>(operation: Promise<T>): Promise<T | undefined> {
+async function ignoreMissing<T>(operation: Promise<T>): Promise<T | undefined> {
   try {
     return await operation;
   } catch (error) {
@@ -251,13 +248,13 @@ async function unlessAbsent<T>(operation: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function sizeOf(path: string): number {
+function readFileSize(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }
 
 /** Writes the bytes at this offset and truncates the file after them. Does not create a file only to leave it empty. */
 function writeAt(path: string, bytes: Uint8Array, offset: number): void {
-  if (bytes.length === 0 && sizeOf(path) === offset) return;
+  if (bytes.length === 0 && readFileSize(path) === offset) return;
   // `a` would append at the current end instead of writing at the offset.
   const file = openSync(path, existsSync(path) ? 'r+' : 'w');
   ftruncateSync(file, offset);

@@ -58,16 +58,16 @@ export async function startNode(program: NodeProgram, settings: NodeSettings): P
   if (!Object.hasOwn(nodes, id)) throw new UsageError(`nodes: expected an address for ${id} itself`);
   // With 0, the system would choose a port, and the node's address would not name it.
   if (!(clientPort > 0)) throw new UsageError(`clientPort: expected 1 to 65535, got ${clientPort}`);
-  const { [id]: own, ...peers } = nodes;
-  const { host, port: peerPort } = parseAddress(own, `nodes.${id}`);
+  const { [id]: ownAddress, ...peers } = nodes;
+  const { host, port: peerPort } = parseAddress(ownAddress, `nodes.${id}`);
   const seed = randomUUID();
-  const nothing = (): void => undefined;
-  const gate = new DiskGate({ trouble: () => ({}), random: createRandom(seed), beforeEvent: nothing });
+  const noop = (): void => undefined;
+  const gate = new DiskGate({ trouble: () => ({}), random: createRandom(seed), beforeEvent: noop });
   const unlock = await lockDirectory(directory);
   const close = await openNode(program, {
     config: { id, peers, spares, host, peerPort, clientPort, dataDirectory: directory, seed, options },
     log: settings.log ? createLog(id, realClock, settings.log) : createEntryLog(id, realClock, warnOfError),
-    faults: { clock: realClock, gate, handlers: () => ({}), beforeEvent: nothing, failPoint: nothing },
+    faults: { clock: realClock, gate, handlers: () => ({}), beforeEvent: noop, failPoint: noop },
   }).catch((error: unknown) => {
     unlock();
     throw error;
@@ -83,7 +83,7 @@ function warnOfError({ level, time: _time, node, event, ...fields }: JsonObject)
   process.emitWarning(`splitbrain node ${node as string}: ${event as string}: ${text}`);
 }
 
-interface Surroundings {
+interface OpenNodeOptions {
   readonly config: NodeConfig;
   readonly log: NodeLog;
   readonly faults: Pick<NodeFaults, 'clock' | 'gate' | 'handlers' | 'beforeEvent' | 'failPoint'> &
@@ -95,9 +95,10 @@ interface Surroundings {
 /** Opens disk, network and client port, and starts the program. Returns the function that stops it. */
 export async function openNode(
   program: NodeProgram,
-  { config, log, faults, assertions, functions }: Surroundings,
+  { config, log, faults, assertions, functions }: OpenNodeOptions,
 ): Promise<() => Promise<void>> {
-  const { id, host, clientPort: port, spares = [], options } = config;
+  const { id, spares = [], options } = config;
+  const address = { id, host: config.host, port: config.clientPort };
   const { clock, gate, moments } = faults;
   const beforeEvent = (): void => faults.beforeEvent();
   const disk = await openDisk(config.dataDirectory, gate);
@@ -112,18 +113,8 @@ export async function openNode(
     opened.push(network);
     const own = { ...faults.handlers(disk), '_/assertions': () => assertions?.failure ?? null };
     const answered = (name: string): void => moments?.answered(name);
-    const clients = await openClientPort({
-      id,
-      host,
-      port,
-      network,
-      disk,
-      log,
-      clock,
-      own,
-      beforeEvent,
-      answered,
-    });
+    const services = { network, disk, log, clock };
+    const clients = await openClientPort({ ...address, ...services, own, beforeEvent, answered });
     opened.push(clients);
     const context: NodeContext = {
       id,

@@ -66,9 +66,12 @@ export interface ArmedCrash extends CrashPoint {
 }
 
 /**
- * The classes of moments (moments.ts). `compaction`: a file was replaced or removed. `point`: a fail point. `role`: the
- * role or the epoch has changed. `lead`: the node leads. `start`: the first thing that the program does.
- * `unsynced`: a message has just left, and a write is not synced.
+ * The classes of moments (moments.ts). Those whose names do not say it all:
+ * - `compaction`: a file was replaced or removed.
+ * - `point`: the program has passed a fail point.
+ * - `role`: the role or the epoch has changed. `lead`: the node leads.
+ * - `start`: the program's first action after a start.
+ * - `unsynced`: a message has just left while a write is not synced.
  */
 const MOMENT_CLASSES = [
   'answer',
@@ -84,7 +87,7 @@ const MOMENT_CLASSES = [
 /** A kind of moment at which a node can crash, such as `send` for a message or `disk` for a disk operation. */
 export type MomentClass = (typeof MOMENT_CLASSES)[number];
 
-/** A crash at a random moment, such as a send. It applies to the present life, or with `start` to the next. */
+/** A crash at a random moment, such as a send. It applies until the node dies, or with `start` to its next start. */
 export interface Ambush {
   /** The kinds of moment from which the node chooses. */
   readonly on: readonly MomentClass[];
@@ -152,7 +155,6 @@ const parseState = object<FaultState>(
   { strict: true },
 );
 
-/** Checks a JSON value. Throws an Error that names the field, the expected value and the actual one. */
 export function parseFaultState(value: Json): FaultState {
   return parseState(anyObject(value, 'trouble'), '');
 }

@@ -26,8 +26,7 @@ import type { NodeClock, RequestHandler } from './program.ts';
 import { Refused } from './request-router.ts';
 import { parseFaultState, type ArmedCrash, type FaultState } from './fault-state.ts';
 
-/** Memory to allocate at a time when a node uses up its memory. */
-const BITE_BYTES = 8 * 1024 * 1024;
+const ALLOCATION_BYTES = 8 * 1024 * 1024;
 const MIB = 1024 * 1024;
 /** Number of files to open at once when testing for free descriptors. */
 const DESCRIPTORS_TRIED = 64;
@@ -37,7 +36,6 @@ const EXIT_KILLED = 137;
 const BURN_MS = { usual: 100, most: 1000, slice: 2 } as const;
 
 export class NodeFaults {
-  /** The node's clocks, with the injected skew. */
   readonly clock: NodeClock = skewedClock(() => this.#state.clock);
   readonly gate: DiskGate;
   readonly moments = new Moments({
@@ -52,7 +50,7 @@ export class NodeFaults {
   #disk: OpenDisk | undefined;
   #state: FaultState = { revision: -1 };
   /** Identifies the version of the file that was read last. */
-  #fileRead = '';
+  #fileVersion = '';
 
   /**
    * Reads the file with the fault state, if there is one. Throws an Error that names the file if it is malformed.
@@ -72,7 +70,7 @@ export class NodeFaults {
     const beforeEvent = (): void => this.beforeEvent();
     this.gate = new DiskGate({ trouble: () => this.#state.disk ?? {}, random: this.#random, beforeEvent });
     this.#readFile();
-    // Any other ambush in the file was meant for an earlier life.
+    // Unless it has `start`, an ambush in the file was meant for the previous process.
     if (this.#state.ambush?.on.includes('start') !== true) this.moments.lay(undefined);
   }
 
@@ -80,7 +78,7 @@ export class NodeFaults {
   beforeEvent(): void {
     const { busyMs = 0 } = this.#state;
     if (busyMs === 0) return;
-    stand(busyMs);
+    blockThread(busyMs);
     try {
       this.#readFile();
     } catch {
@@ -96,7 +94,7 @@ export class NodeFaults {
   handlers(disk: OpenDisk): Readonly<Record<string, RequestHandler>> {
     this.#disk = disk;
     return {
-      '_/trouble': (body) => this.#obey(body),
+      '_/trouble': (body) => this.#handleFaultState(body),
       '_/power-cut': async () => {
         this.#onFatalFault?.('power');
         await disk.cutPower(this.#random);
@@ -104,16 +102,16 @@ export class NodeFaults {
       },
       '_/eat': ({ limitMiB }) => {
         this.#onFatalFault?.('memory');
-        return eat(limitMiB);
+        return exhaustMemory(limitMiB);
       },
       '_/points': () => this.#points.passes,
-      '_/descriptors': () => openSome(),
-      '_/processor': ({ cpuMs }) => burn(cpuMs),
+      '_/descriptors': () => probeDescriptors(),
+      '_/processor': ({ cpuMs }) => burnCpu(cpuMs),
       '_/usage': () => ({ cpuMs: usedCpuMs(process.cpuUsage()) }),
     };
   }
 
-  #obey(body: JsonObject): Json {
+  #handleFaultState(body: JsonObject): Json {
     try {
       this.#apply(parseFaultState(body));
     } catch (error) {
@@ -133,21 +131,21 @@ export class NodeFaults {
   /** Reads the file if it has changed. Throws an Error that names it if it is malformed. */
   #readFile(): void {
     if (this.#file === undefined) return;
-    const found = statSync(this.#file, { throwIfNoEntry: false });
+    const stats = statSync(this.#file, { throwIfNoEntry: false });
     // File systems have coarse clocks, so a replaced file may have the same time as its predecessor.
-    const version = found === undefined ? '' : `${found.ino} ${found.mtimeMs} ${found.size}`;
-    if (version === this.#fileRead) return;
+    const version = stats === undefined ? '' : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
+    if (version === this.#fileVersion) return;
     try {
       this.#apply(parseFaultState(JSON.parse(readFileSync(this.#file, 'utf8')) as Json));
     } catch (error) {
       throw new Error(`${this.#file}: ${messageOf(error)}`, { cause: error });
     }
-    this.#fileRead = version;
+    this.#fileVersion = version;
   }
 
   #dieAt(crash: ArmedCrash): never {
     try {
-      if (this.#file !== undefined) writeFileSync(firedFile(this.#file), String(crash.id));
+      if (this.#file !== undefined) writeFileSync(getFiredCrashFile(this.#file), String(crash.id));
       this.#onDeath(crash.name);
     } catch {
       // The node dies even if it lacks a descriptor or disk space to record the crash. It may then crash once more.
@@ -155,7 +153,7 @@ export class NodeFaults {
     return dieNow();
   }
 
-  /** Messages leave at the end of the present turn of the event loop. Until then, only the disk stands still. */
+  /** Stops the disk at once, but dies only after this turn of the event loop, when the sent messages have left. */
   async #dieAfter(moment: string, torn: boolean): Promise<void> {
     this.gate.cut();
     try {
@@ -168,17 +166,16 @@ export class NodeFaults {
   }
 
   #hasFired({ id }: ArmedCrash): boolean {
-    return this.#file !== undefined && id <= Number.parseInt(tryReadFile(firedFile(this.#file)), 10);
+    return this.#file !== undefined && id <= Number.parseInt(tryReadFile(getFiredCrashFile(this.#file)), 10);
   }
 }
 
 /** The file that keeps the id of the last crash across restarts. */
-function firedFile(troubleFile: string): string {
+function getFiredCrashFile(troubleFile: string): string {
   return `${troubleFile}.fired`;
 }
 
-/** Blocks the whole thread. */
-function stand(ms: number): void {
+function blockThread(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
@@ -190,25 +187,22 @@ function dieNow(): never {
 }
 
 /** Allocates memory without end, until the system ends this process or the process reaches the limit. */
-function eat(limitMiB: Json | undefined): Json {
+function exhaustMemory(limitMiB: Json | undefined): Json {
   if (typeof limitMiB !== 'number' || !(limitMiB > 0))
     throw new Refused(400, 'expected a number limitMiB above 0');
-  const eaten: Buffer[] = [];
-  const bite = (): void => {
+  const allocated: Buffer[] = [];
+  const allocate = (): void => {
     // Memory is only allocated once it is written.
-    eaten.push(Buffer.alloc(BITE_BYTES, 1));
+    allocated.push(Buffer.alloc(ALLOCATION_BYTES, 1));
     if (process.memoryUsage.rss() > limitMiB * MIB) dieNow();
-    setImmediate(bite);
+    setImmediate(allocate);
   };
-  setImmediate(bite);
+  setImmediate(allocate);
   return { eating: true };
 }
 
-/**
- * Tests whether files can be opened. One file is not enough, because a few descriptors may have been freed by
- * connections that ended.
- */
-function openSome(): Json {
+/** Tests whether files can be opened. One is not enough, because ended connections may have freed a few descriptors. */
+function probeDescriptors(): Json {
   const opened: number[] = [];
   try {
     while (opened.length < DESCRIPTORS_TRIED) opened.push(openSync(devNull, 'r'));
@@ -220,11 +214,8 @@ function openSome(): Json {
   }
 }
 
-/**
- * Uses this much processor time in small steps. Returns how long that took, which is longer if other processes get
- * more of the processor.
- */
-async function burn(cpuMs: Json = BURN_MS.usual): Promise<Json> {
+/** Uses this much CPU time in slices, between which other work runs. Returns how long that took. */
+async function burnCpu(cpuMs: Json = BURN_MS.usual): Promise<Json> {
   if (typeof cpuMs !== 'number' || !(cpuMs > 0 && cpuMs <= BURN_MS.most))
     throw new Refused(400, `expected a number cpuMs above 0 and up to ${BURN_MS.most}`);
   const begun = performance.now();
@@ -233,7 +224,6 @@ async function burn(cpuMs: Json = BURN_MS.usual): Promise<Json> {
     const before = usedCpuMs();
     while (usedCpuMs() - before < BURN_MS.slice);
     burntMs += usedCpuMs() - before;
-    // Lets other work run in between.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return { cpuMs: burntMs, ms: performance.now() - begun };

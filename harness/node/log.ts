@@ -5,7 +5,6 @@
 import type { JsonObject } from '../base/json.ts';
 import type { NodeClock, NodeId, NodeLog } from './program.ts';
 
-/** A log that passes each line, with its newline, to `write`. */
 export function createLog(node: NodeId, clock: NodeClock, write: (line: string) => void): NodeLog {
   return createEntryLog(node, clock, (entry) => write(lineOf(entry)));
 }
@@ -16,20 +15,21 @@ export function lineOf(entry: JsonObject): string {
 
 /** A log that passes each entry to `take`. The entry still shares the values of its fields with the program. */
 export function createEntryLog(node: NodeId, clock: NodeClock, take: (entry: JsonObject) => void): NodeLog {
-  const entry = (level: string, event: string, fields?: JsonObject): void => {
+  const logAt = (level: string, event: string, fields?: JsonObject): void => {
     const time = clock.wall();
-    // The head is set twice: first so that it leads the line, and last so that `fields` cannot overwrite it.
-    const whole = { time, level, event, node, ...fields };
-    whole.time = time;
-    whole.level = level;
-    whole.event = event;
-    whole.node = node;
-    take(whole);
+    // The standard fields are set twice: first so that they lead the line, and then so that `fields` cannot replace
+    // them.
+    const entry = { time, level, event, node, ...fields };
+    entry.time = time;
+    entry.level = level;
+    entry.event = event;
+    entry.node = node;
+    take(entry);
   };
   return {
-    debug: (event, fields) => entry('debug', event, fields),
-    info: (event, fields) => entry('info', event, fields),
-    warn: (event, fields) => entry('warn', event, fields),
-    error: (event, fields) => entry('error', event, fields),
+    debug: (event, fields) => logAt('debug', event, fields),
+    info: (event, fields) => logAt('info', event, fields),
+    warn: (event, fields) => logAt('warn', event, fields),
+    error: (event, fields) => logAt('error', event, fields),
   };
 }

@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { messageOf } from '../base/errors.ts';
 import { createRandom } from '../base/random.ts';
-import { hostAssertions, NodeAssertions, type AssertionsPlan } from './assertions.ts';
+import { setAssertionsFinder, NodeAssertions, type AssertionsPlan } from './assertions.ts';
 import { realClock } from './clock.ts';
 import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openNode } from './embedded.ts';
@@ -16,7 +16,7 @@ import { NodeFaults } from './faults.ts';
 import { FunctionThread, serveFunctions } from './functions/function-thread.ts';
 import { createLog } from './log.ts';
 import type { NodeClock, NodeId, NodeLog, NodeProgram } from './program.ts';
-import { hasFunctions, unstartedWords } from './start.ts';
+import { hasFunctions, describeSlowStart } from './start.ts';
 
 const EXIT_CRASHED = 1;
 /** After this many milliseconds, the log says that the program is still starting. Runtimes wait twice as long. */
@@ -28,16 +28,17 @@ const UNSTARTED_MS = 5000;
  */
 export async function runNode(program: NodeProgram): Promise<void> {
   if (!isMainThread) {
-    assertWith(readNodeConfig(process.env), serveFunctions(program));
+    // The thread for the program's functions loads this same bundle.
+    installAssertions(readNodeConfig(process.env), serveFunctions(program));
     return;
   }
   // The reader of the log is gone, so there is no way to report the error.
   process.stdout.on('error', () => undefined);
-  let log = logOf('unknown', realClock);
+  let log = createStdoutLog('unknown', realClock);
   let givenPorts: readonly unknown[] = [];
   const crash = (error: unknown): never => {
     const message = messageOf(error);
-    if (givenPorts.includes(takenPort(error))) {
+    if (givenPorts.includes(findTakenPort(error))) {
       // An error in the log would fail the run. The program has made no mistake, and the runtime tries again.
       log.warn('port-taken', { message });
       process.exit(EXIT_PORT_TAKEN);
@@ -58,10 +59,13 @@ export async function runNode(program: NodeProgram): Promise<void> {
       },
       (family) => log.info(DYING_OF_FAULT, { family }),
     );
-    log = logOf(config.id, faults.clock);
+    log = createStdoutLog(config.id, faults.clock);
     if (config.exitWithParent === true) exitWithStandardInput();
-    const late = setTimeout(() => log.warn('unstarted', { message: unstartedWords(program) }), UNSTARTED_MS);
-    const assertions = assertWith(config, (level, event, fields) => log[level](event, fields));
+    const slowStartTimer = setTimeout(
+      () => log.warn('unstarted', { message: describeSlowStart(program) }),
+      UNSTARTED_MS,
+    );
+    const assertions = installAssertions(config, (level, event, fields) => log[level](event, fields));
     await openNode(program, {
       config,
       log,
@@ -69,38 +73,35 @@ export async function runNode(program: NodeProgram): Promise<void> {
       assertions,
       ...(hasFunctions(program) && { functions: new FunctionThread((entry) => assertions.record(...entry)) }),
     });
-    clearTimeout(late);
+    clearTimeout(slowStartTimer);
   } catch (error) {
     crash(error);
   }
 }
 
-function takenPort(error: unknown): unknown {
+function findTakenPort(error: unknown): unknown {
   return error instanceof Error && 'code' in error && error.code === 'EADDRINUSE' && 'port' in error
     ? error.port
     : undefined;
 }
 
 /** Makes the assertions of this thread write to the log. */
-function assertWith({ seed, rarePaths }: NodeConfig, log: AssertionsPlan['log']): NodeAssertions {
+function installAssertions({ seed, rarePaths }: NodeConfig, log: AssertionsPlan['log']): NodeAssertions {
   const random = createRandom(seed).fork('rare');
   const assertions = new NodeAssertions({
     log,
     wall: () => realClock.wall(),
     rare: rarePaths && { ...rarePaths, random: () => random },
   });
-  hostAssertions(() => assertions);
+  setAssertionsFinder(() => assertions);
   return assertions;
 }
 
-function logOf(node: NodeId, clock: NodeClock): NodeLog {
+function createStdoutLog(node: NodeId, clock: NodeClock): NodeLog {
   return createLog(node, clock, (line) => process.stdout.write(line));
 }
 
-/**
- * Ends the node when its standard input closes. The harness holds the other end, which closes however the harness
- * ends.
- */
+/** The harness holds the other end of standard input, which closes however the harness ends. */
 function exitWithStandardInput(): void {
   process.stdin.on('close', () => process.exit(EXIT_CRASHED));
   process.stdin.resume();

@@ -10,7 +10,7 @@ const ENVELOPES = ['body', 'request', 'answer', 'payload', 'message'];
 /** `vote`, `store.get`, or for a message without a named type its first fields: `answer.found+value`. */
 export function typeOf(message: Json): string {
   if (!isJsonObject(message)) return 'message';
-  const named = nameIn(message);
+  const named = readTypeField(message);
   if (named !== undefined) return named;
   for (const envelope of ENVELOPES) {
     const inner = message[envelope];
@@ -21,7 +21,7 @@ export function typeOf(message: Json): string {
   return Object.keys(message).slice(0, 2).join('+') || 'empty';
 }
 
-function nameIn({ type, kind, f, op, method }: Partial<JsonObject>): string | undefined {
+function readTypeField({ type, kind, f, op, method }: Partial<JsonObject>): string | undefined {
   const name = type ?? kind ?? f ?? op ?? method;
   return typeof name === 'string' ? name : undefined;
 }

@@ -9,18 +9,9 @@ import { atFunction, describeValue, isProgrammingError, describeThrown } from '.
 import { placeName, userPlaceIn } from '../base/stack.ts';
 import { numberNonces, tallyProbes } from './network/heard-probes.ts';
 import type { PeerNetwork } from './network/network.ts';
-import {
-  Refusal,
-  type NodeClients,
-  type NodeClock,
-  type NodeDisk,
-  type NodeId,
-  type NodeLog,
-  type RequestHandler,
-  type RunningNode,
-} from './program.ts';
+import { Refusal, type RequestHandler, type RunningNode } from './program.ts';
+import type { NodeClients, NodeClock, NodeDisk, NodeId, NodeLog } from './program.ts';
 
-/** Maximum number of probes in one request. */
 const PINGS_MAX = 100;
 
 export interface RouterOptions {
@@ -35,17 +26,17 @@ export interface RouterOptions {
 }
 
 /** Describes the bug in the program that caused this error. Undefined if the error does not point to a bug. */
-export function mistakeIn(error: unknown): string | undefined {
+export function findProgramBug(error: unknown): string | undefined {
   if (error instanceof Refused || error instanceof NoAnswer) return error.mistake;
   return isProgrammingError(error) ? `a handler threw: ${describeThrown(error)}` : undefined;
 }
 
 /** For each log, the handlers whose stack trace was logged already. A trace for every request would fill the disk. */
-const hasThrown = new WeakMap<NodeLog, Set<string>>();
-/** For each log, how often each handler has thrown an error that may be meant. */
-const failures = new WeakMap<NodeLog, Map<string, number>>();
-/** A handler that keeps failing can fail the run, so this failure gets a stack trace. Earlier ones save its cost. */
-const TRACED_FAILURE = 10;
+const tracedPaths = new WeakMap<NodeLog, Set<string>>();
+/** For each log, how often each handler has thrown an error that may be deliberate. */
+const failureCounts = new WeakMap<NodeLog, Map<string, number>>();
+/** A handler that keeps failing can fail the run, so its tenth error is logged with a stack trace, which is costly. */
+const TRACED_FAILURE_NUMBER = 10;
 
 /**
  * Logs that a handler threw. A program may throw on purpose, to say that the outcome is unknown. But a built-in error,
@@ -53,22 +44,33 @@ const TRACED_FAILURE = 10;
  */
 export function logThrown(log: NodeLog, path: string, error: unknown): void {
   const fields = { path, error: messageOf(error) };
-  const seen = hasThrown.get(log) ?? new Set();
-  if (!isProgrammingError(error)) {
-    const counts = failures.get(log) ?? new Map<string, number>();
-    const count = (counts.get(path) ?? 0) + 1;
-    failures.set(log, counts.set(path, count));
-    // A message about an assertion may fail the run at once (checkers/standard/log-patterns.ts).
-    const isTraced = count === TRACED_FAILURE || (count < TRACED_FAILURE && /assertion/i.test(fields.error));
-    const stack = isTraced && error instanceof Error ? error.stack : undefined;
-    log.warn('request-failed', stack === undefined ? fields : { ...fields, stack });
-  } else if (seen.has(path)) log.error('handler-threw', fields);
-  else {
-    hasThrown.set(log, seen.add(path));
-    const stack = inspect(error);
-    const place = userPlaceIn(stack);
-    log.error('handler-threw', { ...fields, ...(place && { at: placeName(place) }), stack });
+  if (isProgrammingError(error)) logBug(log, fields, error);
+  else logFailure(log, fields, error);
+}
+
+type ErrorFields = { readonly path: string; readonly error: string };
+
+function logBug(log: NodeLog, fields: ErrorFields, error: unknown): void {
+  const traced = tracedPaths.getOrInsertComputed(log, () => new Set());
+  if (traced.has(fields.path)) {
+    log.error('handler-threw', fields);
+    return;
   }
+  traced.add(fields.path);
+  const stack = inspect(error);
+  const place = userPlaceIn(stack);
+  log.error('handler-threw', { ...fields, ...(place && { at: placeName(place) }), stack });
+}
+
+function logFailure(log: NodeLog, fields: ErrorFields, error: unknown): void {
+  const counts = failureCounts.getOrInsertComputed(log, () => new Map());
+  const count = (counts.get(fields.path) ?? 0) + 1;
+  counts.set(fields.path, count);
+  // A message about an assertion may fail the run at once (checkers/standard/log-patterns.ts).
+  const isEarlyAssertion = count < TRACED_FAILURE_NUMBER && /assertion/i.test(fields.error);
+  const isTraced = count === TRACED_FAILURE_NUMBER || isEarlyAssertion;
+  const stack = isTraced && error instanceof Error ? error.stack : undefined;
+  log.warn('request-failed', stack === undefined ? fields : { ...fields, stack });
 }
 
 /** A refusal with an HTTP status, made before the program sees the request. */
@@ -83,7 +85,7 @@ export class Refused extends Refusal {
   }
 }
 
-const NO_JSON: ReadonlySet<string> = new Set(['undefined', 'function', 'symbol', 'bigint']);
+const NON_JSON_TYPES: ReadonlySet<string> = new Set(['undefined', 'function', 'symbol', 'bigint']);
 
 /** The handler's answer is not JSON. The request may have had an effect. */
 class NoAnswer extends TypeError {
@@ -97,13 +99,13 @@ class NoAnswer extends TypeError {
 }
 
 /** Encodes a handler's answer. Throws a `NoAnswer` if it is not JSON. */
-export function encoded<T>(
+export function encodeAnswer<T>(
   path: string,
   handler: RequestHandler,
   answer: unknown,
   encode: (answer: Json) => T,
 ): T {
-  if (NO_JSON.has(typeof answer) || answer instanceof Map || answer instanceof Set)
+  if (NON_JSON_TYPES.has(typeof answer) || answer instanceof Map || answer instanceof Set)
     throw new NoAnswer(path, answer, handler);
   try {
     return encode(answer as Json);
@@ -125,11 +127,14 @@ export class RequestRouter implements NodeClients {
     this.#own = new Map<string, RequestHandler>([
       ['_/status', () => this.#status()],
       ['_/health', () => this.#health()],
-      ['_/ping', ({ to, nonce, times }) => this.#ping(to, noncesOf(nonce, times))],
-      ['_/heard', ({ nonce, times }) => tallyProbes(noncesOf(nonce, times).map((one) => network.heard(one)))],
+      ['_/ping', ({ to, nonce, times }) => this.#ping(to, parseNonces(nonce, times))],
+      [
+        '_/heard',
+        ({ nonce, times }) => tallyProbes(parseNonces(nonce, times).map((probe) => network.heard(probe))),
+      ],
       ['_/disk', ({ file, offset }) => this.#disk(file, offset)],
       ['_/connections', () => network.connections()],
-      ['_/hang-up', ({ to }) => onPeer(to, (peer) => ({ closed: network.hangUp(peer) }))],
+      ['_/hang-up', ({ to }) => withPeer(to, (peer) => ({ closed: network.hangUp(peer) }))],
       ...Object.entries(options.own ?? {}),
     ]);
   }
@@ -158,11 +163,11 @@ export class RequestRouter implements NodeClients {
       this.#handlers === undefined
         ? new Refused(503, `${this.#options.id} does not serve yet`)
         : new Refused(404, `no handler '${name}'`, { handlers: this.names });
-    if (this.#program !== undefined) refused.mistake = this.#lackOf(name, this.#program);
+    if (this.#program !== undefined) refused.mistake = this.#describeMissingHandler(name, this.#program);
     throw refused;
   }
 
-  #lackOf(name: string, program: RunningNode): string {
+  #describeMissingHandler(name: string, program: RunningNode): string {
     const known = this.#handlers?.values().next().value;
     const served = this.#handlers === undefined ? 'nothing' : `only ${this.names.join(', ')}`;
     const place = atFunction(known ?? Reflect.get(program, 'status'));
@@ -181,33 +186,30 @@ export class RequestRouter implements NodeClients {
     return this.#program?.status().role;
   }
 
-  #running(): RunningNode {
+  #requireStarted(): RunningNode {
     if (this.#program === undefined) throw new Refused(503, `${this.#options.id} is starting`);
     return this.#program;
   }
 
   #health(): Json {
-    this.#running();
-    return {
-      healthy: true,
-      node: this.#options.id,
-      wall: this.#options.clock.wall(),
-      ...this.#options.identity,
-    };
+    this.#requireStarted();
+    const { id, clock, identity } = this.#options;
+    return { healthy: true, node: id, wall: clock.wall(), ...identity };
   }
 
   #status(): JsonObject {
-    const status = this.#running().status();
-    const known: Record<string, Json> = {};
+    const status = this.#requireStarted().status();
+    // Simulations ask for the status all the time, and this loop is faster than `defined`.
+    const fields: Record<string, Json> = {};
     for (const name of Object.keys(status)) {
       const value = status[name];
-      if (value !== undefined) known[name] = value;
+      if (value !== undefined) fields[name] = value;
     }
-    return known;
+    return fields;
   }
 
   #ping(to: Json | undefined, nonces: readonly string[]): Json {
-    return onPeer(to, (peer) => {
+    return withPeer(to, (peer) => {
       for (const nonce of nonces) this.#options.network.probe(peer, nonce);
       return { sent: true };
     });
@@ -217,7 +219,7 @@ export class RequestRouter implements NodeClients {
     if (file === undefined) return this.#probeDisk();
     if (typeof file !== 'string' || typeof offset !== 'number')
       throw new Refused(400, 'expected a text file and a number offset, or neither');
-    return this.#byteAt(file, offset);
+    return this.#readByte(file, offset);
   }
 
   /** Writes, reads and removes a small file. Returns the outcome and the duration in milliseconds. */
@@ -237,14 +239,14 @@ export class RequestRouter implements NodeClients {
     return { written: true, ms: ms() };
   }
 
-  async #byteAt(file: string, offset: number): Promise<JsonObject> {
+  async #readByte(file: string, offset: number): Promise<JsonObject> {
     const bytes = await this.#options.disk.read(file);
     return { byte: bytes?.[offset] ?? null };
   }
 }
 
 /** Refuses the request if `to` is not the name of a peer. */
-function onPeer(to: Json | undefined, act: (peer: NodeId) => Json): Json {
+function withPeer(to: Json | undefined, act: (peer: NodeId) => Json): Json {
   if (typeof to !== 'string') throw new Refused(400, 'expected a text to');
   try {
     return act(to);
@@ -254,7 +256,7 @@ function onPeer(to: Json | undefined, act: (peer: NodeId) => Json): Json {
 }
 
 /** The nonces of a probe request: `nonce` itself, or with `times` the series `nonce#0`, `nonce#1`, … */
-function noncesOf(nonce: Json | undefined, times: Json | undefined): string[] {
+function parseNonces(nonce: Json | undefined, times: Json | undefined): string[] {
   if (typeof nonce !== 'string') throw new Refused(400, 'expected a text nonce');
   if (times === undefined) return [nonce];
   if (typeof times !== 'number' || !(times >= 1 && times <= PINGS_MAX))

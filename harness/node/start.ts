@@ -1,7 +1,4 @@
-/**
- * Starts a node program in any runtime, and checks what the program returns. Users write programs, and their first
- * mistakes appear here.
- */
+/** Starts a node program in any runtime. It checks the program's form, because a user's first mistakes appear here. */
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../base/errors.ts';
 import { atFunction, describeValue } from '../base/mistake.ts';
@@ -18,10 +15,7 @@ export function programIn(exports: Readonly<Record<string, unknown>>, module: st
   throw new UsageError(`${fileURLToPath(module)} ${what}: ${FORM}`);
 }
 
-/**
- * Resolves when the program has started. Rejects with the program's own error, or with an explanation if its result
- * is wrong.
- */
+/** Rejects with the program's own error, or with an explanation if `start` returns something else than a status. */
 export async function startProgram(program: NodeProgram, context: NodeContext): Promise<RunningNode> {
   if (!isProgram(program)) throw new TypeError(`the module exports a 'node' without start(): ${FORM}`);
   const running: unknown = await program.start(context);
@@ -34,8 +28,7 @@ export function hasFunctions(program: unknown): boolean {
   return isProgram(program) && program.functions !== undefined;
 }
 
-/** The message about a program that takes too long to start. */
-export function unstartedWords(program: NodeProgram): string {
+export function describeSlowStart(program: NodeProgram): string {
   return `start() has not returned${atStart(program)}: ${REMEDY}, and use timers for work that never ends`;
 }
 

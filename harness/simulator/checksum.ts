@@ -1,11 +1,8 @@
-/**
- * A running checksum of everything that a simulation draws and does. Two runs with the same checksum did the same
- * things in the same order: this is how "the same seed gives the same run" is tested.
- */
+/** A running checksum of a simulation's events and random numbers. Tests use it to show that a seed repeats a run. */
 
-/** Folds whole numbers into 32 bits, in a few nanoseconds each. Not for secrets. */
+/** Fast, and not cryptographic. */
 export class Checksum {
-  /** With a sign, so that V8 keeps it as a small integer. */
+  /** A signed 32-bit value, which V8 can store without allocating. */
   #state = 0x9747b28c | 0;
 
   /** Uses the low 32 bits of the number. */
@@ -19,7 +16,6 @@ export class Checksum {
     return this.#state >>> 0;
   }
 
-  /** The checksum as eight hexadecimal digits. */
   get text(): string {
     return this.value.toString(16).padStart(8, '0');
   }

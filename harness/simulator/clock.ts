@@ -8,8 +8,8 @@ import type { World } from './world.ts';
 export class WallClock {
   readonly #world: World;
   #skew: ClockSkew = {};
-  /** Time of the last change, from which drift and strobe count. */
-  #since = 0;
+  /** When the skew was set. Drift and strobe count from then. */
+  #skewedAtNs = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -17,11 +17,11 @@ export class WallClock {
 
   set(skew: ClockSkew): void {
     this.#skew = skew;
-    this.#since = this.#world.now;
+    this.#skewedAtNs = this.#world.now;
   }
 
   /** Milliseconds since the epoch, as the node reads them. */
   now(): number {
-    return this.#world.wall() + aheadMs(this.#skew, (this.#world.now - this.#since) / NANOS_PER_MS);
+    return this.#world.wall() + aheadMs(this.#skew, (this.#world.now - this.#skewedAtNs) / NANOS_PER_MS);
   }
 }

@@ -1,7 +1,4 @@
-/**
- * A simulated cluster. It runs the same node programs as containers do, in this thread and under virtual time. The seed
- * determines the network, the disks, crashes and the order of events, so the same seed gives the same run.
- */
+/** The cluster of the `sim` runtime. It runs node programs in this thread and in virtual time. */
 import { attempt } from '../base/attempt.ts';
 import assert from 'node:assert';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -33,13 +30,12 @@ import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
 import { EVENT, World } from './world.ts';
 
-/** From this share of lost messages on, a protocol of many steps may take seconds. */
+/** The share of lost messages at which a protocol with many round trips may take seconds. */
 export const BAD_LOSS = 0.02;
 
 /** A cluster of node programs or an application, in the simulator. */
 export interface SimulatedCluster extends Cluster {
   readonly world: World;
-  /** The entries of the node's log so far. */
   entries(node: NodeId): LogEntry[];
 }
 
@@ -59,8 +55,7 @@ export class SimCluster implements SimulatedCluster {
   readonly record: Cluster['record'];
   readonly watchActivity: Cluster['watchActivity'] = (listener) => (this.world.onActivity = listener);
   readonly #network: SimNetwork;
-  /** Draws how long requests of clients travel. */
-  readonly #random: MomentRandom;
+  readonly #latencyRandom: MomentRandom;
   readonly #members = new Map<NodeId, SimNode>();
   readonly #savedDisks: ReadonlyMap<string, Uint8Array>[] = [];
   readonly #programs = new Map<NodeId, Instantiate>();
@@ -75,28 +70,29 @@ export class SimCluster implements SimulatedCluster {
   };
 
   readonly disks: AllParts['disks'] = {
-    break: this.#onNode((node, trouble) => node.breakDisk(trouble)),
-    flip: this.#onNode((node, places) => node.disk.flip(places)),
-    unflip: this.#onNode((node, bits) => node.disk.unflip(bits)),
-    truncate: this.#onNode((node, places) => node.disk.truncate(places)),
-    swap: this.#onNode((node, pairs) => node.disk.swap(pairs)),
-    save: this.#onNode((node) => {
+    break: this.#forwardToNode((node, trouble) => node.breakDisk(trouble)),
+    flip: this.#forwardToNode((node, places) => node.disk.flip(places)),
+    unflip: this.#forwardToNode((node, bits) => node.disk.unflip(bits)),
+    truncate: this.#forwardToNode((node, places) => node.disk.truncate(places)),
+    swap: this.#forwardToNode((node, pairs) => node.disk.swap(pairs)),
+    save: this.#forwardToNode((node) => {
       const id = this.#savedDisks.push(node.disk.contents()) - 1;
       return { node: node.id, id };
     }),
-    load: ({ node, id }) => asPromise(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
-    wipe: (node) => asPromise(() => this.#diskOfDead(node).load(new Map())),
+    load: ({ node, id }) =>
+      asPromise(() => this.#requireOfflineDisk(node).load(this.#savedDisks[id] ?? new Map())),
+    wipe: (node) => asPromise(() => this.#requireOfflineDisk(node).load(new Map())),
   };
 
-  readonly clocks: AllParts['clocks'] = { skew: this.#onNode((node, skew) => node.skew(skew)) };
+  readonly clocks: AllParts['clocks'] = { skew: this.#forwardToNode((node, skew) => node.skew(skew)) };
 
   readonly processors: AllParts['processors'] = {
-    slow: this.#onNode((node, busyMs) => node.slow(busyMs)),
-    throttle: this.#onNode((node, share) => node.throttle(share)),
+    slow: this.#forwardToNode((node, busyMs) => node.slow(busyMs)),
+    throttle: this.#forwardToNode((node, share) => node.throttle(share)),
   };
 
   readonly descriptors: AllParts['descriptors'] = {
-    limit: this.#onNode((node, limited) => node.limitDescriptors(limited)),
+    limit: this.#forwardToNode((node, limited) => node.limitDescriptors(limited)),
   };
 
   readonly memory: AllParts['memory'] = {
@@ -105,36 +101,32 @@ export class SimCluster implements SimulatedCluster {
     },
   };
 
-  readonly power: AllParts['power'] = { cut: this.#onNode((node) => node.cutPower()) };
+  readonly power: AllParts['power'] = { cut: this.#forwardToNode((node) => node.cutPower()) };
 
   readonly crashes: AllParts['crashes'] = {
-    arm: this.#onNode((node, crash) => node.armCrash(crash)),
-    ambush: this.#onNode((node, ambush, died) => node.ambushes.lay(ambush, died)),
-    callOff: this.#onNode((node, ambush) => node.ambushes.callOff(ambush)),
+    arm: this.#forwardToNode((node, crash) => node.armCrash(crash)),
+    ambush: this.#forwardToNode((node, ambush, died) => node.ambushes.lay(ambush, died)),
+    callOff: this.#forwardToNode((node, ambush) => node.ambushes.callOff(ambush)),
   };
 
-  /** Throws a UsageError if the plan's simulator settings are invalid. */
   constructor(plan: ClusterPlan) {
     this.#plan = plan;
     this.nodes = plan.nodes;
     this.spares = plan.spares ?? [];
     this.versions = Object.keys(plan.versions ?? {});
-    const settings = parseSettings(plan.settings);
-    this.#settings = settings;
-    const world = new World(plan.seed);
-    this.world = world;
-    this.time = world.time;
-    this.#random = world.place('clients');
-    const all = [...plan.nodes, ...this.spares];
-    const network = new SimNetwork(world, all, settings);
-    this.#network = network;
-    this.record = network.createRecord();
+    this.#settings = parseSettings(plan.settings);
+    this.world = new World(plan.seed);
+    this.time = this.world.time;
+    this.#latencyRandom = this.world.place('clients');
+    const nodeIds = [...plan.nodes, ...this.spares];
+    this.#network = new SimNetwork(this.world, nodeIds, this.#settings);
+    this.record = this.#network.createRecord();
     const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
-    const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
-    for (const id of all) {
-      const peers = all.filter((peer) => peer !== id);
-      const node = new SimNode({ id, peers, ...shared });
-      network.connect(id, node);
+    const shared = { world: this.world, settings: this.#settings, network: this.#network, rarePaths };
+    for (const id of nodeIds) {
+      const peers = nodeIds.filter((peer) => peer !== id);
+      const node = new SimNode({ id, peers, spares: this.spares, options: plan.options, ...shared });
+      this.#network.connect(id, node);
       this.#members.set(id, node);
     }
   }
@@ -149,7 +141,7 @@ export class SimCluster implements SimulatedCluster {
   }
 
   inspect(look: (seen: Inspection) => void, everyMs?: number): void {
-    const glance = (): void => {
+    const inspectNodes = (): void => {
       const statuses: Record<NodeId, NodeStatus> = {};
       const failures: Record<NodeId, { readonly name: string }> = {};
       for (const member of this.#members.values()) {
@@ -159,17 +151,16 @@ export class SimCluster implements SimulatedCluster {
       }
       look({ statuses, failures });
     };
-    this.world.glance(glance, everyMs ?? Infinity);
+    this.world.setInspector(inspectNodes, everyMs ?? Infinity);
   }
 
   peek(look: (node: NodeId, status: NodeStatus | undefined) => void): void {
     this.world.whenSettled(() => {
-      // A status that throws is the program's bug, which the requests for it report.
-      for (const member of this.#members.values())
-        look(
-          member.id,
-          attempt(() => member.status()),
-        );
+      for (const member of this.#members.values()) {
+        // If `status` throws, the harness's requests for the status report that bug.
+        const status = attempt(() => member.status());
+        look(member.id, status);
+      }
     });
   }
 
@@ -188,7 +179,7 @@ export class SimCluster implements SimulatedCluster {
     try {
       await Promise.all(nodes.map((id) => this.#start(id)));
     } finally {
-      this.#requireRepeatable();
+      this.#assertRepeatable();
     }
   }
 
@@ -198,28 +189,26 @@ export class SimCluster implements SimulatedCluster {
 
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     const member = this.#members.get(node);
-    if (member === undefined) {
-      return Promise.resolve(unreachable(`there is no node ${node}`));
-    }
+    if (member === undefined) return Promise.resolve(unreachable(`there is no node ${node}`));
     const sent = received(body) as JsonObject;
     return this.world.wait(({ resolve }) => {
-      const late = this.world.after(timeoutMs, EVENT.reply, () => {
+      const timeout = this.world.after(timeoutMs, EVENT.reply, () => {
         resolve({ kind: 'lost', error: `no answer within ${timeoutMs} ms` });
       });
       const arrive = (): void => {
-        member.visit(path, sent, (reply) => {
-          this.world.cancel(late);
+        member.handleRequest(path, sent, (reply) => {
+          this.world.cancel(timeout);
           resolve(reply);
         });
       };
-      const travelMs = drawMs(this.#settings.latencyMs, this.#random.here());
+      const travelMs = drawMs(this.#settings.latencyMs, this.#latencyRandom.here());
       this.world.after(travelMs, EVENT.request, arrive, member.subject, { path, body: sent });
     });
   }
 
   state(node: NodeId): Promise<NodeState> {
     return asPromise(() => {
-      this.#requireRepeatable();
+      this.#assertRepeatable();
       return this.#member(node).state;
     });
   }
@@ -229,7 +218,7 @@ export class SimCluster implements SimulatedCluster {
   }
 
   async restart(node: NodeId, version?: string): Promise<void> {
-    if (version !== undefined) this.#programs.set(node, await this.#programOf(version));
+    if (version !== undefined) this.#programs.set(node, await this.#loadVersion(version));
     await this.#start(node);
   }
 
@@ -245,7 +234,6 @@ export class SimCluster implements SimulatedCluster {
     return [...this.#member(node).entries] as LogEntry[];
   }
 
-  /** The size of all files of the node. */
   diskBytes(node: NodeId): number {
     return [...this.#member(node).disk.contents().values()].reduce((sum, { length }) => sum + length, 0);
   }
@@ -274,40 +262,38 @@ export class SimCluster implements SimulatedCluster {
       // Detached first, so that the trace does not show messages in transit at the end as lost.
       this.world.observer = undefined;
       for (const member of this.#members.values()) member.kill('its cluster was stopped');
-      this.#requireRepeatable();
+      this.#assertRepeatable();
     });
   }
 
   async #start(node: NodeId): Promise<void> {
     const instantiate = this.#programs.get(node);
-    if (instantiate === undefined || this.#stopped)
-      throw new HarnessError(
-        `${node} cannot start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
-      );
+    if (this.#stopped) throw new HarnessError(`${node} cannot start: its cluster was stopped`);
+    if (instantiate === undefined)
+      throw new HarnessError(`${node} cannot start: its cluster was not started`);
     await this.#member(node).start(instantiate);
   }
 
-  #programOf(version: string): Promise<Instantiate> {
+  #loadVersion(version: string): Promise<Instantiate> {
     const { versions = {} } = this.#plan;
     if (Object.hasOwn(versions, version)) return loadProgram(versions[version]);
     const known = Object.keys(versions).join(', ') || 'none';
     throw new HarnessError(`There is no version '${version}' of the program; the versions are: ${known}`);
   }
 
-  #diskOfDead(node: NodeId): SimDisk {
+  #requireOfflineDisk(node: NodeId): SimDisk {
     const { state, disk } = this.#member(node);
     if (state === 'down') return disk;
     throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
   }
 
   /** Throws a UsageError if the program did something that makes runs unrepeatable. */
-  #requireRepeatable(): void {
+  #assertRepeatable(): void {
     const { refusal } = this.world;
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Turns a method of `SimNode` into one of the cluster. */
-  #onNode<Parameters extends unknown[], T>(
+  #forwardToNode<Parameters extends unknown[], T>(
     act: (node: SimNode, ...parameters: Parameters) => T,
   ): (node: NodeId, ...parameters: Parameters) => Promise<T> {
     return (node, ...parameters) => asPromise(() => act(this.#member(node), ...parameters));

@@ -9,20 +9,18 @@
 import { type ConnectionEnd, type PeerConnections, createDialCounts } from '../node/network/connections.ts';
 import { PATIENCE_MS } from '../node/network/peer-connection.ts';
 
-/**
- * Milliseconds from the end of a connection to the next dial, as on a real link (harness/node/network/peer-link.ts).
- */
+/** The pause before the next dial, as on a real link (harness/node/network/peer-link.ts). */
 const REDIAL_MS = 50;
 
 type Received = { opened: number; damaged: number };
 
 /** The successive connections of one link. Times are virtual milliseconds. */
 export class SimConnection {
-  #open = false;
+  #isConnected = false;
   #sent = createDialCounts();
   #received: Received = { opened: 0, damaged: 0 };
   /** When the sender learns that the receiver is gone; undefined while it is there. */
-  #learnsAtMs: number | undefined;
+  #noticesLossAtMs: number | undefined;
   /** When the sender gives up on missing acknowledgements; undefined while all messages are acknowledged. */
   #givesUpAtMs: number | undefined;
   /** When the receiver learns that the sender has closed earlier connections. */
@@ -32,29 +30,29 @@ export class SimConnection {
 
   /** Whether there is a connection, as far as the sender knows. */
   isOpen(nowMs: number): boolean {
-    if (this.#open && (this.#givesUpAtMs ?? Infinity) <= nowMs) this.#end('silent', nowMs);
-    if (this.#open && (this.#learnsAtMs ?? Infinity) <= nowMs) this.#end('broken', nowMs);
-    return this.#open;
+    if (this.#isConnected && (this.#givesUpAtMs ?? Infinity) <= nowMs) this.#end('silent', nowMs);
+    if (this.#isConnected && (this.#noticesLossAtMs ?? Infinity) <= nowMs) this.#end('broken', nowMs);
+    return this.#isConnected;
   }
 
-  /** Dials, if the last connection ended long enough ago. `resolved`: the sender can resolve the receiver's name. */
-  dial(nowMs: number, resolved: boolean): void {
+  /** Dials, unless a connection is open or the last one ended too recently. */
+  dial(nowMs: number, isNameResolved: boolean): void {
     if (this.isOpen(nowMs) || nowMs < this.#dialsAtMs) return;
     this.#sent.dialled++;
     this.#dialsAtMs = nowMs + REDIAL_MS;
-    if (!resolved) {
+    if (!isNameResolved) {
       this.#sent.ended.unresolved++;
       return;
     }
-    this.#open = true;
+    this.#isConnected = true;
     this.#sent.opened++;
     this.#received.opened++;
   }
 
-  /** Whether a message that is sent now reaches the receiver. `cut`: the link is cut. */
-  carries(nowMs: number, cut: boolean): boolean {
-    if (!this.isOpen(nowMs)) return !cut;
-    if (!cut && this.#learnsAtMs === undefined) {
+  /** Whether a message that is sent now reaches the receiver. The first one that does not starts the timeout. */
+  carries(nowMs: number, isLinkCut: boolean): boolean {
+    if (!this.isOpen(nowMs)) return !isLinkCut;
+    if (!isLinkCut && this.#noticesLossAtMs === undefined) {
       this.#givesUpAtMs = undefined;
       return true;
     }
@@ -62,7 +60,7 @@ export class SimConnection {
     return false;
   }
 
-  /** Breaks the connection at both ends. `damaged`: the receiver broke it because of a damaged message. */
+  /** Breaks the connection at both ends. Pass `damaged` if the receiver broke it because of a damaged message. */
   break(nowMs: number, damaged = false): void {
     if (!this.isOpen(nowMs)) return;
     this.#end('broken', nowMs);
@@ -71,39 +69,35 @@ export class SimConnection {
 
   /** The receiver forgets the connection. The sender learns of it after this time; default: never. */
   orphan(nowMs: number, afterMs = Infinity): void {
-    if (this.isOpen(nowMs)) this.#learnsAtMs ??= nowMs + afterMs;
+    if (this.isOpen(nowMs)) this.#noticesLossAtMs ??= nowMs + afterMs;
   }
 
   /** Closes the sender's end. The receiver learns of it after `afterMs`. Returns false if no connection is open. */
   hangUp(nowMs: number, afterMs: number): boolean {
     if (!this.isOpen(nowMs)) return false;
-    if (this.#learnsAtMs === undefined) this.#lingeringUntilMs.push(nowMs + afterMs);
+    if (this.#noticesLossAtMs === undefined) this.#lingeringUntilMs.push(nowMs + afterMs);
     this.#end('closed', nowMs);
     return true;
   }
 
-  /** The connection as the sender sees it. */
   out(nowMs: number): PeerConnections['out'] {
     const open = this.isOpen(nowMs);
     const { dialled, opened, ended } = this.#sent;
     return { dialled, opened, open, ended: { ...ended } };
   }
 
-  /** The connection as the receiver sees it. */
   in(nowMs: number): PeerConnections['in'] {
     this.#lingeringUntilMs = this.#lingeringUntilMs.filter((endMs) => endMs > nowMs);
-    const isKnown = this.isOpen(nowMs) && this.#learnsAtMs === undefined;
+    const isKnownToReceiver = this.isOpen(nowMs) && this.#noticesLossAtMs === undefined;
     const { opened, damaged } = this.#received;
-    return { opened, open: this.#lingeringUntilMs.length + (isKnown ? 1 : 0), damaged };
+    return { opened, open: this.#lingeringUntilMs.length + (isKnownToReceiver ? 1 : 0), damaged };
   }
 
-  /** Call when the sender restarts. */
   newSender(): void {
     this.#sent = createDialCounts();
     this.#dialsAtMs = 0;
   }
 
-  /** Call when the receiver restarts. */
   newReceiver(): void {
     this.#received = { opened: 0, damaged: 0 };
     this.#lingeringUntilMs = [];
@@ -111,8 +105,8 @@ export class SimConnection {
   }
 
   #end(why: ConnectionEnd, nowMs: number): void {
-    this.#open = false;
-    this.#learnsAtMs = undefined;
+    this.#isConnected = false;
+    this.#noticesLossAtMs = undefined;
     this.#givesUpAtMs = undefined;
     this.#dialsAtMs = nowMs + REDIAL_MS;
     this.#sent.ended[why]++;

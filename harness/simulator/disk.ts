@@ -1,22 +1,15 @@
 /**
- * The disk of a simulated node, across restarts. As on a real node (harness/node/durable-file.ts), appends wait in
- * memory until a sync writes them, overlapping syncs share one write, and operations on one file take effect one after
- * another, each after a drawn time.
+ * The disk of a simulated node program, across restarts. It follows the rules of a real node's files
+ * (harness/node/durable-file.ts), and each operation takes a random time.
  *
- * A crash loses everything that was not synced. If a sync was under way, any number of its bytes may have reached the
- * disk, so even a kill can tear an append. A real kill does that only at the boundary of a page, and seldom. Here it
- * happens at any byte, so that short runs test a program's recovery. A replacement or removal under way has either
- * happened or not.
- *
- * After a power failure, the last sector of a torn write may be empty. After a failed change, the file refuses every
- * operation until the node restarts. Both rules are those of a real node.
- *
- * Damage changes the durable bytes (harness/cluster/damage.ts), as on real disks.
+ * A crash loses everything that was not synced, but a sync in progress may have written any number of its bytes. A real
+ * kill tears an append only at a page boundary, and seldom. Here it can tear at any byte, so that short runs test a
+ * program's recovery.
  */
 import { defined } from '../base/json.ts';
 import { type FileOperation, type SystemError, listDiskOperations, systemError } from '../node/disk-gate.ts';
 import { requireFlatName, requireRange } from '../node/disk.ts';
-import { outOfUse, perhapsEmptyLastSector } from '../node/durable-file.ts';
+import { createUnusableFileError, maybeZeroLastSector } from '../node/durable-file.ts';
 import type { ByteRange, NodeId } from '../node/program.ts';
 import type { DiskTrouble, FlippedBit, LostBytes, SwappedBlocks, TruncatedFile } from '../cluster/cluster.ts';
 import {
@@ -40,14 +33,13 @@ export type DiskAnswer = (error: Error | undefined, bytes?: Uint8Array) => void;
 
 type DiskAction = Extract<SimEntry, { readonly what: 'disk' }>['action'];
 
-/** The lines that made the appends of a run that is being diagnosed. */
-const placesOfAppends = new WeakMap<Uint8Array, string>();
+/** The source line that made each append. It is filled only while a run is being diagnosed. */
+const appendLocations = new WeakMap<Uint8Array, string>();
 
-/** An operation on a file. */
-interface Task {
-  readonly takes: Distribution;
-  /** The number of the event that asked for it. */
-  asked?: number;
+interface Operation {
+  readonly duration: Distribution;
+  /** The number of the event that requested the operation. */
+  parentEvent?: number;
   begin?(): void;
   end(): void;
   /** Called when the node crashes between `begin` and `end`. */
@@ -60,10 +52,8 @@ export interface SimDiskPlan {
   readonly settings: SimSettings;
 }
 
-/** The faults of a disk, which all of its files share. */
 type DiskFaults = Readonly<Pick<SimDisk, 'trouble' | 'limited'>>;
 
-/** One file, across restarts. */
 class SimFile {
   readonly #name: string;
   readonly #subject: Subject;
@@ -75,15 +65,14 @@ class SimFile {
   /** The durable bytes; undefined when the file does not exist. */
   #durable: Uint8Array[] | undefined;
   /** Counts replacements of the whole file, so that a bit flip is not undone in newer content. */
-  #edition = 0;
-  /** Whether a descriptor for appends is open. */
-  #opened = false;
-  /** The answer to every operation after a failed change, until the node restarts. */
-  #outOfUse: Error | undefined;
+  #generation = 0;
+  #hasAppendDescriptor = false;
+  /** After a failed change, every operation gets this error until the node restarts. */
+  #permanentError: Error | undefined;
   #committing: Uint8Array[] = [];
   #unsynced: Uint8Array[] = [];
-  #tasks: Task[] = [];
-  #current: Task | undefined;
+  #queue: Operation[] = [];
+  #current: Operation | undefined;
   /** Callbacks for the next commit, which later syncs may join until it begins. */
   #nextCommit: DiskAnswer[] | undefined;
 
@@ -98,21 +87,21 @@ class SimFile {
   }
 
   get durable(): Uint8Array | undefined {
-    return this.#durable === undefined ? undefined : joined(this.#durable);
+    return this.#durable === undefined ? undefined : concatChunks(this.#durable);
   }
 
   read(answer: DiskAnswer, range?: ByteRange): void {
     requireRange(range);
     const end = (): void => {
-      const error = this.#outOfUse ?? this.#failure('read');
+      const error = this.#permanentError ?? this.#findInjectedError('read');
       const appended = [...this.#committing, ...this.#unsynced];
-      const none = (this.#durable === undefined && appended.length === 0) || error !== undefined;
-      const bytes = none ? undefined : joined([...(this.#durable ?? []), ...appended], range);
+      const hasNoContent = (this.#durable === undefined && appended.length === 0) || error !== undefined;
+      const bytes = hasNoContent ? undefined : concatChunks([...(this.#durable ?? []), ...appended], range);
       this.#note('read', bytes?.length, error);
       // Real nodes read a Buffer too. The type matters, because a Buffer's `slice` makes no copy.
       answer(error, bytes && Buffer.from(bytes.buffer));
     };
-    this.#enqueue({ takes: this.#settings.readMs, end });
+    this.#enqueue({ duration: this.#settings.readMs, end });
   }
 
   append(bytes: Uint8Array): void {
@@ -120,13 +109,13 @@ class SimFile {
     const copy = Buffer.from(bytes);
     this.#unsynced.push(copy);
     const place = this.#world.observer?.locateCaller?.();
-    if (place !== undefined) placesOfAppends.set(copy, place);
+    if (place !== undefined) appendLocations.set(copy, place);
   }
 
-  /** The latest unsynced append with its line. A crash that loses any bytes loses the end of that append. */
+  /** Names the latest unsynced append and its source line. If a crash loses any bytes, it loses the end of that one. */
   describeUnsynced(): string | undefined {
     const last = this.#unsynced.at(-1) ?? this.#committing.at(-1);
-    const place = last && placesOfAppends.get(last);
+    const place = last && appendLocations.get(last);
     return place && `a write to ${this.#name} at ${place}`;
   }
 
@@ -137,34 +126,33 @@ class SimFile {
     }
     const answers = (this.#nextCommit = [answer]);
     this.#enqueue({
-      takes: this.#settings.syncMs,
+      duration: this.#settings.syncMs,
       begin: () => {
         this.#nextCommit = undefined;
         this.#committing = this.#unsynced;
         this.#unsynced = [];
       },
       end: () => {
-        const error = this.#committing.length === 0 ? this.#outOfUse : this.#failureOfChange('sync');
-        if (error === undefined) this.#keep(this.#committing);
-        this.#opened ||= error === undefined && this.#committing.length > 0;
-        this.#note('sync', sizeOf(this.#committing), error);
+        const error = this.#committing.length === 0 ? this.#permanentError : this.#findChangeError('sync');
+        if (error === undefined) this.#makeDurable(this.#committing);
+        this.#hasAppendDescriptor ||= error === undefined && this.#committing.length > 0;
+        this.#note('sync', totalBytes(this.#committing), error);
         this.#committing = [];
         for (const done of answers) done(error);
       },
       crash: () => {
-        if (this.#takesWrites) this.#keep(this.#torn(this.#committing));
+        if (this.#acceptsWrites) this.#makeDurable(this.#pickTornPrefix(this.#committing));
       },
     });
   }
 
   replace(bytes: Uint8Array, answer: DiskAnswer): void {
     const content = new Uint8Array(bytes);
-    const apply = (): void => this.load(content);
-    this.#enqueueChange('replace', apply, answer, () =>
-      this.#unsynced.length === 0
-        ? undefined
-        : new Error(`replace of ${this.#name} with appends unsynced: sync first`),
-    );
+    const validate = (): Error | undefined => {
+      if (this.#unsynced.length === 0) return undefined;
+      return new Error(`replace of ${this.#name} with appends unsynced: sync first`);
+    };
+    this.#enqueueChange('replace', () => this.load(content), answer, validate);
   }
 
   remove(answer: DiskAnswer): void {
@@ -179,62 +167,56 @@ class SimFile {
   crash(byPowerFailure: boolean): LostBytes | undefined {
     const appended = [...this.#committing, ...this.#unsynced];
     const syncedChunks = this.#durable?.length ?? 0;
-    const edition = this.#edition;
+    const generation = this.#generation;
     let zeros = 0;
     if (byPowerFailure && appended.length > 0) {
-      const torn = this.#takesWrites ? this.#torn(appended) : [];
+      const torn = this.#acceptsWrites ? this.#pickTornPrefix(appended) : [];
       for (const bytes of torn)
-        zeros = perhapsEmptyLastSector(bytes, sizeOf(this.#durable ?? []), this.#random.here());
-      this.#keep(torn);
+        zeros = maybeZeroLastSector(bytes, totalBytes(this.#durable ?? []), this.#random.here());
+      this.#makeDurable(torn);
     } else this.#current?.crash?.();
     this.#current = undefined;
-    this.#outOfUse = undefined;
-    this.#opened = false;
-    this.#tasks = [];
+    this.#permanentError = undefined;
+    this.#hasAppendDescriptor = false;
+    this.#queue = [];
     this.#nextCommit = undefined;
     this.#committing = [];
     this.#unsynced = [];
-    const written = edition === this.#edition ? sizeOf(this.#durable?.slice(syncedChunks) ?? []) : 0;
+    const written =
+      generation === this.#generation ? totalBytes(this.#durable?.slice(syncedChunks) ?? []) : 0;
     return this.#describeLoss(appended, written - zeros, zeros);
   }
 
-  /** Call after a crash. Of the appends, `intact` bytes are on the disk, and after them `zeros`. */
+  /** After a crash, the disk has the first `intact` bytes of the appends, followed by `zeros` zeroed bytes. */
   #describeLoss(appended: readonly Uint8Array[], intact: number, zeros: number): LostBytes | undefined {
-    const length = sizeOf(appended) - intact;
+    const length = totalBytes(appended) - intact;
     if (length === 0) return undefined;
+    // Subtract the appends that survived whole. The remainder is what survived of the torn one.
     let kept = intact;
     for (const append of appended) {
       if (kept < append.length) break;
       kept -= append.length;
     }
-    const offset = sizeOf(this.#durable ?? []) - zeros;
-    return {
-      node: this.#node,
-      file: this.#name,
-      offset,
-      length,
-      ...(kept > 0 && { kept }),
-      ...(zeros > 0 && { zeros }),
-    };
+    const offset = totalBytes(this.#durable ?? []) - zeros;
+    return withTear({ node: this.#node, file: this.#name, offset, length }, kept, zeros);
   }
 
-  /** Queues an atomic change. */
   #enqueueChange(
     action: 'replace' | 'remove',
     apply: () => void,
     answer: DiskAnswer,
-    prepare: () => Error | undefined,
+    validate: () => Error | undefined,
   ): void {
     let error: Error | undefined;
     this.#enqueue({
-      takes: this.#settings.syncMs,
+      duration: this.#settings.syncMs,
       begin: () => {
-        error = this.#outOfUse ?? prepare();
+        error = this.#permanentError ?? validate();
       },
       end: () => {
-        error ??= this.#failureOfChange(action);
+        error ??= this.#findChangeError(action);
         if (error === undefined) apply();
-        this.#note(action, this.#durable === undefined ? undefined : sizeOf(this.#durable), error);
+        this.#note(action, this.#durable === undefined ? undefined : totalBytes(this.#durable), error);
         answer(error);
       },
       crash: () => {
@@ -244,39 +226,38 @@ class SimFile {
     });
   }
 
-  #enqueue(task: Task): void {
-    task.asked = this.#world.events;
-    this.#tasks.push(task);
-    if (this.#current === undefined) this.#next();
+  #enqueue(operation: Operation): void {
+    operation.parentEvent = this.#world.events;
+    this.#queue.push(operation);
+    if (this.#current === undefined) this.#startNext();
   }
 
-  #next(): void {
-    const task = this.#tasks.shift();
-    this.#current = task;
-    if (task === undefined) return;
-    task.begin?.();
-    const takesMs = drawMs(task.takes, this.#random.here()) + (this.#faults.trouble.slowMs ?? 0);
+  #startNext(): void {
+    const operation = this.#queue.shift();
+    this.#current = operation;
+    if (operation === undefined) return;
+    operation.begin?.();
+    const durationMs = drawMs(operation.duration, this.#random.here()) + (this.#faults.trouble.slowMs ?? 0);
     const done = (): void => {
-      // If the node has died meanwhile, this task is obsolete.
-      if (this.#current !== task) return;
-      task.end();
-      this.#next();
+      // The node has died since the operation began.
+      if (this.#current !== operation) return;
+      operation.end();
+      this.#startNext();
     };
-    this.#world.after(takesMs, EVENT.disk, done, this.#subject).parent = task.asked ?? 0;
+    this.#world.after(durationMs, EVENT.disk, done, this.#subject).parent = operation.parentEvent ?? 0;
   }
 
-  get edition(): number {
-    return this.#edition;
+  get generation(): number {
+    return this.#generation;
   }
 
   /** Replaces the durable bytes as a whole; undefined removes the file. */
   load(bytes: Uint8Array | undefined): void {
     this.#durable = bytes === undefined ? undefined : [bytes];
-    this.#opened = false;
-    this.#edition++;
+    this.#hasAppendDescriptor = false;
+    this.#generation++;
   }
 
-  /** Damages the durable bytes. */
   edit(edit: Edit): void {
     const changed = applyEdit(this.durable ?? new Uint8Array(), edit);
     this.#durable = [changed];
@@ -284,25 +265,25 @@ class SimFile {
     this.#note('damage', Math.min(size, changed.length));
   }
 
-  get #takesWrites(): boolean {
-    return this.#outOfUse === undefined && this.#faults.trouble.full !== true;
+  get #acceptsWrites(): boolean {
+    return this.#permanentError === undefined && this.#faults.trouble.full !== true;
   }
 
-  #failureOfChange(action: 'sync' | 'replace' | 'remove'): Error | undefined {
-    const failure = this.#outOfUse === undefined ? this.#failure(action) : undefined;
-    if (failure !== undefined) this.#outOfUse = outOfUse(this.#name, failure);
-    return this.#outOfUse;
+  #findChangeError(action: 'sync' | 'replace' | 'remove'): Error | undefined {
+    const failure = this.#permanentError === undefined ? this.#findInjectedError(action) : undefined;
+    if (failure !== undefined) this.#permanentError = createUnusableFileError(this.#name, failure);
+    return this.#permanentError;
   }
 
-  /** The error that the disk's faults cause for this action, if any. `failing` applies at random. */
-  #failure(action: FileOperation): SystemError | undefined {
+  /** The error that the disk's faults cause for this action, if any. */
+  #findInjectedError(action: FileOperation): SystemError | undefined {
     const { limited, trouble } = this.#faults;
     const { full = false, failing = 0, failingOn } = trouble;
-    if (limited && !(action === 'sync' && this.#opened)) return systemError('EMFILE', `open ${this.#name}`);
-    if (full && (action === 'sync' || action === 'replace'))
-      return systemError('ENOSPC', `write ${this.#name}`);
-    const step =
-      failingOn === undefined ? action : listDiskOperations(action).find((one) => failingOn.includes(one));
+    const needsDescriptor = action !== 'sync' || !this.#hasAppendDescriptor;
+    if (limited && needsDescriptor) return systemError('EMFILE', `open ${this.#name}`);
+    const needsSpace = action === 'sync' || action === 'replace';
+    if (full && needsSpace) return systemError('ENOSPC', `write ${this.#name}`);
+    const step = failingOn ? listDiskOperations(action).find((name) => failingOn.includes(name)) : action;
     const fails = step !== undefined && failing > 0 && this.#random.here().chance(failing);
     return fails ? systemError('EIO', `${step} ${this.#name}`) : undefined;
   }
@@ -319,27 +300,25 @@ class SimFile {
     this.#world.note({ time, what: 'disk', node: this.#node, action, file: this.#name, ...details });
   }
 
-  #keep(chunks: readonly Uint8Array[]): void {
+  #makeDurable(chunks: readonly Uint8Array[]): void {
     if (chunks.length > 0) (this.#durable ??= []).push(...chunks);
   }
 
   /** A random prefix of the bytes that were being written: none, some, or all. */
-  #torn(appended: readonly Uint8Array[]): Uint8Array[] {
-    const written = joined(appended);
+  #pickTornPrefix(appended: readonly Uint8Array[]): Uint8Array[] {
+    const written = concatChunks(appended);
     const length = this.#random.here().int(written.length + 1);
     return length === 0 ? [] : [written.slice(0, length)];
   }
 }
 
-/** All files of one node. */
 export class SimDisk {
   trouble: DiskTrouble = {};
   /** Whether the node has no descriptor left for a file that is not open. */
   limited = false;
   readonly #files = new Map<string, SimFile>();
   readonly #plan: SimDiskPlan;
-  /** The flipped bits, each with the edition of its file. */
-  readonly #flipped = new Map<FlippedBit, number>();
+  readonly #generationByFlippedBit = new Map<FlippedBit, number>();
 
   constructor(plan: SimDiskPlan) {
     this.#plan = plan;
@@ -347,12 +326,10 @@ export class SimDisk {
 
   /** The file of this name, whether it exists or not. Throws an Error for an invalid name. */
   file(name: string): SimFile {
-    const known = this.#files.get(name);
-    if (known !== undefined) return known;
-    requireFlatName(name);
-    const made = new SimFile(name, this.#plan, this);
-    this.#files.set(name, made);
-    return made;
+    return this.#files.getOrInsertComputed(name, () => {
+      requireFlatName(name);
+      return new SimFile(name, this.#plan, this);
+    });
   }
 
   /** The node died and loses everything that was not synced; after a power failure, a part of it may be left. */
@@ -360,21 +337,23 @@ export class SimDisk {
     return [...this.#files.values()].flatMap((file) => file.crash(byPowerFailure) ?? []);
   }
 
-  /** By the name of the file. Only a run that is being diagnosed has descriptions. */
+  /** Describes the latest unsynced append of each file, if the run is being diagnosed. */
   describeUnsynced(): Map<string, string | undefined> {
     return new Map([...this.#files].map(([name, file]) => [name, file.describeUnsynced()]));
   }
 
   flip(places: readonly number[]): readonly FlippedBit[] {
     const done = this.#apply(flipBits(this.contents(), places));
-    for (const bit of done) this.#flipped.set(bit, this.file(bit.file).edition);
+    for (const bit of done) this.#generationByFlippedBit.set(bit, this.file(bit.file).generation);
     return done;
   }
 
   unflip(bits: readonly FlippedBit[]): void {
-    const standing = bits.filter((bit) => this.#flipped.get(bit) === this.file(bit.file).edition);
-    this.#apply({ edits: unflipBits(this.contents(), standing), done: [] });
-    for (const bit of bits) this.#flipped.delete(bit);
+    const stillFlipped = bits.filter(
+      (bit) => this.#generationByFlippedBit.get(bit) === this.file(bit.file).generation,
+    );
+    this.#apply({ edits: unflipBits(this.contents(), stillFlipped), done: [] });
+    for (const bit of bits) this.#generationByFlippedBit.delete(bit);
   }
 
   truncate(places: readonly number[]): readonly TruncatedFile[] {
@@ -395,7 +374,6 @@ export class SimDisk {
     return done;
   }
 
-  /** The durable bytes by file name. */
   contents(): Map<string, Uint8Array> {
     const contents = new Map<string, Uint8Array>();
     for (const [name, file] of this.#files) {
@@ -406,13 +384,18 @@ export class SimDisk {
   }
 }
 
-function sizeOf(chunks: readonly Uint8Array[]): number {
+/** Adds the details of a torn write. Reports expect each of them only if it is above 0. */
+export function withTear(lost: LostBytes, kept: number, zeros: number): LostBytes {
+  return { ...lost, ...(kept > 0 && { kept }), ...(zeros > 0 && { zeros }) };
+}
+
+function totalBytes(chunks: readonly Uint8Array[]): number {
   return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }
 
-function joined(chunks: readonly Uint8Array[], range?: ByteRange): Uint8Array {
+function concatChunks(chunks: readonly Uint8Array[], range?: ByteRange): Uint8Array {
   const { offset = 0, length = Infinity } = range ?? {};
-  const bytes = new Uint8Array(Math.max(0, Math.min(length, sizeOf(chunks) - offset)));
+  const bytes = new Uint8Array(Math.max(0, Math.min(length, totalBytes(chunks) - offset)));
   let at = -offset;
   for (const chunk of chunks) {
     if (at >= bytes.length) break;

@@ -16,7 +16,7 @@ import { EVENT, TURN, type World } from './world.ts';
 /** The source of an event: one of the program's timers, or input from outside. */
 export type Cause = 'timer' | 'io';
 
-interface Held {
+interface QueuedEvent {
   readonly cause: Cause;
   readonly code: () => void;
 }
@@ -24,24 +24,22 @@ interface Held {
 export interface EventLoopPlan {
   readonly world: World;
   readonly random: MomentRandom;
-  /** Identifies the node in the world's events. */
   readonly subject: Subject;
   run(code: () => void): void;
 }
 
-/** Schedules the events of one node, across restarts. */
 export class EventLoop {
   readonly pace = new Pace();
   readonly #plan: EventLoopPlan;
-  readonly #held: Record<Cause, Held[]> = { timer: [], io: [] };
+  readonly #queues: Record<Cause, QueuedEvent[]> = { timer: [], io: [] };
   /** The event that a slow node is working on, and its scheduled completion. */
-  #work: { readonly held: Held; readonly end: SimEvent } | undefined;
+  #inProgress: { readonly queued: QueuedEvent; readonly end: SimEvent } | undefined;
   #paused = false;
   #busyMs = 0;
-  /** Present while a synchronous call holds up the loop: the event that ends it. */
-  #blocked: SimEvent | undefined;
-  /** Counts calls of `forget`, so that events scheduled before the last one can be skipped. */
-  #forgotten = 0;
+  /** While a synchronous call blocks the loop, the event that ends the call. */
+  #blockEnd: SimEvent | undefined;
+  /** Counts the node's deaths, so that a backlog that was scheduled before a death can be skipped. */
+  #deaths = 0;
 
   constructor(plan: EventLoopPlan) {
     this.#plan = plan;
@@ -53,109 +51,108 @@ export class EventLoop {
 
   /** Runs the code at once, or queues it if the node is paused or slow. */
   take(cause: Cause, code: () => void): void {
-    if (!this.#paused && this.#busyMs === 0 && this.#blocked === undefined) {
+    if (!this.#paused && this.#busyMs === 0 && this.#blockEnd === undefined) {
       this.#plan.run(code);
       return;
     }
-    this.#held[cause].push({ cause, code });
-    this.#begin();
+    this.#queues[cause].push({ cause, code });
+    this.#startNext();
   }
 
   /** Pauses the node. An event that a slow node was working on starts again when it resumes. */
   pause(): void {
     this.#paused = true;
-    this.#putBack();
+    this.#requeueCurrent();
   }
 
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#goOn();
+    this.#continue();
   }
 
   /** From now on, each event takes this many milliseconds. */
   slow(busyMs: number): void {
     this.#busyMs = busyMs;
-    this.#putBack();
-    if (!this.#paused) this.#goOn();
+    this.#requeueCurrent();
+    if (!this.#paused) this.#continue();
   }
 
   /** The running event takes this much longer, so later events wait. */
   block(ms: number): void {
     const { world, subject } = this.#plan;
-    const leftMs = ((this.#blocked?.time ?? world.now) - world.now) / NANOS_PER_MS;
+    const leftMs = ((this.#blockEnd?.time ?? world.now) - world.now) / NANOS_PER_MS;
     this.#unblock();
     const end = (): void => {
-      this.#blocked = undefined;
-      if (!this.#paused) this.#goOn();
+      this.#blockEnd = undefined;
+      if (!this.#paused) this.#continue();
     };
-    this.#blocked = world.after(leftMs + ms, EVENT.thaw, end, subject);
+    this.#blockEnd = world.after(leftMs + ms, EVENT.thaw, end, subject);
   }
 
   #unblock(): void {
-    if (this.#blocked !== undefined) this.#plan.world.cancel(this.#blocked);
-    this.#blocked = undefined;
+    if (this.#blockEnd !== undefined) this.#plan.world.cancel(this.#blockEnd);
+    this.#blockEnd = undefined;
   }
 
   /** Call when the node dies. Drops all queued events, and ends a pause. */
   forget(): void {
-    this.#forgotten++;
+    this.#deaths++;
     this.pace.reset();
     this.#unblock();
     this.#paused = false;
-    this.#putBack();
-    this.#held.timer = [];
-    this.#held.io = [];
+    this.#requeueCurrent();
+    this.#queues.timer = [];
+    this.#queues.io = [];
   }
 
-  #goOn(): void {
-    if (this.#busyMs > 0) this.#begin();
-    else this.#catchUp();
+  #continue(): void {
+    if (this.#busyMs > 0) this.#startNext();
+    else this.#drainBacklog();
   }
 
-  #catchUp(): void {
-    const forgotten = this.#forgotten;
+  #drainBacklog(): void {
+    const deaths = this.#deaths;
     const random = this.#plan.random.here();
-    for (let late = 0; ; late++) {
-      const next = this.#next(random);
+    for (let delayNs = 0; ; delayNs++) {
+      const next = this.#dequeue(random);
       if (next === undefined) return;
-      // Scheduled a nanosecond apart, to keep their order.
-      const thaw = (): void => {
-        if (this.#forgotten !== forgotten) return;
-        // A backlog takes almost no simulated time, but it is finite, so its size does not show a run-away node.
+      const runQueued = (): void => {
+        if (this.#deaths !== deaths) return;
+        // A backlog runs in almost no virtual time, which the rate limit must not mistake for an endless loop.
         this.pace.reset();
         this.take(next.cause, next.code);
       };
-      this.#plan.world.after(late / NANOS_PER_MS, EVENT.thaw, thaw, this.#plan.subject, TURN);
+      // The events are a nanosecond apart, which keeps their order.
+      this.#plan.world.after(delayNs / NANOS_PER_MS, EVENT.thaw, runQueued, this.#plan.subject, TURN);
     }
   }
 
-  /** Makes a slow node start on its next queued event. */
-  #begin(): void {
+  #startNext(): void {
     const { world, random, subject } = this.#plan;
-    if (this.#paused || (this.#work ?? this.#blocked) !== undefined) return;
-    const held = this.#next(random.here());
-    if (held === undefined) return;
+    if (this.#paused || this.#inProgress !== undefined || this.#blockEnd !== undefined) return;
+    const queued = this.#dequeue(random.here());
+    if (queued === undefined) return;
     const done = (): void => {
-      this.#work = undefined;
-      this.#plan.run(held.code);
-      this.#begin();
+      this.#inProgress = undefined;
+      this.#plan.run(queued.code);
+      this.#startNext();
     };
-    this.#work = { held, end: world.after(this.#busyMs, EVENT.thaw, done, subject, TURN) };
+    this.#inProgress = { queued, end: world.after(this.#busyMs, EVENT.thaw, done, subject, TURN) };
   }
 
   /** Cancels the event in progress, and puts it back at the front of its queue. */
-  #putBack(): void {
-    if (this.#work === undefined) return;
-    const { held, end } = this.#work;
-    this.#work = undefined;
+  #requeueCurrent(): void {
+    if (this.#inProgress === undefined) return;
+    const { queued, end } = this.#inProgress;
+    this.#inProgress = undefined;
     this.#plan.world.cancel(end);
-    this.#held[held.cause].unshift(held);
+    this.#queues[queued.cause].unshift(queued);
   }
 
-  #next(random: Random): Held | undefined {
-    const { timer, io } = this.#held;
-    const cause = io.length === 0 || (timer.length > 0 && random.chance(0.5)) ? 'timer' : 'io';
-    return this.#held[cause].shift();
+  #dequeue(random: Random): QueuedEvent | undefined {
+    const { timer, io } = this.#queues;
+    if (timer.length === 0 || io.length === 0) return timer.shift() ?? io.shift();
+    return random.chance(0.5) ? timer.shift() : io.shift();
   }
 }

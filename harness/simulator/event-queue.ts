@@ -22,7 +22,7 @@ export interface SimEvent {
   /** A random tie-breaker for simultaneous events. It has 32 bits with a sign, so V8 stores it in place. */
   readonly tie: number;
   readonly sequence: number;
-  /** The number of the event that asked for this one. Events are counted from 1 as they run. */
+  /** The number of the event that scheduled this one. Events are numbered from 1 as they run. */
   parent: number;
   /** Kind of event (EVENT), for checksum and journal. */
   readonly kind: number;
@@ -30,7 +30,7 @@ export interface SimEvent {
   /** Content, such as a message or request, for the journal. */
   readonly content: unknown;
   readonly run: () => void;
-  /** Place in the heap; -1 when the event is not in it. */
+  /** The index in the heap, or -1 if the event is not in it. */
   place: number;
 }
 
@@ -38,7 +38,7 @@ export class EventQueue {
   readonly #heap: SimEvent[] = [];
 
   push(event: SimEvent): void {
-    this.#rise(event, this.#heap.length);
+    this.#siftUp(event, this.#heap.length);
   }
 
   /** The time of the next event; Infinity when there is none. */
@@ -46,7 +46,6 @@ export class EventQueue {
     return this.#heap.length === 0 ? Infinity : this.#heap[0].time;
   }
 
-  /** Removes and returns the next event; undefined when there is none. */
   pop(): SimEvent | undefined {
     if (this.#heap.length === 0) return undefined;
     const first = this.#heap[0];
@@ -60,29 +59,28 @@ export class EventQueue {
     if (place < 0) return false;
     event.place = -1;
     const last = this.#heap.pop();
-    if (last !== undefined && last !== event) this.#rise(last, this.#sinkGap(place));
+    if (last !== undefined && last !== event) this.#siftUp(last, this.#sinkGap(place));
     return true;
   }
 
-  /** Moves each event by these nanoseconds. */
-  postpone(delayOf: (event: SimEvent) => number): void {
+  postpone(getDelayNs: (event: SimEvent) => number): void {
     for (const event of this.#heap.splice(0)) {
-      event.time += delayOf(event);
+      event.time += getDelayNs(event);
       this.push(event);
     }
   }
 
   /** Puts the event into the gap at this place, or as far above it as it belongs. */
-  #rise(event: SimEvent, gap: number): void {
+  #siftUp(event: SimEvent, gap: number): void {
     const heap = this.#heap;
     let place = gap;
     while (place > 0) {
-      const above = (place - 1) >> 1;
-      const parent = heap[above];
+      const parentPlace = (place - 1) >> 1;
+      const parent = heap[parentPlace];
       if (isBefore(parent, event)) break;
       heap[place] = parent;
       parent.place = place;
-      place = above;
+      place = parentPlace;
     }
     heap[place] = event;
     event.place = place;
@@ -95,12 +93,12 @@ export class EventQueue {
   #sinkGap(gap: number): number {
     const heap = this.#heap;
     let place = gap;
-    for (let below = 2 * place + 1; below < heap.length; below = 2 * place + 1) {
-      if (below + 1 < heap.length && isBefore(heap[below + 1], heap[below])) below++;
-      const child = heap[below];
+    for (let childPlace = 2 * place + 1; childPlace < heap.length; childPlace = 2 * place + 1) {
+      if (childPlace + 1 < heap.length && isBefore(heap[childPlace + 1], heap[childPlace])) childPlace++;
+      const child = heap[childPlace];
       heap[place] = child;
       child.place = place;
-      place = below;
+      place = childPlace;
     }
     return place;
   }

@@ -9,30 +9,31 @@ import { runUnwatched } from './guard/blame.ts';
 import { runOnHost } from './guard/host.ts';
 import { supervisor } from './guard/supervisor.ts';
 
-/** Processor time of a call, and of each of its steps. */
+/** The virtual CPU time of a call, and of each of its steps. */
 const COST_MS = { call: 2, step: 0.01 };
 
-/** @param spend calls `then` when the node has had this much processor time; never, if the node dies before */
+/** @param spendCpu calls `then` when the node has had this much CPU time, unless the node dies first */
 export function simulatedFunctions(
   functions: Readonly<Record<string, NodeFunction>>,
-  spend: (cpuMs: number, then: () => void) => void,
+  spendCpu: (cpuMs: number, then: () => void) => void,
 ): NodeFunctions {
   const steps = new Uint32Array(1);
-  // On a host, the CPU time is always 0.
+  // On a host, the CPU time is always 0, so the real one is read outside the host.
   const runner = new FunctionRunner(functions, steps, () => runOnHost(undefined, usedCpuMs));
-  let last: Promise<unknown> = Promise.resolve();
+  let previousCall: Promise<unknown> = Promise.resolve();
   return {
     run(name, given, deadlineMs) {
       const input = copyOf(given);
       const call = (settle: (outcome: FunctionOutcome) => void): void => {
-        const within = (ms: number): FunctionOutcome => runner.run({ name, input, deadlineMs: ms });
-        const run = (): FunctionOutcome => supervisor?.call(deadlineMs, within) ?? within(deadlineMs);
+        const runWithin = (ms: number): FunctionOutcome => runner.run({ name, input, deadlineMs: ms });
+        const run = (): FunctionOutcome => supervisor?.call(deadlineMs, runWithin) ?? runWithin(deadlineMs);
+        // A function with a deadline may compute for longer than the watchdog allows an event.
         const outcome = deadlineMs === Infinity ? run() : runUnwatched(run);
         const cpuMs = outcome.kind === 'timed-out' ? deadlineMs : COST_MS.call + COST_MS.step * steps[0];
-        spend(cpuMs, () => settle(outcome));
+        spendCpu(cpuMs, () => settle(outcome));
       };
-      const outcome = last.then(() => new Promise(call));
-      last = outcome;
+      const outcome = previousCall.then(() => new Promise(call));
+      previousCall = outcome;
       return outcome;
     },
   };

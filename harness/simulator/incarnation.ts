@@ -1,8 +1,7 @@
 /**
- * One incarnation of a simulated node, from its start to its death, with everything that the program is given. A
- * program's code cannot be stopped as a process can: promise continuations of a dead incarnation still run. But all
- * their actions go through this file, and none has an effect any more: no message leaves, no byte is written, no timer
- * fires, no answer comes.
+ * One incarnation of a simulated node, and the `NodeContext` that its program gets. The promise continuations of a dead
+ * incarnation still run, because code cannot be stopped as a process can. All their actions go through this file, which
+ * ignores them: no message leaves, no byte is written, and no timer fires.
  */
 import { messageOf } from '../base/errors.ts';
 import { received, textBytes, textBytesAtMost, type Json, type JsonObject } from '../base/json.ts';
@@ -25,8 +24,8 @@ import {
   type RequestHandler,
   type RunningNode,
 } from '../node/program.ts';
-import { Refused, RequestRouter, encoded, logThrown, mistakeIn } from '../node/request-router.ts';
-import { startProgram, unstartedWords } from '../node/start.ts';
+import { Refused, RequestRouter, encodeAnswer, logThrown, findProgramBug } from '../node/request-router.ts';
+import { startProgram, describeSlowStart } from '../node/start.ts';
 import type { ArmedCrash } from '../node/fault-state.ts';
 import type { Random } from '../base/random.ts';
 import type { Reply } from '../cluster/cluster.ts';
@@ -61,15 +60,12 @@ export interface IncarnationPlan extends SimNodePlan {
   readonly moments: Moments;
   /** The program's random stream. Each incarnation has its own, or a restarted node would repeat its draws. */
   readonly random: Random;
-  /** Draws how late the node's timers fire. */
-  readonly lateness: MomentRandom;
+  readonly timerRandom: MomentRandom;
   send(to: NodeId, parcel: Parcel): void;
-  /** Kills the node at this fail point. */
   die(crash: ArmedCrash): void;
   processorShare(): number;
   /** The node's wall clock, in milliseconds since the epoch. */
   wall(): number;
-  /** Adds an entry to the node's log. */
   write(entry: JsonObject): void;
   /** Whether an event of this node is running. If the program acts at any other time, the action is refused. */
   isInOwnEvent(): boolean;
@@ -81,7 +77,7 @@ export class Incarnation {
   readonly log: NodeLog;
   readonly host: ProgramHost;
   readonly #plan: IncarnationPlan;
-  readonly #heard = new HeardProbes();
+  readonly #heardProbes = new HeardProbes();
   readonly #router: RequestRouter;
   readonly #clock: NodeClock;
   readonly #disk: NodeDisk;
@@ -95,7 +91,7 @@ export class Incarnation {
     this.#plan = plan;
     // As in a real process, monotonic times from before a restart are useless.
     this.#clock = { wall: () => plan.wall(), monotonic: () => this.host.monotonic() };
-    this.#disk = this.#ownDisk();
+    this.#disk = this.#createDisk();
     this.host = this.#createHost();
     this.log = createEntryLog(plan.id, this.#clock, (entry) => {
       if (!this.#ended) plan.write(entry);
@@ -105,13 +101,13 @@ export class Incarnation {
       identity: { life: number },
       network: {
         probe: (to, nonce) => this.#send(to, { probe: nonce }),
-        heard: (nonce) => this.#heard.find(nonce),
+        heard: (nonce) => this.#heardProbes.find(nonce),
         connections: () => plan.network.connections(plan.id),
         hangUp: (to) => plan.network.hangUp(plan.id, to),
       },
       clock: this.#clock,
       disk: this.#disk,
-      own: this.#handlers(),
+      own: this.#createProbeHandlers(),
     });
   }
 
@@ -122,12 +118,12 @@ export class Incarnation {
     let program = instantiate(this.host, this.log);
     if (program instanceof Promise) program = await program;
     // A real node runs its functions in another thread, which loads the modules again.
-    let apart = program.functions === undefined ? program : instantiate(this.host, this.log);
-    if (apart instanceof Promise) apart = await apart;
+    let functionsProgram = program.functions === undefined ? program : instantiate(this.host, this.log);
+    if (functionsProgram instanceof Promise) functionsProgram = await functionsProgram;
     this.host.isLoading = false;
     this.#program = program;
-    const context = moments.watch(this.#context(apart.functions));
-    const running = await this.#turn({ what: 'start' }, startProgram, program, context);
+    const context = moments.watch(this.#createContext(functionsProgram.functions));
+    const running = await this.#callProgram({ what: 'start' }, startProgram, program, context);
     moments.started(running);
     this.#running = running;
     this.#router.started(running);
@@ -137,7 +133,7 @@ export class Incarnation {
   get whyUnstarted(): string {
     return this.#program === undefined
       ? 'a top-level await of its modules has not ended'
-      : unstartedWords(this.#program);
+      : describeSlowStart(this.#program);
   }
 
   /** The program's status; undefined until it has started. */
@@ -145,28 +141,33 @@ export class Incarnation {
     return this.#running?.status();
   }
 
-  /** Makes the program die at a point; undefined disarms. */
   arm(crash: ArmedCrash | undefined): void {
     this.#points.arm(crash);
   }
 
-  /** The program has no effect from now on. */
   end(): void {
     this.#ended = true;
     this.host.end();
   }
 
   deliver(from: NodeId, parcel: Parcel): void {
-    if ('probe' in parcel) this.#heard.remember(parcel.probe, from);
+    if ('probe' in parcel) this.#heardProbes.remember(parcel.probe, from);
     else if (supervisor === undefined) this.#receive?.(from, parcel.message, parcel.bytes);
     else if (this.#receive !== undefined) {
       const { message, bytes } = parcel;
-      this.#turn({ what: 'message', from, message }, this.#receive, from, message, bytes);
+      this.#callProgram({ what: 'message', from, message }, this.#receive, from, message, bytes);
     }
   }
 
-  /** Calls the program. On hot paths, check `supervisor` first, because describing the cause costs time. */
-  #turn<Given extends unknown[], T>(cause: TurnCause, code: (...given: Given) => T, ...given: Given): T {
+  /**
+   * Calls the program, through the debugger if there is one. Hot paths check `supervisor` first, to save building
+   * `cause`.
+   */
+  #callProgram<Given extends unknown[], T>(
+    cause: TurnCause,
+    code: (...given: Given) => T,
+    ...given: Given
+  ): T {
     return supervisor === undefined
       ? code(...given)
       : supervisor.turn(this.#plan, cause, () => code(...given));
@@ -176,20 +177,21 @@ export class Incarnation {
   async answer(path: string, body: JsonObject): Promise<Reply> {
     try {
       const handler = this.#router.find(NEEDS_ESCAPES.test(path) ? encodeURI(path) : path);
+      // The upper bound is much cheaper to compute than the exact size.
       if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
         throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
       const answer =
         supervisor === undefined || this.#router.isOwn(path)
           ? handler(body)
-          : this.#turn({ what: 'request', path, body }, handler, body);
-      return { kind: 'answer', body: encoded(path, handler, await answer, received) };
+          : this.#callProgram({ what: 'request', path, body }, handler, body);
+      return { kind: 'answer', body: encodeAnswer(path, handler, await answer, received) };
     } catch (error) {
-      return this.#failure(path, error);
+      return this.#toErrorReply(path, error);
     }
   }
 
-  #failure(path: string, error: unknown): Reply {
-    const mistake = mistakeIn(error);
+  #toErrorReply(path: string, error: unknown): Reply {
+    const mistake = findProgramBug(error);
     let reply: Reply;
     if (error instanceof Refusal)
       reply = { kind: 'refused', error: error.message, details: received(error.details) as JsonObject };
@@ -207,7 +209,7 @@ export class Incarnation {
     return new ProgramHost({ id, world, wall: () => this.#plan.wall(), perform }, random.fork('host'));
   }
 
-  #context(functions: NodeProgram['functions']): NodeContext {
+  #createContext(functions: NodeProgram['functions']): NodeContext {
     const { id, peers, spares, options, random } = this.#plan;
     return {
       id,
@@ -227,37 +229,37 @@ export class Incarnation {
       disk: this.#disk,
       clients: { serve: (handlers) => this.#router.serve(handlers) },
       ...(functions && {
-        functions: simulatedFunctions(functions, (cpuMs, then) => this.#spend(cpuMs, then)),
+        functions: simulatedFunctions(functions, (cpuMs, then) => this.#spendCpu(cpuMs, then)),
       }),
       failPoint: (name) => {
-        if (this.#mayAct()) this.#points.pass(name);
+        if (this.#canAct()) this.#points.pass(name);
       },
     };
   }
 
   /** The probe handlers that real nodes have too (harness/node/faults.ts). */
-  #handlers(): Readonly<Record<string, RequestHandler>> {
+  #createProbeHandlers(): Readonly<Record<string, RequestHandler>> {
     return {
       '_/points': () => this.#points.passes,
-      '_/descriptors': () => this.#openSomething(),
-      '_/processor': ({ cpuMs = 100 }) => this.#burn(Number(cpuMs)),
+      '_/descriptors': () => this.#probeDescriptors(),
+      '_/processor': ({ cpuMs = 100 }) => this.#probeCpu(Number(cpuMs)),
     };
   }
 
-  #openSomething(): Json {
+  #probeDescriptors(): Json {
     const { disk } = this.#plan;
     return disk.limited ? { opened: false, error: 'EMFILE: too many open files' } : { opened: true };
   }
 
   /** Calls `then` after the virtual time that `cpuMs` of computing takes at the node's share of a processor. */
-  #spend(cpuMs: number, then: () => void): void {
+  #spendCpu(cpuMs: number, then: () => void): void {
     this.#after(cpuMs / this.#plan.processorShare(), then);
   }
 
-  #burn(cpuMs: number): Promise<Json> {
+  #probeCpu(cpuMs: number): Promise<Json> {
     const begun = this.host.monotonic();
     return new Promise((resolve) => {
-      this.#spend(cpuMs, () => resolve({ cpuMs, ms: this.host.monotonic() - begun }));
+      this.#spendCpu(cpuMs, () => resolve({ cpuMs, ms: this.host.monotonic() - begun }));
     });
   }
 
@@ -267,33 +269,28 @@ export class Incarnation {
     throw new Error(`the node died at ${crash.name}`);
   }
 
-  /** Whether the program's actions have an effect now. */
-  #mayAct(): boolean {
+  #canAct(): boolean {
     return !this.#ended && this.#plan.isInOwnEvent();
   }
 
   #send(to: NodeId, parcel: Parcel): void {
-    if (this.#mayAct()) this.#plan.send(to, parcel);
+    if (this.#canAct()) this.#plan.send(to, parcel);
   }
 
   #after(ms: number, run: () => void): () => void {
-    const { world, subject, settings, lateness } = this.#plan;
-    let wanted = this.#mayAct();
-    if (!wanted) return () => undefined;
+    const { world, subject, settings, timerRandom } = this.#plan;
+    let isActive = this.#canAct();
+    if (!isActive) return () => undefined;
     const fire = (): void => {
-      if (wanted) this.#fire(run);
+      if (isActive) this.#fire(run);
     };
     const due = (): void => {
       if (!this.#ended) this.#plan.perform('timer', fire);
     };
-    const event = world.after(
-      Math.max(ms, 0) + drawMs(settings.timerLatenessMs, lateness.here()),
-      EVENT.timer,
-      due,
-      subject,
-    );
+    const delayMs = Math.max(ms, 0) + drawMs(settings.timerLatenessMs, timerRandom.here());
+    const event = world.after(delayMs, EVENT.timer, due, subject);
     return () => {
-      wanted = false;
+      isActive = false;
       world.cancel(event);
     };
   }
@@ -302,38 +299,36 @@ export class Incarnation {
     const { id, world } = this.#plan;
     if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
     if (supervisor === undefined) run();
-    else this.#turn({ what: 'timer' }, run);
+    else this.#callProgram({ what: 'timer' }, run);
   }
 
-  #ownDisk(): NodeDisk {
+  #createDisk(): NodeDisk {
     const { disk } = this.#plan;
     return {
-      read: (name, range) => this.#ask((answer) => disk.file(name).read(answer, range)),
+      read: (name, range) => this.#requestDisk((answer) => disk.file(name).read(answer, range)),
       append: (name, bytes) => {
-        if (this.#mayAct()) disk.file(name).append(bytes);
+        if (this.#canAct()) disk.file(name).append(bytes);
       },
       sync: async (name) => {
-        await this.#ask((answer) => disk.file(name).sync(answer));
+        await this.#requestDisk((answer) => disk.file(name).sync(answer));
       },
       replace: async (name, bytes) => {
-        await this.#ask((answer) => disk.file(name).replace(bytes, answer));
+        await this.#requestDisk((answer) => disk.file(name).replace(bytes, answer));
       },
       remove: async (name) => {
-        await this.#ask((answer) => disk.file(name).remove(answer));
+        await this.#requestDisk((answer) => disk.file(name).remove(answer));
       },
     };
   }
 
   /** Starts a disk operation. Its answer is an event of this node, and never reaches a dead incarnation. */
-  #ask(ask: (answer: DiskAnswer) => void): Promise<Uint8Array | undefined> {
+  #requestDisk(request: (answer: DiskAnswer) => void): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
-      if (!this.#mayAct()) return;
-      ask((error, bytes) => {
+      if (!this.#canAct()) return;
+      request((error, bytes) => {
         const settle = (): void => (error === undefined ? resolve(bytes) : reject(error));
-        this.#plan.perform(
-          'io',
-          supervisor === undefined ? settle : () => this.#turn({ what: 'disk' }, settle),
-        );
+        if (supervisor === undefined) this.#plan.perform('io', settle);
+        else this.#plan.perform('io', () => this.#callProgram({ what: 'disk' }, settle));
       });
     });
   }

@@ -10,7 +10,7 @@ import { readParam } from '../base/loading/parameters.ts';
 import type { NodeLog, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { guardedLoad } from './builtins/install.ts';
-import { ModuleRegistry, coverProcess } from './builtins/modules/registry.ts';
+import { ModuleRegistry, createProcessOverlay } from './builtins/modules/registry.ts';
 import { resolveImport } from './builtins/modules/resolve.ts';
 import { loadScript } from './builtins/modules/scripts.ts';
 import type { Host } from './guard/host.ts';
@@ -21,20 +21,20 @@ export type Instantiate = (host: Host, log: NodeLog) => NodeProgram | Promise<No
 
 /** Rejects with a UsageError if the module cannot be loaded or exports no program. */
 export async function loadProgram(nodeModule: string): Promise<Instantiate> {
-  const notLoaded = (error: unknown): never => {
+  const throwLoadError = (error: unknown): never => {
     const why = error instanceof UsageError ? error.message : whyNotLoaded(error);
     throw new UsageError(`The node program ${nodeModule} cannot be loaded: ${why}`, { cause: error });
   };
-  const pick = (exports: Exports): NodeProgram => programIn(exports, nodeModule);
-  const shared = pick(await guardedLoad(() => importUserModule(nodeModule)).catch(notLoaded));
+  const getProgram = (exports: Exports): NodeProgram => programIn(exports, nodeModule);
+  const shared = getProgram(await guardedLoad(() => importUserModule(nodeModule)).catch(throwLoadError));
   if (isSplitbrainFile(fileURLToPath(nodeModule)) || startsSimulations(nodeModule)) return () => shared;
   return (host, log) => {
     const { stream, console } = createOutput(log);
     const exports = new ModuleRegistry(host, {
-      process: coverProcess({ stdout: stream, stderr: stream }),
+      process: createProcessOverlay({ stdout: stream, stderr: stream }),
       console,
     }).load(nodeModule);
-    return exports instanceof Promise ? exports.then(pick) : pick(exports);
+    return exports instanceof Promise ? exports.then(getProgram) : getProgram(exports);
   };
 }
 
@@ -42,13 +42,13 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
 export function startsSimulations(nodeModule: string): boolean {
   const entry = fileURLToPath(nodeModule);
   const urls = new Set([resolveImport(entry, entry)]);
-  // The loop also visits what it adds.
+  // A Set's iterator also visits the URLs that the loop adds.
   for (const url of urls) {
     const file = url.startsWith('file:') ? fileURLToPath(url) : undefined;
     if (file === undefined || !isUserFile(file) || isSplitbrainFile(file)) continue;
     const script = loadScript(file, readParam(nodeModule));
     if (script.format === 'module')
-      for (const one of script.outline.requests) urls.add(resolveImport(one, file));
+      for (const specifier of script.outline.requests) urls.add(resolveImport(specifier, file));
   }
   return urls.has(ENTRY_POINTS['splitbrain/explore'] ?? '');
 }

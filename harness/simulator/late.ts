@@ -1,11 +1,10 @@
 /**
- * Messages that arrive seconds late: after an election, a partition or a restart. They are chosen by type. Each type
- * has the same allowance, so a vote is late far more often than any one heartbeat.
+ * Makes some messages arrive seconds late, for example after an election or a restart. Each type of message has the
+ * same budget of late messages, so a rare vote is late far more often than a frequent heartbeat.
  *
- * A stale message does harm only while its receiver expects a fresh one. So half of the late messages wait, once they
- * are old enough, until the next message of their type is sent to their receiver, and arrive just before it.
+ * A stale message does harm only while its receiver expects a fresh one. So after their delay, half of the late
+ * messages wait for the next message of the same type to the same receiver, and arrive just before it.
  */
-import { getOrInsert } from '../base/collections.ts';
 import { fnv1a } from '../base/fnv.ts';
 import type { Json } from '../base/json.ts';
 import { createRandom, type Random } from '../base/random.ts';
@@ -14,59 +13,60 @@ import type { NodeId } from '../node/program.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import type { LateRule } from './options.ts';
 
-/** A type can save up its allowance for this many messages, so that a whole round of votes can be late. */
+/** A type can save up its budget for this many messages, so that a whole round of votes can be late. */
 const BURST = 3;
-/** The most old messages of a type that wait for one receiver. */
+/** The maximum number of late messages of one type that wait for one receiver. */
 const WAITING_MAX = 8;
 
-/** What happens to a late message. */
 export interface Lateness {
   readonly ms: number;
   /** Whether a copy arrives in time as well. */
   readonly isCopy: boolean;
-  /** Call after `ms`. It calls `deliver` now or later. */
+  /** Call this after `ms`. It calls `deliver` at once, or when the next message of the type is sent. */
   readonly due: (deliver: () => void) => void;
 }
 
-interface Type {
-  /** The rules that have chosen this type, each with the time up to which its allowance is spent. */
-  readonly rules: readonly { readonly rule: LateRule; spentMs: number }[];
+interface TypeState {
+  /** The rules that apply to this type, each with the time until which its budget is used up. */
+  readonly rules: readonly { readonly rule: LateRule; usedUntilMs: number }[];
   readonly waiting: Map<NodeId, (() => void)[]>;
 }
 
 export class LateMessages {
   readonly #rules: readonly LateRule[];
-  readonly #types = new Map<string, Type>();
+  readonly #types = new Map<string, TypeState>();
 
   constructor(rules: readonly LateRule[]) {
     this.#rules = rules;
   }
 
-  /** Sees every message that is sent. Delivers the old messages that waited for it, and says whether it is late. */
+  /** Call for every message that is sent. Delivers the late messages that waited for it, and may make it late too. */
   see(to: NodeId, message: Json, nowMs: number, random: Random): Lateness | undefined {
-    const { rules, waiting } = this.#typeOf(message);
+    const { rules, waiting } = this.#getTypeState(message);
     if (rules.length === 0) return undefined;
-    const old = waiting.get(to);
-    if (old !== undefined && waiting.delete(to)) for (const deliver of old) deliver();
-    for (const chosen of rules) {
-      const { everyMs, chance, mostMs, untilMs, copies } = chosen.rule;
-      if (nowMs < chosen.spentMs || nowMs > untilMs || !random.chance(chance)) continue;
-      chosen.spentMs = Math.max(chosen.spentMs, nowMs - (BURST - 1) * everyMs) + everyMs;
-      const wait = (deliver: () => void): void => {
+    const overdue = waiting.get(to) ?? [];
+    waiting.delete(to);
+    for (const deliver of overdue) deliver();
+    for (const budget of rules) {
+      const { everyMs, chance, mostMs, untilMs, copies } = budget.rule;
+      const mayBeLate = nowMs >= budget.usedUntilMs && nowMs <= untilMs;
+      if (!mayBeLate || !random.chance(chance)) continue;
+      budget.usedUntilMs = Math.max(budget.usedUntilMs, nowMs - (BURST - 1) * everyMs) + everyMs;
+      const waitForNextMessage = (deliver: () => void): void => {
         waiting.set(to, [...(waiting.get(to) ?? []), deliver].slice(-WAITING_MAX));
       };
-      // Squared, because short delays differ more in their effect than long ones.
+      // Squaring favours short delays, whose effects vary more than those of long ones.
       const ms = mostMs * random.next() ** 2;
-      return { ms, isCopy: copies, due: random.chance(0.5) ? wait : (deliver) => deliver() };
+      return { ms, isCopy: copies, due: random.chance(0.5) ? waitForNextMessage : (deliver) => deliver() };
     }
     return undefined;
   }
 
-  #typeOf(message: Json): Type {
+  #getTypeState(message: Json): TypeState {
     const name = typeOf(message);
-    return getOrInsert(this.#types, name, () => {
-      const rules = this.#rules.filter((rule) => chooses(rule, name));
-      return { rules: rules.map((rule) => ({ rule, spentMs: -Infinity })), waiting: new Map() };
+    return this.#types.getOrInsertComputed(name, () => {
+      const rules = this.#rules.filter((rule) => selectsType(rule, name));
+      return { rules: rules.map((rule) => ({ rule, usedUntilMs: -Infinity })), waiting: new Map() };
     });
   }
 }
@@ -80,12 +80,12 @@ export class TypesSent implements SimObserver {
   }
 }
 
-/** The rule with the names of the types that it chooses among these. A run that sends no other type stays the same. */
+/** Replaces the rule's share of types by the names that it selects from `types`. The run stays the same. */
 export function byName(rule: LateRule, types: readonly string[]): LateRule {
-  return { ...rule, types: types.filter((type) => chooses(rule, type)).sort() };
+  return { ...rule, types: types.filter((type) => selectsType(rule, type)).sort() };
 }
 
-function chooses({ types }: LateRule, type: string): boolean {
+function selectsType({ types }: LateRule, type: string): boolean {
   if (Array.isArray(types)) return types.includes(type);
   return createRandom(String(fnv1a(type, types.seed))).chance(types.share);
 }

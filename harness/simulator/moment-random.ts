@@ -1,11 +1,7 @@
 /**
- * Random draws that depend on the place (a link, file or node) and the virtual time, not on the number of earlier
- * draws. At the same time, the same place draws the same numbers, whatever else the run did. So removing an operation
- * or a fault changes only the parts of the run that it affected. Shrinking (harness/explore) needs that: with ordinary
- * streams, every removal would give an entirely different run.
- *
- * The bits are mixed by the finalizer of splitmix32 (Steele, Lea and Flood, OOPSLA 2014, in the 32-bit constants of
- * Mulvey).
+ * Random numbers that depend on their purpose (a link, file or node) and on the virtual time, but not on how many
+ * numbers were drawn before. So when shrinking removes an operation or a fault, the unaffected parts of the run stay
+ * the same. With ordinary streams, every removal would give an entirely different run.
  */
 import { RandomStream, type Random } from '../base/random.ts';
 import type { Checksum } from './checksum.ts';
@@ -17,12 +13,11 @@ export class MomentRandom extends RandomStream {
   readonly #checksum: Checksum;
   readonly #key: number;
   readonly #base: Random;
-  /** Virtual time of the last call of `here`, and the number of earlier calls at that time. */
-  #moment = -1;
-  #asked = 0;
+  #lastCallNs = -1;
+  #callsAtSameTime = 0;
   #state = 0;
 
-  /** `base` seeds the place. Every draw goes into `checksum`. */
+  /** `base` is the stream of this purpose. Every number that is drawn goes into `checksum`. */
   constructor(base: Random, clock: { readonly now: number }, checksum: Checksum) {
     super();
     this.#base = base;
@@ -31,18 +26,17 @@ export class MomentRandom extends RandomStream {
     this.#checksum = checksum;
   }
 
-  /** The random stream for the current moment. A second call in the same moment gets different numbers. */
+  /** Seeds the stream for the current virtual time. A second call at the same time gets different numbers. */
   here(): Random {
     const { now } = this.#clock;
-    this.#asked = now === this.#moment ? this.#asked + 1 : 0;
-    this.#moment = now;
+    this.#callsAtSameTime = now === this.#lastCallNs ? this.#callsAtSameTime + 1 : 0;
+    this.#lastCallNs = now;
     const high = Math.floor(now / HIGH_WORD);
     this.#state = Math.imul(this.#key ^ now, 0x85ebca6b) ^ Math.imul(high + 0x632be5ab, 0xc2b2ae35);
-    this.#state = (this.#state + Math.imul(this.#asked, 0x27d4eb2f)) | 0;
+    this.#state = (this.#state + Math.imul(this.#callsAtSameTime, 0x27d4eb2f)) | 0;
     return this;
   }
 
-  /** Depends on the place, not on the moment. */
   fork(label: string | number): Random {
     return this.#base.fork(label);
   }
@@ -55,6 +49,7 @@ export class MomentRandom extends RandomStream {
   }
 }
 
+/** The finalizer of splitmix32 (Steele, Lea and Flood, OOPSLA 2014), with the 32-bit constants of Mulvey. */
 export function mixBits(state: number): number {
   let word = state ^ (state >>> 16);
   word = Math.imul(word, 0x21f0aaad);

@@ -23,9 +23,8 @@ import { EVENT, type World } from './world.ts';
 /** A message of the program, or a probe of the harness that travels in line with the messages. */
 export type Parcel = { readonly message: Json; readonly bytes?: Uint8Array } | { readonly probe: string };
 
-/** The receiving end of a link. */
 export interface Receiver {
-  /** Delivers a parcel: `take` is called when the node handles it. Returns false if the node is down. */
+  /** Queues `take`, which runs when the node handles the parcel. Returns false if the node is down. */
   arrive(take: () => void): boolean;
   deliver(from: NodeId, parcel: Parcel): void;
 }
@@ -35,9 +34,9 @@ export interface LinkRoute {
   readonly subject: Subject;
   isCut(): boolean;
   shape(): LinkShape;
-  /** Whether something that happens to this share of the packets happens to the next. */
+  /** Decides at random whether a fault that affects this share of the packets affects the next one. */
   happens(share: number | undefined): boolean;
-  /** The time that the next packet takes. */
+  /** The travel time of the next packet. */
   travelMs(bytes: number): number;
 }
 
@@ -47,19 +46,19 @@ interface Transit {
   /** Whether the receiver will find damage and break the connection. */
   readonly damaged: boolean;
   lost: boolean;
-  /** Its size on a real link. The exact size is costly, so this is an upper bound until it `isMeasured`. */
+  /** The size on a real link. The exact size is costly, so this is an upper bound until `isMeasured` is true. */
   bytes: number;
   isMeasured: boolean;
-  /** Its place in `Transits`. */
+  /** The fields of the linked list. */
   isListed: boolean;
   older: Transit | undefined;
   newer: Transit | undefined;
 }
 
 /** The parcels on a link, as a linked list. A Set would hash every parcel, and rebuild its table all the time. */
-class Transits {
+class TransitList {
   size = 0;
-  /** The sum of their `bytes`. */
+  /** The total size of the parcels. */
   bytes = 0;
   oldest: Transit | undefined;
   #newest: Transit | undefined;
@@ -89,11 +88,10 @@ class Transits {
     return true;
   }
 
-  /** Makes `bytes` exact. */
-  measure(): void {
+  measureAll(): void {
     this.bytes = 0;
     for (let transit = this.oldest; transit !== undefined; transit = transit.newer)
-      this.bytes += measured(transit);
+      this.bytes += measureOnce(transit);
   }
 }
 
@@ -105,16 +103,14 @@ interface SimLink {
   resets: number;
   shape: LinkShape;
   readonly connection: SimConnection;
-  /** The time at which a rate-limited link will have sent its backlog. */
-  busyUntil: number;
-  /** Draws the losses, delays and other faults of the link's messages. */
+  /** When a rate-limited link will have sent its backlog. */
+  busyUntilMs: number;
   readonly random: MomentRandom;
-  /** Number of messages that the program sent on this link. */
   sent: number;
   /** Additional delays in milliseconds, by message number. */
   readonly delays: ReadonlyMap<number, number>;
   /** Oldest first; includes parcels that wait at a paused node. */
-  readonly transits: Transits;
+  readonly transits: TransitList;
 }
 
 export class SimNetwork {
@@ -123,10 +119,9 @@ export class SimNetwork {
   readonly #links = new Map<NodeId, Map<NodeId, SimLink>>();
   readonly #receivers = new Map<NodeId, Receiver>();
   readonly #up = new Set<NodeId>();
-  /** Nodes without a free descriptor. */
-  readonly #limited = new Set<NodeId>();
+  readonly #withoutDescriptors = new Set<NodeId>();
   readonly #late: LateMessages | undefined;
-  #transits = 0;
+  #nextTransitId = 0;
 
   constructor(world: World, nodes: readonly NodeId[], settings: SimSettings) {
     this.#world = world;
@@ -142,11 +137,11 @@ export class SimNetwork {
         resets: 0,
         shape: {},
         connection: new SimConnection(),
-        busyUntil: 0,
+        busyUntilMs: 0,
         random: world.place(`link/${from}>${to}`),
         sent: 0,
-        delays: delaysOf(settings, from, to),
-        transits: new Transits(),
+        delays: getExtraDelays(settings, from, to),
+        transits: new TransitList(),
       });
       this.#links.set(from, new Map(others.map((to) => [to, link(to)])));
     }
@@ -158,31 +153,33 @@ export class SimNetwork {
 
   /** Sends without waiting. Throws an Error when there is no such peer, or the message is too large. */
   send(from: NodeId, to: NodeId, parcel: Parcel): void {
-    const link = this.#linkOf(from, to);
+    const link = this.#requirePeerLink(from, to);
     const { loss, duplicates } = this.#settings;
     const delayMs = 'message' in parcel ? (link.delays.get(link.sent++) ?? 0) : 0;
     const random = link.random.here();
     let lost = happens(loss, random);
-    let twice = happens(duplicates, random);
+    let isDuplicated = happens(duplicates, random);
     // Draws for the link's shape come last, so that the other draws are the same with and without a shape.
     lost = happens(link.shape.loss ?? 0, random) || lost;
-    twice = happens(link.shape.duplicate ?? 0, random) || twice;
+    isDuplicated = happens(link.shape.duplicate ?? 0, random) || isDuplicated;
     const damaged = happens(link.shape.corrupt ?? 0, random);
-    const transit = this.#depart(link, parcel, damaged);
-    const obstacle = this.#obstacle(link) ?? (lost ? 'lost' : undefined);
-    const late =
-      obstacle === undefined && 'message' in parcel
-        ? this.#late?.see(to, parcel.message, this.#nowMs, random)
-        : undefined;
-    if (late !== undefined)
-      this.#holdBack(link, late.isCopy ? this.#depart(link, parcel, damaged) : transit, late);
-    if (obstacle !== undefined) this.#drop(link, transit, obstacle);
-    else if (late?.isCopy !== false) this.#dispatch(link, transit, delayMs);
-    if (twice && obstacle === undefined) this.#dispatch(link, this.#depart(link, parcel, damaged), 0);
+    const transit = this.#createTransit(link, parcel, damaged);
+    const lossReason = this.#findLossReason(link) ?? (lost ? 'lost' : undefined);
+    if (lossReason !== undefined) {
+      this.#drop(link, transit, lossReason);
+      return;
+    }
+    const late = 'message' in parcel ? this.#late?.see(to, parcel.message, this.#nowMs, random) : undefined;
+    if (late === undefined) this.#dispatch(link, transit, delayMs);
+    else if (late.isCopy) {
+      this.#holdBack(link, this.#createTransit(link, parcel, damaged), late);
+      this.#dispatch(link, transit, delayMs);
+    } else this.#holdBack(link, transit, late);
+    if (isDuplicated) this.#dispatch(link, this.#createTransit(link, parcel, damaged), 0);
   }
 
-  route(named: Link): LinkRoute {
-    const link = this.#find(named);
+  route(name: Link): LinkRoute {
+    const link = this.#find(name);
     const travelMs = (bytes: number): number =>
       this.#travelMs(link, bytes) + (link.delays.get(link.sent++) ?? 0);
     return {
@@ -206,19 +203,19 @@ export class SimNetwork {
 
   /** Cut links drop everything, including parcels on their way. */
   cut(links: readonly Link[]): void {
-    for (const link of links.map((named) => this.#find(named))) {
+    for (const link of this.#findAll(links)) {
       link.cut = true;
       this.#lose(link, 'cut');
     }
   }
 
   heal(links: readonly Link[]): void {
-    for (const link of links.map((named) => this.#find(named))) link.cut = false;
+    for (const link of this.#findAll(links)) link.cut = false;
   }
 
   /** Breaks connections. Parcels on their way are lost. */
   reset(links: readonly Link[]): void {
-    for (const link of links.map((named) => this.#find(named))) {
+    for (const link of this.#findAll(links)) {
       link.resets++;
       this.#lose(link, 'reset');
       link.connection.break(this.#nowMs);
@@ -230,26 +227,26 @@ export class SimNetwork {
    * notices.
    */
   forget(links: readonly Link[]): void {
-    for (const link of links.map((named) => this.#find(named))) {
+    for (const link of this.#findAll(links)) {
       this.#lose(link, 'orphaned');
       link.connection.orphan(this.#nowMs);
     }
   }
 
   shape(links: readonly Link[], shape: LinkShape): void {
-    for (const link of links.map((named) => this.#find(named))) link.shape = shape;
+    for (const link of this.#findAll(links)) link.shape = shape;
   }
 
   /** While `limited`, the node has no descriptor for another connection. */
   limit(node: NodeId, limited: boolean): void {
-    if (limited) this.#limited.add(node);
-    else this.#limited.delete(node);
+    if (limited) this.#withoutDescriptors.add(node);
+    else this.#withoutDescriptors.delete(node);
   }
 
   /** The node is up: it dials all peers, and all peers dial it. */
   attach(node: NodeId): void {
     this.#up.add(node);
-    for (const link of this.#around(node)) {
+    for (const link of this.#linksOfNode(node)) {
       if (link.from === node) link.connection.newSender();
       else link.connection.newReceiver();
       this.#dial(link);
@@ -259,7 +256,7 @@ export class SimNetwork {
   /** The node died: its connections broke, and parcels on their way to it are lost. */
   breakOff(node: NodeId): void {
     this.#up.delete(node);
-    for (const link of this.#around(node)) {
+    for (const link of this.#linksOfNode(node)) {
       const { closeMs = 0 } = link.shape;
       if (link.from === node) link.connection.hangUp(this.#nowMs, closeMs);
       else {
@@ -272,34 +269,35 @@ export class SimNetwork {
 
   /** Closes the connection gracefully; returns false when there is none. Throws as `send` does. */
   hangUp(from: NodeId, to: NodeId): boolean {
-    const link = this.#linkOf(from, to);
+    const link = this.#requirePeerLink(from, to);
     return link.connection.hangUp(this.#nowMs, link.shape.closeMs ?? 0);
   }
 
-  /** The node's view of its connections with each peer. */
   connections(node: NodeId): Record<NodeId, PeerConnections> {
     const nowMs = this.#nowMs;
     const peers = [...(this.#links.get(node)?.keys() ?? [])];
-    const of = (peer: NodeId): PeerConnections => {
-      const [out, back] = [this.#linkOf(node, peer), this.#linkOf(peer, node)];
+    const describe = (peer: NodeId): PeerConnections => {
+      const outgoing = this.#requirePeerLink(node, peer);
+      const incoming = this.#requirePeerLink(peer, node);
       // Real nodes dial even when they have nothing to send.
-      for (const link of [out, back]) this.#dial(link);
-      return { out: out.connection.out(nowMs), in: back.connection.in(nowMs) };
+      this.#dial(outgoing);
+      this.#dial(incoming);
+      return { out: outgoing.connection.out(nowMs), in: incoming.connection.in(nowMs) };
     };
-    return Object.fromEntries(peers.map((peer) => [peer, of(peer)]));
+    return Object.fromEntries(peers.map((peer) => [peer, describe(peer)]));
   }
 
   get #nowMs(): number {
     return this.#world.now / NANOS_PER_MS;
   }
 
-  #around(node: NodeId): SimLink[] {
+  #linksOfNode(node: NodeId): SimLink[] {
     const all = [...this.#links.values()].flatMap((links) => [...links.values()]);
     return all.filter(({ from, to }) => from === node || to === node);
   }
 
   /** Why a parcel that is sent on this link now is lost; undefined if it can arrive. */
-  #obstacle(link: SimLink): LossReason | undefined {
+  #findLossReason(link: SimLink): LossReason | undefined {
     const nowMs = this.#nowMs;
     const carries = link.connection.carries(nowMs, link.cut);
     if (link.cut) return 'cut';
@@ -312,39 +310,36 @@ export class SimNetwork {
   /** Makes a connection if there is none and nothing prevents it. */
   #dial(link: SimLink): void {
     const { from, to, shape, cut, connection } = link;
-    const isHeard = this.#up.has(from) && this.#up.has(to) && !cut;
-    if (isHeard && (this.#mayDial(link) || shape.unresolved === true))
+    const areEndsReachable = this.#up.has(from) && this.#up.has(to) && !cut;
+    // A dial of an unresolved name fails, but probes count the attempt.
+    if (areEndsReachable && (this.#mayDial(link) || shape.unresolved === true))
       connection.dial(this.#nowMs, shape.unresolved !== true);
   }
 
   #mayDial({ from, to, shape }: SimLink): boolean {
-    return shape.unresolved !== true && !this.#limited.has(from) && !this.#limited.has(to);
+    return (
+      shape.unresolved !== true && !this.#withoutDescriptors.has(from) && !this.#withoutDescriptors.has(to)
+    );
   }
 
-  /** Sends one copy of the parcel. */
-  #depart(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
-    const copy = copyOf(parcel);
+  #createTransit(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
+    const copy = copyParcel(parcel);
     const transit: Transit = {
-      id: this.#transits++,
+      id: this.#nextTransitId++,
       parcel: copy,
       damaged,
       lost: false,
-      bytes: frameSizeOf(copy, textBytesAtMost),
+      bytes: getFrameSize(copy, textBytesAtMost),
       isMeasured: false,
       isListed: false,
       older: undefined,
       newer: undefined,
     };
-    if (transit.bytes > FRAME_BYTES_MAX) requireFitting(measured(transit));
-    if (this.#world.observer !== undefined && 'message' in parcel)
-      this.#world.note({
-        time: this.#world.now,
-        what: 'send',
-        id: transit.id,
-        from: link.from,
-        to: link.to,
-        message: parcel.message,
-      });
+    if (transit.bytes > FRAME_BYTES_MAX) requireFitting(measureOnce(transit));
+    const { from, to } = link;
+    const world = this.#world;
+    if (world.observer !== undefined && 'message' in parcel)
+      world.note({ time: world.now, what: 'send', id: transit.id, from, to, message: parcel.message });
     return transit;
   }
 
@@ -352,7 +347,7 @@ export class SimNetwork {
     link.transits.add(transit);
     // As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful.
     if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link, 'overflow');
-    if (link.transits.bytes > QUEUE_MAX.bytes) link.transits.measure();
+    if (link.transits.bytes > QUEUE_MAX.bytes) link.transits.measureAll();
     while (link.transits.bytes > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
     const arrive = (): void => {
       if (!transit.lost) this.#arrive(link, transit);
@@ -361,7 +356,7 @@ export class SimNetwork {
     this.#world.after(travelMs, EVENT.message, arrive, link.subject, transit.parcel);
   }
 
-  /** A late message waits beyond its link, so that no cut, reset or restart in the meantime loses it. */
+  /** A late message is not on its link while it waits, so no cut, reset or restart in the meantime loses it. */
   #holdBack(link: SimLink, transit: Transit, { ms, due }: Lateness): void {
     const after = (waitMs: number, run: () => void): void =>
       void this.#world.after(waitMs, EVENT.message, run, link.subject, transit.parcel);
@@ -380,7 +375,7 @@ export class SimNetwork {
     const taken = receiver?.arrive(() => {
       if (!link.transits.delete(transit)) return;
       if (transit.damaged) {
-        this.#refuse(link, transit);
+        this.#rejectDamaged(link, transit);
         return;
       }
       if (this.#world.observer !== undefined && 'message' in parcel)
@@ -391,7 +386,7 @@ export class SimNetwork {
   }
 
   /** The receiver finds damage, and breaks the connection with everything on it. */
-  #refuse(link: SimLink, transit: Transit): void {
+  #rejectDamaged(link: SimLink, transit: Transit): void {
     this.#drop(link, transit, 'damaged');
     this.#lose(link, 'damaged');
     link.connection.break(this.#nowMs, true);
@@ -407,9 +402,9 @@ export class SimNetwork {
     const travel = latency + delayMs + jitter + heldBack;
     if (rate === undefined) return travel;
     const now = this.#nowMs;
-    link.busyUntil =
-      Math.max(now, link.busyUntil) + (1000 * (typeof load === 'number' ? load : sizeOf(load))) / rate;
-    return travel + link.busyUntil - now;
+    const bytes = typeof load === 'number' ? load : countRateBytes(load);
+    link.busyUntilMs = Math.max(now, link.busyUntilMs) + (1000 * bytes) / rate;
+    return travel + link.busyUntilMs - now;
   }
 
   #lose(link: SimLink, why: LossReason): void {
@@ -429,11 +424,16 @@ export class SimNetwork {
       this.#world.note({ time: this.#world.now, what: 'drop', id: transit.id, from, to, why });
   }
 
-  #linkOf(from: NodeId, to: NodeId): SimLink {
+  #requirePeerLink(from: NodeId, to: NodeId): SimLink {
     const link = this.#links.get(from)?.get(to);
     if (link !== undefined) return link;
     const peers = [...(this.#links.get(from)?.keys() ?? [])];
     throw new Error(`no peer '${to}'; the peers of ${from} are ${peers.join(', ')}`);
+  }
+
+  /** Throws before any link is changed. */
+  #findAll(links: readonly Link[]): SimLink[] {
+    return links.map((link) => this.#find(link));
   }
 
   #find({ from, to }: Link): SimLink {
@@ -443,24 +443,26 @@ export class SimNetwork {
   }
 }
 
-function copyOf(parcel: Parcel): Parcel {
+function copyParcel(parcel: Parcel): Parcel {
   if ('probe' in parcel) return parcel;
   const message = received(parcel.message);
   return parcel.bytes === undefined ? { message } : { message, bytes: new Uint8Array(parcel.bytes) };
 }
 
-function frameSizeOf(parcel: Parcel, measure: (value: Json) => number): number {
-  return 'probe' in parcel ? frameSize(measure(parcel)) : frameSize(measure(parcel.message), parcel.bytes);
+function getFrameSize(parcel: Parcel, countBytes: (value: Json) => number): number {
+  return 'probe' in parcel
+    ? frameSize(countBytes(parcel))
+    : frameSize(countBytes(parcel.message), parcel.bytes);
 }
 
-function measured(transit: Transit): number {
-  if (!transit.isMeasured) transit.bytes = frameSizeOf(transit.parcel, textBytes);
+function measureOnce(transit: Transit): number {
+  if (!transit.isMeasured) transit.bytes = getFrameSize(transit.parcel, textBytes);
   transit.isMeasured = true;
   return transit.bytes;
 }
 
 /** The size that counts on a link with a limited rate. */
-function sizeOf(parcel: Parcel): number {
+function countRateBytes(parcel: Parcel): number {
   if ('probe' in parcel) return JSON.stringify(parcel).length;
   return JSON.stringify({ message: parcel.message }).length + (parcel.bytes?.length ?? 0);
 }
@@ -469,7 +471,7 @@ function happens(probability: number, random: Random): boolean {
   return probability > 0 && random.chance(probability);
 }
 
-function delaysOf({ delays }: SimSettings, from: NodeId, to: NodeId): ReadonlyMap<number, number> {
-  const own = delays.filter((delay) => delay.from === from && delay.to === to);
-  return new Map(own.map(({ nth, ms }) => [nth, ms]));
+function getExtraDelays({ delays }: SimSettings, from: NodeId, to: NodeId): ReadonlyMap<number, number> {
+  const linkDelays = delays.filter((delay) => delay.from === from && delay.to === to);
+  return new Map(linkDelays.map(({ nth, ms }) => [nth, ms]));
 }

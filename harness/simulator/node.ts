@@ -11,8 +11,8 @@ import { DIED_AT_MOMENT, type ArmedCrash } from '../node/fault-state.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Random } from '../base/random.ts';
 import type { ClockSkew, CrashPoint, DiskTrouble, NodeState, Reply } from '../cluster/cluster.ts';
-import { notStarted } from '../cluster/not-started.ts';
-import { beginEvent, runFor, type Culprit } from './guard/blame.ts';
+import { createStartError } from '../cluster/not-started.ts';
+import { beginEvent, runFor, type EventOwner } from './guard/blame.ts';
 import { WallClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
@@ -25,43 +25,38 @@ import type { MomentRandom } from './moment-random.ts';
 import { isSameStatus, type SimEntry } from './observer.ts';
 import { drawMs, type Distribution } from './options.ts';
 import { EventLoop, type Cause } from './event-loop.ts';
-import { Visits } from './visits.ts';
+import { ClientRequests } from './client-requests.ts';
 import { EVENT, TURN, type Settle } from './world.ts';
 
-/** Timeout for a program to start. */
 const START_MS_MAX = 10_000;
-/** Time in which a node uses up its memory. */
-const EATING_MS: Distribution = { uniform: [50, 500] };
+const MEMORY_EXHAUSTION_MS: Distribution = { uniform: [50, 500] };
 /** Processor time of a typical event on a real node; computing takes no virtual time here. */
 const EVENT_CPU_MS = 0.5;
 
-const UNHEARD = new NodeAssertions({ log: () => undefined, wall: () => 0 });
+const IGNORED_ASSERTIONS = new NodeAssertions({ log: () => undefined, wall: () => 0 });
 
 type LifecycleChange = Extract<SimEntry, { readonly what: 'life' }>['change'];
 
-export class SimNode implements Receiver, Culprit {
+export class SimNode implements Receiver, EventOwner {
   readonly id: NodeId;
-  /** Identifies the node in the world's events. */
   readonly subject: Subject;
   readonly disk: SimDisk;
-  /** That of the latest incarnation. */
+  /** The host of the latest incarnation. */
   programHost: Host | undefined;
   readonly #assertions: NodeAssertions;
   readonly #plan: SimNodePlan;
-  /** Seeds the program's draws in each incarnation. */
-  readonly #seed: Random;
+  readonly #programSeeds: Random;
   readonly #random: MomentRandom;
-  /** Draws how late the node's timers fire. */
-  readonly #lateness: MomentRandom;
+  readonly #timerRandom: MomentRandom;
   readonly #entries: JsonObject[] = [];
-  readonly #visits: Visits;
+  readonly #requests: ClientRequests;
   readonly #clock: WallClock;
   readonly #loop: EventLoop;
   #incarnation: Incarnation | undefined;
   #incarnations = 0;
-  #crashes = 0;
+  #lastCrashId = 0;
   /** The point at which the node is to die, in this incarnation or a later one. */
-  #armed: ArmedCrash | undefined;
+  #armedCrash: ArmedCrash | undefined;
   readonly ambushes = new Ambushes({
     now: () => this.now / NANOS_PER_MS,
     die: (moment, torn) => {
@@ -72,22 +67,26 @@ export class SimNode implements Receiver, Culprit {
   });
   #busyMs = 0;
   #processorShare = 1;
-  /** The status last reported to the observer. */
-  #stateSeen: NodeStatus | undefined;
+  #reportedStatus: NodeStatus | undefined;
   /** Called if the node dies while it is starting. */
-  #startFailed: ((reason: string) => void) | undefined;
+  #onStartFailure: ((reason: string) => void) | undefined;
 
   constructor(plan: SimNodePlan) {
     this.#plan = plan;
     this.id = plan.id;
     this.subject = subjectOf(plan.id);
-    this.#seed = plan.world.random(`node/${plan.id}`);
+    this.#programSeeds = plan.world.random(`node/${plan.id}`);
     this.#random = plan.world.place(`node/${plan.id}`);
-    this.#lateness = plan.world.place(`lateness/${plan.id}`);
+    this.#timerRandom = plan.world.place(`lateness/${plan.id}`);
     this.disk = new SimDisk({ node: plan.id, world: plan.world, settings: plan.settings });
-    this.#assertions = this.#newAssertions();
+    this.#assertions = this.#createAssertions();
     const { latencyMs } = plan.settings;
-    this.#visits = new Visits({ world: plan.world, subject: this.subject, random: this.#random, latencyMs });
+    this.#requests = new ClientRequests({
+      world: plan.world,
+      node: this.subject,
+      random: this.#random,
+      latencyMs,
+    });
     this.#clock = new WallClock(plan.world);
     this.#loop = new EventLoop({
       world: plan.world,
@@ -108,7 +107,7 @@ export class SimNode implements Receiver, Culprit {
 
   /** A dead incarnation's code may still run to the end of its event, but its assertions count for nothing. */
   get assertions(): NodeAssertions {
-    return this.#incarnation === undefined ? UNHEARD : this.#assertions;
+    return this.#incarnation === undefined ? IGNORED_ASSERTIONS : this.#assertions;
   }
 
   /** The first `always` that failed in any incarnation. */
@@ -124,26 +123,24 @@ export class SimNode implements Receiver, Culprit {
     return status;
   }
 
-  #newAssertions(): NodeAssertions {
+  #createAssertions(): NodeAssertions {
     const { id, world, rarePaths } = this.#plan;
-    // Making a place draws a number, so a run without rare paths must not make one.
+    // `world.place` draws a random number, so a run without rare paths must not call it.
     const place = rarePaths && world.place(`rare/${id}`);
     return new NodeAssertions({
       log: (level, event, fields) => {
         this.#incarnation?.log[level](event, fields);
-        if (level === 'error') world.glanceNow();
+        if (level === 'error') world.inspectSoon();
       },
       wall: () => world.time.wall(),
       rare: rarePaths && place && { ...rarePaths, random: () => place.here() },
     });
   }
 
-  /** Whether the node was ever started; a spare may not have been. */
   get wasStarted(): boolean {
     return this.#incarnations > 0;
   }
 
-  /** The whole log, one JSON line per entry. */
   get log(): string {
     return this.#entries.map(lineOf).join('');
   }
@@ -160,98 +157,99 @@ export class SimNode implements Receiver, Culprit {
       return Promise.reject(
         new HarnessError(`cannot restart ${this.id}: the node is ${this.state}, and must be down`),
       );
-    const incarnation = this.#begin();
+    const incarnation = this.#createIncarnation();
     return world.wait(({ resolve, reject }: Settle<undefined>) => {
-      const failed = (reason: string): void => {
-        world.cancel(late);
-        reject(notStarted({ node: this.id, seen: reason, log: this.log, isFirst: this.#incarnations === 1 }));
+      const rejectStart = (reason: string): void => {
+        world.cancel(timeout);
+        reject(
+          createStartError({ node: this.id, seen: reason, log: this.log, isFirst: this.#incarnations === 1 }),
+        );
       };
       const after = (ms: number, run: () => void): SimEvent => world.after(ms, EVENT.boot, run, this.subject);
-      const late = after(START_MS_MAX, () => {
+      const timeout = after(START_MS_MAX, () => {
         incarnation.log.warn('unstarted', { message: incarnation.whyUnstarted });
-        failed(`it took longer than ${START_MS_MAX} ms`);
+        rejectStart(`it took longer than ${START_MS_MAX} ms`);
       });
       // The harness must not continue in the middle of a node's event, so it is notified in a separate event.
-      const up = (): void => {
-        this.#startFailed = undefined;
+      const onStarted = (): void => {
+        this.#onStartFailure = undefined;
         this.#noteChange('up');
         after(0, () => {
-          world.cancel(late);
+          world.cancel(timeout);
           resolve(undefined);
         });
       };
-      this.#startFailed = (reason) => {
-        after(0, () => failed(reason));
+      this.#onStartFailure = (reason) => {
+        after(0, () => rejectStart(reason));
       };
-      const start = (): void => this.#run(incarnation, () => incarnation.start(instantiate), up);
+      const start = (): void => this.#boot(incarnation, instantiate, onStarted);
       world.after(drawMs(settings.bootMs, this.#random.here()), EVENT.boot, start, this.subject, TURN);
     });
   }
 
-  #run(incarnation: Incarnation, start: () => Promise<void>, up: () => void): void {
-    if (this.#incarnation !== incarnation) return;
+  #boot(incarnation: Incarnation, instantiate: Instantiate, onStarted: () => void): void {
+    const isAlive = (): boolean => this.#incarnation === incarnation;
+    if (!isAlive()) return;
+    const onFailed = (error: unknown): void => {
+      if (isAlive()) this.crash(error);
+    };
     this.perform('io', () => {
-      start().then(
-        () => this.#incarnation === incarnation && up(),
-        (error: unknown) => this.#incarnation === incarnation && this.crash(error),
-      );
+      incarnation.start(instantiate).then(() => {
+        if (isAlive()) onStarted();
+      }, onFailed);
     });
   }
 
   /** Ends the current incarnation, if any. Unsynced appends are lost, but a sync under way may leave a part. */
   kill(reason = 'it was killed'): void {
-    this.#die(reason, false);
+    this.#die(reason, 'kill');
   }
 
   /** As `kill`, but a part of the unsynced data may be left, torn. */
   cutPower(): void {
-    this.#die('its power failed', true);
+    this.#die('its power failed', 'power');
   }
 
   /** Makes the node die at this fail point; undefined disarms. */
   armCrash(crash: CrashPoint | undefined): void {
-    this.#armed = crash === undefined ? undefined : { ...crash, id: ++this.#crashes };
-    this.#incarnation?.arm(this.#armed);
+    this.#armedCrash = crash === undefined ? undefined : { ...crash, id: ++this.#lastCrashId };
+    this.#incarnation?.arm(this.#armedCrash);
   }
 
   /** Uses up the node's memory; resolves when it is down. */
   exhaustMemory(): Promise<void> {
     const { world } = this.#plan;
-    if (this.state !== 'running')
-      return Promise.reject(
-        new HarnessError(
-          `cannot make ${this.id} run out of memory: the node is ${this.state}, and must be running`,
-        ),
-      );
+    if (this.state !== 'running') {
+      const why = `the node is ${this.state}, and must be running`;
+      return Promise.reject(new HarnessError(`cannot make ${this.id} run out of memory: ${why}`));
+    }
     const incarnation = this.#incarnation;
     return world.wait(({ resolve }: Settle<void>) => {
       const die = (): void => {
         if (this.#incarnation === incarnation) this.kill('it ran out of memory');
         resolve();
       };
-      world.after(drawMs(EATING_MS, this.#random.here()), EVENT.thaw, die, this.subject);
+      world.after(drawMs(MEMORY_EXHAUSTION_MS, this.#random.here()), EVENT.thaw, die, this.subject);
     });
   }
 
-  #die(reason: string, byPowerFailure: boolean, isFault = true): void {
-    const { network } = this.#plan;
+  #die(reason: string, cause: 'kill' | 'power' | 'error'): void {
     if (this.#incarnation === undefined) return;
     this.#incarnation.end();
     this.#incarnation = undefined;
     this.ambushes.end();
     this.#loop.forget();
     const unsynced = this.disk.describeUnsynced();
-    const lost = this.disk.crash(byPowerFailure);
-    const undone = lost.flatMap(({ file }) => unsynced.get(file) ?? []);
-    this.#noteChange('down', reason, undone.length === 0 ? undefined : undone);
-    if (isFault) this.#plan.world.lostBytes.push(...lost);
-    network.breakOff(this.id);
-    this.#visits.breakOff();
-    this.#startFailed?.(reason);
-    this.#startFailed = undefined;
+    const lost = this.disk.crash(cause === 'power');
+    const lostWrites = lost.flatMap(({ file }) => unsynced.get(file) ?? []);
+    this.#noteChange('down', reason, lostWrites.length === 0 ? undefined : lostWrites);
+    if (cause !== 'error') this.#plan.world.lostBytes.push(...lost);
+    this.#plan.network.breakOff(this.id);
+    this.#requests.breakConnections();
+    this.#onStartFailure?.(reason);
+    this.#onStartFailure = undefined;
   }
 
-  /** The program did something that makes its runs unrepeatable. */
   refuse(error: UsageError): void {
     this.#plan.world.refuse(error);
   }
@@ -260,17 +258,17 @@ export class SimNode implements Receiver, Culprit {
   crash(error: unknown): void {
     const stack = error instanceof Error ? inspect(error) : '';
     this.#incarnation?.log.error('crashed', { message: messageOf(error), stack });
-    this.#die('it crashed', false, false);
+    this.#die('it crashed', 'error');
   }
 
   pause(): void {
-    this.#requireUp();
+    this.#assertUp();
     if (!this.#loop.paused) this.#noteChange('pause');
     this.#loop.pause();
   }
 
   resume(): void {
-    this.#requireUp();
+    this.#assertUp();
     if (this.#loop.paused) this.#noteChange('resume');
     this.#loop.resume();
   }
@@ -288,17 +286,17 @@ export class SimNode implements Receiver, Culprit {
   slow(busyMs: number): void {
     this.#noteChange('slow', `${busyMs} ms`);
     this.#busyMs = busyMs;
-    this.#setPace();
+    this.#updateEventCost();
   }
 
   throttle(share: number): void {
     this.#noteChange('slow', `${Math.round(100 * share)}% of a processor`);
     this.#processorShare = share;
-    this.#setPace();
+    this.#updateEventCost();
   }
 
   /** With a smaller share of a processor, everything that takes processor time takes longer. */
-  #setPace(): void {
+  #updateEventCost(): void {
     this.#loop.slow(this.#busyMs + EVENT_CPU_MS * (1 / this.#processorShare - 1));
   }
 
@@ -316,11 +314,11 @@ export class SimNode implements Receiver, Culprit {
   #runEvent(code: () => void): void {
     const { world } = this.#plan;
     if (world.observer !== undefined) world.whenSettled(this.#observeState);
-    if (this.#keepPace() === undefined) runFor(this, code);
+    if (this.#enforceRateLimit() === undefined) runFor(this, code);
   }
 
-  /** Counts the node's actions. If they exceed the rate limit (guard/pace.ts), ends the node and returns the error. */
-  #keepPace(): Error | undefined {
+  /** Counts an action. If the node exceeds the rate limit (guard/pace.ts), crashes it and returns the error. */
+  #enforceRateLimit(): Error | undefined {
     const exceeded = this.#loop.pace.exceeds(this.now);
     if (exceeded === undefined) return undefined;
     const error = new Error(`run-away: more than ${exceeded}; a node like this is never done`);
@@ -329,7 +327,7 @@ export class SimNode implements Receiver, Culprit {
   }
 
   #send(to: NodeId, parcel: Parcel): void {
-    const error = this.#keepPace();
+    const error = this.#enforceRateLimit();
     // Throwing breaks out of the program's send loop.
     if (error !== undefined) throw error;
     this.#plan.network.send(this.id, to, parcel);
@@ -344,52 +342,46 @@ export class SimNode implements Receiver, Culprit {
     this.#incarnation?.deliver(from, parcel);
   }
 
-  /** Handles a client's request. */
-  visit(path: string, body: JsonObject, done: (reply: Reply) => void): void {
+  handleRequest(path: string, body: JsonObject, done: (reply: Reply) => void): void {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) {
       done(unreachable(`${this.id} is down`));
       return;
     }
-    const visit = this.#visits.add(path, done);
+    const request = this.#requests.accept(path, done);
     this.perform('io', () => {
-      this.#visits.begin(visit, body);
+      this.#requests.noteStart(request, body);
       void incarnation.answer(path, body).then((reply) => {
-        if (this.#visits.answer(visit, reply) && reply.kind === 'answer')
-          this.ambushes.moments?.answered(path);
+        this.#requests.sendReply(request, reply);
+        if (request.state === 'replied' && reply.kind === 'answer') this.ambushes.moments?.answered(path);
       });
     });
   }
 
-  /** The status comes from the program's own code. */
+  /** `status` is the program's own code, so it must run as part of the node. */
   readonly #observeState = (): void => runFor(this, this.#noteState);
 
-  /** Tells the observer of a changed status. */
   readonly #noteState = (): void => {
     const { world } = this.#plan;
-    const whole = this.#incarnation?.status;
-    if (whole === undefined) return;
+    const fullStatus = this.#incarnation?.status;
+    if (fullStatus === undefined) return;
     const status =
-      world.observer?.rolesOnly === true ? { role: whole.role ?? '', epoch: whole.epoch ?? 0 } : whole;
-    if (isSameStatus(status, this.#stateSeen)) return;
-    this.#stateSeen = received(status as Json) as NodeStatus;
+      world.observer?.rolesOnly === true
+        ? { role: fullStatus.role ?? '', epoch: fullStatus.epoch ?? 0 }
+        : fullStatus;
+    if (isSameStatus(status, this.#reportedStatus)) return;
+    this.#reportedStatus = received(status as Json) as NodeStatus;
     world.note({ time: this.now, what: 'state', node: this.id, status });
   };
 
   #noteChange(change: LifecycleChange, reason?: string, lost?: readonly string[]): void {
-    this.#plan.world.note({
-      time: this.now,
-      what: 'life',
-      node: this.id,
-      change,
-      ...defined({ reason, lost }),
-    });
+    const details = defined({ reason, lost });
+    this.#plan.world.note({ time: this.now, what: 'life', node: this.id, change, ...details });
   }
 
-  #begin(): Incarnation {
-    const { id } = this.#plan;
+  #createIncarnation(): Incarnation {
     this.#incarnations++;
-    this.#stateSeen = undefined;
+    this.#reportedStatus = undefined;
     this.#noteChange('boot');
     const moments = this.ambushes.begin();
     const incarnation = new Incarnation(
@@ -398,8 +390,8 @@ export class SimNode implements Receiver, Culprit {
         subject: this.subject,
         disk: this.disk,
         moments,
-        random: this.#seed.fork(`life/${this.#incarnations}`),
-        lateness: this.#lateness,
+        random: this.#programSeeds.fork(`life/${this.#incarnations}`),
+        timerRandom: this.#timerRandom,
         send: (to, parcel) => this.#send(to, parcel),
         die: (crash) => this.#dieAt(crash),
         processorShare: () => this.#processorShare,
@@ -410,28 +402,28 @@ export class SimNode implements Receiver, Culprit {
       },
       this.#incarnations,
     );
-    incarnation.arm(this.#armed);
+    incarnation.arm(this.#armedCrash);
     this.#incarnation = incarnation;
     this.programHost = incarnation.host;
-    this.#plan.network.attach(id);
+    this.#plan.network.attach(this.id);
     return incarnation;
   }
 
   /** An armed crash fires only once. */
   #dieAt({ name }: ArmedCrash): void {
-    this.#armed = undefined;
+    this.#armedCrash = undefined;
     this.#incarnation?.log.info('died-at-fail-point', { point: name });
     this.kill(`it died at the point ${name}`);
   }
 
-  /** Unlike any other death, this one lets the answers arrive that have left. */
+  /** An ambush kills the node just after it has replied, so replies that are in transit must still arrive. */
   #dieAfter(moment: string, torn: boolean): void {
-    this.#visits.spareAnswered();
+    this.#requests.keepSentReplies();
     this.#incarnation?.log.info(DIED_AT_MOMENT, { moment });
-    this.#die(`it died just after it ${moment}`, torn);
+    this.#die(`it died just after it ${moment}`, torn ? 'power' : 'kill');
   }
 
-  #requireUp(): void {
+  #assertUp(): void {
     if (this.#incarnation !== undefined) return;
     throw new HarnessError(`${this.id} is down: it cannot be paused or resumed`);
   }

@@ -14,7 +14,7 @@ export type LossReason =
   | 'reset'
   | 'overflow'
   | 'down'
-  /** The receiver had forgotten the connection, or died unseen. */
+  /** The receiver had forgotten the connection, or had died without the sender noticing. */
   | 'orphaned'
   /** There was no connection, and none could be made. */
   | 'unconnected'
@@ -25,16 +25,14 @@ type RequestEntry = { readonly id: number; readonly node: NodeId; readonly path:
 
 /** An event. `time` is in virtual nanoseconds since the start of the simulation, which precedes the test. */
 export type SimEntry = { readonly time: number } &
-  /** A message was sent. `id` is unique in the run, and each copy has its own. `replyTo` is a statement's. */
+  /** A message was sent. Each copy has its own `id`. In a database's reply, `replyTo` is the statement's `id`. */
   (
     | (MessageEntry & { readonly what: 'send'; readonly message: Json; readonly replyTo?: number })
     | (MessageEntry & { readonly what: 'deliver' })
     | (MessageEntry & { readonly what: 'drop'; readonly why: LossReason })
     /** A timer of the program fired. */
     | { readonly what: 'timer'; readonly node: NodeId }
-    /**
-     * A disk operation ended, with `bytes` if it has a size and `error` if it failed. `damage` is an injected fault.
-     */
+    /** A disk operation ended, with `bytes` if it has a size and `error` if it failed. `damage` is a fault. */
     | {
         readonly what: 'disk';
         readonly node: NodeId;
@@ -79,7 +77,7 @@ export type SimEntry = { readonly time: number } &
 export interface SimObserver {
   /** If true, a `state` has only role and epoch. Comparing and copying whole statuses slows a run down. */
   readonly rolesOnly?: boolean;
-  /** If present, it collects the statements of an application, as a run's directory would. */
+  /** If present, the run adds the statements of an application to this list. */
   readonly statements?: SavedStatement[];
   /** Names the user's lines that are running now. If present, a lost write says where it was made. */
   readonly locateCaller?: () => string | undefined;

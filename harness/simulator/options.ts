@@ -30,14 +30,14 @@ export type Distribution = z.infer<typeof distribution>;
 const lateRule = z.strictObject({
   /** The types by name, or this share of all types, chosen by a seed. */
   types: z.union([z.array(z.string()), z.strictObject({ share, seed: z.int() })]),
-  /** The probability that a message is late, as long as its type has no more than one in `everyMs` on average. */
+  /** The probability that a message is late. On average, at most one message per type and `everyMs` is late. */
   chance: share,
   everyMs: ms,
   /** The longest delay. */
   mostMs: ms,
   /** Whether the message arrives in time, and a copy of it late. */
   copies: z.boolean(),
-  /** Later messages are in time, so that the cluster can show that it recovers. */
+  /** Messages after this time are not late, so that the cluster can show that it recovers. */
   untilMs: z.number().min(0),
 });
 
@@ -67,9 +67,7 @@ const settings = z.strictObject({
   splits: share.exactOptional(),
   /** The share of TCP writes that a simulated application receives in one read with later writes. Default: 0. */
   joins: share.exactOptional(),
-  /**
-   * The share of a guest's syncs of rarely synced files, such as snapshots, that take up to half a second. Default: 0.
-   */
+  /** The share of a guest's syncs of rarely synced files, such as snapshots, that take up to 500 ms. Default: 0. */
   stalls: share.exactOptional(),
 });
 

@@ -20,20 +20,24 @@ export class ProgramHost extends SimHost {
     this.random = random;
   }
 
-  /** The work that modules await while they load takes no time and no event, so a run does not depend on it. */
+  /**
+   * I/O that modules await while they load must not affect the run. So it completes in real callbacks while virtual
+   * time stands still, and not in an event.
+   */
   override after(ms: number, run: () => void, cause?: Cause): () => void {
     if (!this.isLoading || cause !== 'io') return super.after(ms, run, cause);
     const context = new AsyncResource('Simulated');
     let isWanted = true;
-    const takeTurn = (done: () => void): void => {
+    const runInRealCallback = (done: () => void): void => {
       setRealImmediate(() => {
         if (isWanted) this.perform(cause, context, run);
       });
+      // Node.js runs all microtasks between two callbacks, so `run` has finished by then.
       setRealImmediate(beginEvent);
       setRealImmediate(done);
     };
     const earlierWork = standStill(Promise.resolve());
-    void standStill(earlierWork.then(() => new Promise<void>(takeTurn)));
+    void standStill(earlierWork.then(() => new Promise<void>(runInRealCallback)));
     return () => (isWanted = false);
   }
 }

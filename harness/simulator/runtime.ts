@@ -1,4 +1,4 @@
-/** The sim runtime: simulated clusters under virtual time, which find in a minute what takes a day in containers. */
+/** The runtime `sim`: clusters of node programs in virtual time. */
 import { getAbilities } from '../cluster/abilities.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { SimCluster } from './cluster.ts';

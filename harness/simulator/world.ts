@@ -1,16 +1,11 @@
 /**
- * Virtual time and its events. Time stands still while code runs, and then jumps to the next event, so a simulated
- * second costs only the work of its events.
+ * Virtual time and its events. Time stands still while code runs, and then jumps to the next event. It passes only
+ * while the harness waits for something in the simulation. Background work waits with `doze`, which does not make time
+ * pass, so an abandoned world uses no CPU time.
  *
- * Two rules make a run repeatable. First, all promise continuations that an event causes run before the next event,
- * however long their chains. Second, time passes only while the harness waits for something in the simulation, such as
- * a call or a sleep. So it does not matter how long the harness takes to load a module or write a file. Background
- * work, such as a repeating fault, waits with `doze`, which does not make time pass. So an abandoned world takes no
- * processor time.
- *
- * The first rule rests on Node.js: between two callbacks of `setImmediate` it runs all microtasks and reports all
- * unhandled rejections. A callback costs as much as a small event, so one callback runs many events, and between them
- * calls the function that Node.js would call (`drain`). An uncaught error ends its callback, and the next one goes on.
+ * All promise continuations of an event must run before the next event. Node.js does that between two callbacks of
+ * `setImmediate`, but a callback costs as much as a small event. So one callback runs many events, and calls Node's own
+ * `drain` between them. An uncaught error ends its callback, and the next callback continues.
  */
 import { NANOS_PER_MS, type Interruption, type ClusterTime } from '../base/time.ts';
 import { createRandom, type Random } from '../base/random.ts';
@@ -25,7 +20,7 @@ import { MomentRandom, mixBits } from './moment-random.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
 
-/** Kinds of events. They are part of the checksum, so a number never changes. */
+/** The kinds of events. The numbers are part of the checksum. `thaw` is work that a slow or paused node has put off. */
 export const EVENT = {
   wait: 1,
   boot: 2,
@@ -37,7 +32,7 @@ export const EVENT = {
   thaw: 8,
 } as const;
 
-/** The content of those `boot` and `thaw` events that run a program. The harness waits for the others. */
+/** The content of the `boot` and `thaw` events that run program code, as opposed to waking the harness. */
 export const TURN = 'turn';
 
 /** The wall clock at virtual time 0, the same in every run: 2026-01-01T00:00:00Z. */
@@ -51,30 +46,31 @@ const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks:
 
 /** A callback ends early after this much real time, so that real timers and signals get their turn. */
 const CALLBACK_MS = 25;
-/** One event in this many is counted for its subject, and reads the real clock. A prime, as programs loop. */
+/**
+ * Every nth event is counted for `load`, and checks the real clock. A prime avoids resonance with periodic programs.
+ */
 const SAMPLE_EVENTS = 13;
-/** Taken before hosts get clocks of their own. */
+/** Captured before the simulator replaces `performance.now`. */
 const readRealMs = performance.now.bind(performance);
 
-/** Nothing reaches an application's instances and databases but through these. */
-const OF_PROGRAMS: readonly number[] = [EVENT.timer, EVENT.message, EVENT.request, EVENT.disk];
+/** The kinds of events that can run the code of an application's instances and databases. */
+const PROGRAM_EVENT_KINDS: readonly number[] = [EVENT.timer, EVENT.message, EVENT.request, EVENT.disk];
 
-/** Events that concern no node. */
 const HARNESS = subjectOf('harness');
 
 /** Number of pending `standStill` calls. While there are any, time stops in all worlds of this thread. */
-let stills = 0;
-let lastStill: Promise<unknown> = Promise.resolve();
+let pendingStandStills = 0;
+let lastStandStill: Promise<unknown> = Promise.resolve();
 
 /**
  * Lets no virtual time pass until this work is done, even while callers wait. The result comes after all continuations
  * of the running event, and in the order of the calls. So it does not matter to a run how long the work really takes.
  */
 export function standStill<T>(work: Promise<T>): Promise<T> {
-  stills++;
-  lastStill = Promise.allSettled([lastStill, work]).then(() => new Promise<void>(setRealImmediate));
-  return lastStill.then(() => {
-    stills--;
+  pendingStandStills++;
+  lastStandStill = Promise.allSettled([lastStandStill, work]).then(() => new Promise<void>(setRealImmediate));
+  return lastStandStill.then(() => {
+    pendingStandStills--;
     return work;
   });
 }
@@ -87,13 +83,13 @@ export interface SimJournal {
   settled?(): void;
 }
 
-/** Another future of a run; see harness/explore/evaluate/future.ts. */
+/** An alternative continuation of a run, with other timing (harness/explore/evaluate/future.ts). */
 export interface SimFuture {
-  /** The number of events that happen as they did. */
+  /** The number of events that stay as in the original run. */
   readonly kept: number;
-  /** Nanoseconds by which a later event comes late. */
+  /** The extra delay of a later event, in nanoseconds. */
   delay(event: SimEvent): number;
-  /** Whether an application's faults stop breaking its statements and catching its steps. */
+  /** If true, faults no longer break an application's statements or interrupt its calls of `step()`. */
   readonly isSparing?: boolean;
   /** Call when the clients' work has ended. */
   calmDown(): void;
@@ -101,7 +97,7 @@ export interface SimFuture {
 
 /** A machine with a clock of its own, whose time the world must not overtake (external/vm). */
 export interface SimPeer {
-  /** Runs towards this time, and schedules the events that it causes. Returns false if it is there already. */
+  /** Runs the machine towards this time, and schedules the events that it causes. False if it had reached it. */
   runUntil(dueNs: number): boolean;
 }
 
@@ -117,27 +113,26 @@ export class World {
   readonly #checksum = new Checksum();
   readonly #random: Random;
   /**
-   * The order of simultaneous events depends on their time and place, and not on the number of earlier draws. So a run
-   * stays the same when a list replaces its generator, and mostly so when shrinking removes an operation.
+   * Seeds the order of simultaneous events. The order depends on their time and subject, and not on earlier random
+   * numbers, so it mostly stays the same when shrinking removes an operation.
    */
   readonly #tieKey: number;
   #now = 0;
   #events = 0;
   #sequence = 0;
-  /** Number of outside callers that are waiting. */
-  #waits = 0;
+  #waitingCallers = 0;
   #running = false;
-  readonly #settled: (() => void)[] = [];
-  #glance: { readonly look: () => void; readonly everyNs: number } | undefined;
-  #glanceAt = Infinity;
-  #breakAt = Infinity;
+  readonly #settledCallbacks: (() => void)[] = [];
+  #inspector: { readonly inspect: () => void; readonly everyNs: number } | undefined;
+  #inspectAtNs = Infinity;
+  #breakAtEvent = Infinity;
   #onBreak: (() => void) | undefined;
   #isFrozen = false;
   readonly #samples = new Map<Subject, number>();
 
   observer: SimObserver | undefined;
 
-  /** What kills and power losses have destroyed. It is kept apart from logs and the history, which must not change. */
+  /** The bytes that kills and power failures have destroyed. They are not logged, which would change the history. */
   readonly lostBytes: LostBytes[] = [];
 
   /** Set while the harness watches the nodes (`Cluster.watchActivity`). */
@@ -149,8 +144,7 @@ export class World {
   peer: SimPeer | undefined;
 
   future: SimFuture | undefined;
-  /** The future, once it has begun. */
-  #forked: SimFuture | undefined;
+  #activeFuture: SimFuture | undefined;
 
   #refusal: UsageError | undefined;
 
@@ -186,12 +180,10 @@ export class World {
       .sort((a, b) => b.share - a.share);
   }
 
-  /** Whether a sparing future has begun. */
   get isSparing(): boolean {
-    return this.#forked?.isSparing === true;
+    return this.#activeFuture?.isSparing === true;
   }
 
-  /** Checksum of all draws and events so far. */
   get checksum(): string {
     return this.#checksum.text;
   }
@@ -211,19 +203,17 @@ export class World {
     return EPOCH_MS + this.#now / NANOS_PER_MS;
   }
 
-  /** A stream of draws for this purpose, from the world's seed. */
+  /** An ordinary random stream for this purpose, derived from the world's seed. */
   random(purpose: string): Random {
     return this.#random.fork(`sim/${purpose}`);
   }
 
-  /** The random stream of this place. Its draws depend on the moment (moment-random.ts). */
+  /** A random stream for this purpose whose numbers depend on the virtual time (moment-random.ts). */
   place(purpose: string): MomentRandom {
     return new MomentRandom(this.random(purpose), this, this.#checksum);
   }
 
-  /**
-   * Tells the observer, if there is one. On hot paths, check `observer` first, because creating an entry costs time.
-   */
+  /** Tells the observer, if any. Hot paths check `observer` first, to save building the entry. */
   note(entry: SimEntry): void {
     const { observer } = this;
     if (observer !== undefined) runForNobody(() => observer.note(entry));
@@ -237,28 +227,28 @@ export class World {
 
   /** Runs this after everything that the running event has caused, and before time passes. */
   whenSettled(run: () => void): void {
-    this.#settled.push(run);
+    this.#settledCallbacks.push(run);
   }
 
-  /** Calls `look` between two events: now, and then at this interval. It is no event, so it changes no run. */
-  glance(look: () => void, everyMs: number): void {
-    this.#glance = { look, everyNs: everyMs * NANOS_PER_MS };
-    this.glanceNow();
+  /** Calls `inspect` between two events: now, and then at this interval. That is not an event, so it changes no run. */
+  setInspector(inspect: () => void, everyMs: number): void {
+    this.#inspector = { inspect, everyNs: everyMs * NANOS_PER_MS };
+    this.inspectSoon();
   }
 
-  /** Brings the next glance forward to the end of the running event. */
-  glanceNow(): void {
-    this.#glanceAt = this.#now;
+  /** Makes the inspector run as soon as the current event has ended. */
+  inspectSoon(): void {
+    this.#inspectAtNs = this.#now;
   }
 
   /** Calls `run` once, between the event with this number and the next. Only the earliest request counts. */
   breakAfter(events: number, run: () => void): void {
-    if (events >= this.#breakAt) return;
-    this.#breakAt = events;
+    if (events >= this.#breakAtEvent) return;
+    this.#breakAtEvent = events;
     this.#onBreak = run;
   }
 
-  /** From now on an application's programs get no events. The harness's waits run out, at hardly any cost. */
+  /** Drops all further events of an application's programs, so that the harness's waits time out quickly. */
   freeze(): void {
     this.#isFrozen = true;
   }
@@ -275,7 +265,7 @@ export class World {
     const tie = mixBits(mixBits(this.#tieKey ^ time) + subject.bits + kind);
     const parent = this.#events;
     const event = { time, tie, sequence: this.#sequence++, parent, kind, subject, content, run, place: -1 };
-    if (this.#forked !== undefined) event.time += this.#forked.delay(event);
+    if (this.#activeFuture !== undefined) event.time += this.#activeFuture.delay(event);
     this.#queue.push(event);
     return event;
   }
@@ -288,22 +278,22 @@ export class World {
   wait<T>(begin: (settle: Settle<T>) => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       let settled = false;
-      const isFirst = (): boolean => {
+      const finishOnce = (): boolean => {
         if (settled) return false;
         settled = true;
-        this.#waits--;
+        this.#waitingCallers--;
         return true;
       };
       begin({
         resolve: (value) => {
-          if (isFirst()) resolve(value);
+          if (finishOnce()) resolve(value);
         },
         reject: (error) => {
-          if (isFirst()) reject(error);
+          if (finishOnce()) reject(error);
         },
       });
-      this.#waits++;
-      this.#run();
+      this.#waitingCallers++;
+      this.#startRunning();
     });
   }
 
@@ -334,15 +324,14 @@ export class World {
   }
 
   #until<T>(work: Promise<T>): Promise<T> {
-    const settled = (): number => this.#waits--;
+    const settled = (): number => this.#waitingCallers--;
     work.then(settled, settled);
-    this.#waits++;
-    this.#run();
+    this.#waitingCallers++;
+    this.#startRunning();
     return work;
   }
 
-  /** Runs events as long as a caller waits. */
-  #run(): void {
+  #startRunning(): void {
     if (this.#running) return;
     this.#running = true;
     holdErrors();
@@ -352,12 +341,13 @@ export class World {
   }
 
   #scheduleBatch(): void {
-    // Programs send stack traces. An arrow function would be in them, under a name that changes when its callback ends.
+    // The stack traces that programs send include this frame. Unlike an arrow function, a bound method has a stable
+    // name.
     const runEvents = this.#runEvents.bind(this);
     for (let callback = 0; callback < BATCH.callbacks; callback++) setRealImmediate(runEvents);
     setRealImmediate(() => {
       beginEvent();
-      if (this.#waits > 0) {
+      if (this.#waitingCallers > 0) {
         this.#scheduleBatch();
         return;
       }
@@ -369,34 +359,35 @@ export class World {
 
   #runEvents(): void {
     const endMs = readRealMs() + CALLBACK_MS;
-    for (let left = BATCH.events; left > 0 && this.#step(); left--) {
+    for (let count = 0; count < BATCH.events; count++) {
+      if (!this.#step()) return;
       drain?.();
-      const mayBeLate = this.#events % SAMPLE_EVENTS === 0 || this.peer !== undefined;
-      if (mayBeLate && readRealMs() > endMs) return;
+      const shouldCheckClock = this.#events % SAMPLE_EVENTS === 0 || this.peer !== undefined;
+      if (shouldCheckClock && readRealMs() > endMs) return;
     }
   }
 
-  /** Runs the next event or glance. Returns false if time stands still. */
+  /** Runs the next event, inspection or breakpoint. Returns false if time stands still. */
   #step(): boolean {
     beginEvent();
     this.journal?.settled?.();
-    if (this.#settled.length > 0) {
-      for (let run; (run = this.#settled.shift()) !== undefined;) run();
+    if (this.#settledCallbacks.length > 0) {
+      while (this.#settledCallbacks.length > 0) this.#settledCallbacks.shift()?.();
       beginEvent();
     }
-    if (this.#waits === 0 || stills > 0) return false;
-    if (this.#now >= this.#glanceAt) {
-      this.#glanceAt = this.#now + (this.#glance?.everyNs ?? Infinity);
-      this.#glance?.look();
-      // What follows from the glance belongs to the harness, so the next event must wait.
+    if (this.#waitingCallers === 0 || pendingStandStills > 0) return false;
+    if (this.#now >= this.#inspectAtNs) {
+      this.#inspectAtNs = this.#now + (this.#inspector?.everyNs ?? Infinity);
+      this.#inspector?.inspect();
+      // The inspector's continuations belong to the harness, so they must run before the next event.
       return true;
     }
-    if (this.#events >= this.#breakAt) {
-      this.#breakAt = Infinity;
+    if (this.#events >= this.#breakAtEvent) {
+      this.#breakAtEvent = Infinity;
       this.#onBreak?.();
       return true;
     }
-    if (this.future?.kept === this.#events) this.#fork(this.future);
+    if (this.future?.kept === this.#events) this.#startFuture(this.future);
     if (!this.#isFrozen && this.peer?.runUntil(this.#queue.nextTime) === true) return true;
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
@@ -404,9 +395,10 @@ export class World {
       throw new Error(
         'the simulation is deadlocked: the test is still waiting, but no more events are scheduled',
       );
-    if (this.#isFrozen && OF_PROGRAMS.includes(event.kind)) return true;
+    if (this.#isFrozen && PROGRAM_EVENT_KINDS.includes(event.kind)) return true;
     this.#now = event.time;
-    if (++this.#events % SAMPLE_EVENTS === 0)
+    this.#events++;
+    if (this.#events % SAMPLE_EVENTS === 0)
       this.#samples.set(event.subject, (this.#samples.get(event.subject) ?? 0) + 1);
     this.#checksum.fold(event.time);
     this.#checksum.fold(event.kind);
@@ -416,8 +408,8 @@ export class World {
     return true;
   }
 
-  #fork(future: SimFuture): void {
-    this.#forked = future;
+  #startFuture(future: SimFuture): void {
+    this.#activeFuture = future;
     this.#queue.postpone((event) => future.delay(event));
   }
 }

@@ -18,25 +18,23 @@ interface Segment {
 export class Acknowledgements {
   readonly #splitter = new FrameSplitter();
   /** Forwarded segments that are not known to be acknowledged yet, oldest first. */
-  readonly #open: Segment[] = [];
-  readonly #done: Segment = { received: 0, sent: 0 };
-  /** Whether a message was ever lost or duplicated. */
-  #touched = false;
+  readonly #unacknowledged: Segment[] = [];
+  readonly #acknowledged: Segment = { received: 0, sent: 0 };
+  #hasAlteredStream = false;
   /** The receiver's last acknowledgement, not yet parsed. */
   #latest: Buffer | undefined;
-  /** Number of bytes that the receiver says it has read. */
-  #read = 0;
-  #told = 0;
+  #readByReceiver = 0;
+  #lastToldSender = 0;
 
   /** Records that `received` bytes were forwarded to the receiver in place of `sent` bytes of the sender. */
   left(received: number, sent: number): void {
-    if (received !== sent) this.#touched = true;
-    const last = this.#open.at(-1);
+    if (received !== sent) this.#hasAlteredStream = true;
+    const last = this.#unacknowledged.at(-1);
     if (last !== undefined && last.received === last.sent && received === sent) {
       last.received += received;
       last.sent += sent;
     } else {
-      this.#open.push({ received, sent });
+      this.#unacknowledged.push({ received, sent });
     }
   }
 
@@ -45,17 +43,17 @@ export class Acknowledgements {
     const frames = this.#splitter.pass(chunk);
     if (this.#splitter.isOpaque) return frames;
     if (frames.length > 0) this.#latest = frames;
-    if (!this.#touched) return frames;
-    return this.owed() ?? NOTHING;
+    if (!this.#hasAlteredStream) return frames;
+    return this.owed() ?? Buffer.alloc(0);
   }
 
   /** An acknowledgement that is still due to the sender; undefined when there is none. */
   owed(): Buffer | undefined {
-    if (this.#splitter.isOpaque || !this.#touched) return undefined;
+    if (this.#splitter.isOpaque || !this.#hasAlteredStream) return undefined;
     this.#readLatest();
     const bytes = this.#translate();
-    if (bytes <= this.#told) return undefined;
-    this.#told = bytes;
+    if (bytes <= this.#lastToldSender) return undefined;
+    this.#lastToldSender = bytes;
     return encodeFrame(FRAME.ack, { bytes });
   }
 
@@ -68,25 +66,21 @@ export class Acknowledgements {
     const last = this.#latest === undefined ? undefined : framesIn(this.#latest).at(-1);
     this.#latest = undefined;
     const body = last === undefined ? undefined : decodeFrame(last).body;
-    if (isJsonObject(body) && typeof body['bytes'] === 'number') this.#read = body['bytes'];
+    if (isJsonObject(body) && typeof body['bytes'] === 'number') this.#readByReceiver = body['bytes'];
   }
 
   /** The count to acknowledge to the sender: how many of its bytes the receiver has read or the link has dropped. */
   #translate(): number {
-    const done = this.#done;
-    for (
-      let first = this.#open.at(0);
-      first !== undefined && done.received + first.received <= this.#read;
-      first = this.#open.at(0)
-    ) {
-      done.received += first.received;
-      done.sent += first.sent;
-      this.#open.shift();
+    const acknowledged = this.#acknowledged;
+    let first = this.#unacknowledged.at(0);
+    while (first !== undefined && acknowledged.received + first.received <= this.#readByReceiver) {
+      acknowledged.received += first.received;
+      acknowledged.sent += first.sent;
+      this.#unacknowledged.shift();
+      first = this.#unacknowledged.at(0);
     }
-    const first = this.#open.at(0);
-    const isPlain = first !== undefined && first.received === first.sent;
-    return done.sent + (isPlain ? this.#read - done.received : 0);
+    // Only in a segment without losses or duplicates does each byte that was read stand for one that was sent.
+    const isUnaltered = first !== undefined && first.received === first.sent;
+    return acknowledged.sent + (isUnaltered ? this.#readByReceiver - acknowledged.received : 0);
   }
 }
-
-const NOTHING = Buffer.alloc(0);

@@ -10,7 +10,7 @@ import type { Reservation, TokenBucket } from './token-bucket.ts';
 import { timerMs } from '../../base/time.ts';
 
 /** The state of a link as the pump sees it. It may change at any time. */
-export interface LinkCondition {
+export interface PumpLink {
   /** While a link is cut, nothing moves and neither side is told. */
   isCut(): boolean;
   /** Limits the bytes per second; undefined: no limit. */
@@ -25,9 +25,9 @@ export interface LinkCondition {
 }
 
 /** Maximum bytes buffered for a connection. Beyond that, the sender gets back-pressure. */
-const HELD_BYTES_MAX = 16 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 
-interface Held {
+interface QueuedParcel {
   bytes: Buffer;
   sent: number;
   readonly due: number;
@@ -39,24 +39,22 @@ interface Held {
 export class BytePump {
   readonly #source: Socket;
   readonly #sink: Socket;
-  readonly #condition: LinkCondition;
-  /** In order of arrival. */
-  readonly #line: Held[] = [];
+  readonly #link: PumpLink;
+  readonly #inOrder: QueuedParcel[] = [];
   /** Parcels that are held back, the next one to leave first. */
-  readonly #heldBack: Held[] = [];
-  /** A parcel that is partly forwarded. */
-  #leaving: Held | undefined;
-  #heldBytes = 0;
+  readonly #heldBack: QueuedParcel[] = [];
+  #partlySent: QueuedParcel | undefined;
+  #queuedBytes = 0;
   #lastDue = 0;
   #ended = false;
-  #told = false;
+  #hasReportedEnd = false;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(source: Socket, sink: Socket, condition: LinkCondition) {
+  constructor(source: Socket, sink: Socket, link: PumpLink) {
     this.#source = source;
     this.#sink = sink;
-    this.#condition = condition;
-    source.on('data', (chunk: Buffer) => this.#take(condition.shape(chunk)));
+    this.#link = link;
+    source.on('data', (chunk: Buffer) => this.#enqueueAll(link.shape(chunk)));
     source.on('end', () => this.finish());
     sink.on('drain', () => this.proceed());
     sink.on('close', () => this.proceed());
@@ -64,46 +62,46 @@ export class BytePump {
 
   /** Queues bytes that the proxy itself has generated. */
   add(bytes: Buffer): void {
-    this.#take([{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }]);
+    this.#enqueueAll([{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }]);
   }
 
-  /** Call when the source has ended or broken. `LinkCondition.ended` follows once all earlier bytes are forwarded. */
+  /** Call when the source has ended or broken. `PumpLink.ended` follows once all earlier bytes are forwarded. */
   finish(): void {
     this.#ended = true;
-    this.#told = false;
-    this.#take(this.#condition.rest());
+    this.#hasReportedEnd = false;
+    this.#enqueueAll(this.#link.rest());
   }
 
   /** Checks the link's state again, and forwards everything that is allowed. */
   proceed(): void {
     clearTimeout(this.#timer);
-    if (this.#condition.isCut()) {
+    if (this.#link.isCut()) {
       this.#source.pause();
       return;
     }
-    if (this.#sink.destroyed) this.#drop();
+    if (this.#sink.destroyed) this.#discardAll();
     this.#sink.cork();
     const waitMs = this.#releaseDue();
     this.#sink.uncork();
     if (waitMs !== undefined && waitMs > 0)
       this.#timer = setTimeout(() => this.proceed(), timerMs(Math.ceil(waitMs)));
-    if (this.#ended && this.#next() === undefined && !this.#told) {
-      this.#told = true;
-      this.#condition.ended();
-    } else if (this.#heldBytes <= HELD_BYTES_MAX) {
+    if (this.#ended && this.#next() === undefined && !this.#hasReportedEnd) {
+      this.#hasReportedEnd = true;
+      this.#link.ended();
+    } else if (this.#queuedBytes <= QUEUED_BYTES_MAX) {
       this.#source.resume();
     }
   }
 
-  #take(parcels: readonly Parcel[]): void {
-    for (const parcel of parcels) this.#hold(parcel);
-    if (this.#heldBytes > HELD_BYTES_MAX) this.#source.pause();
+  #enqueueAll(parcels: readonly Parcel[]): void {
+    for (const parcel of parcels) this.#enqueue(parcel);
+    if (this.#queuedBytes > QUEUED_BYTES_MAX) this.#source.pause();
     this.proceed();
   }
 
-  #hold({ bytes, sent, delayMs, heldBackMs }: Parcel): void {
+  #enqueue({ bytes, sent, delayMs, heldBackMs }: Parcel): void {
     const due = performance.now() + delayMs;
-    this.#heldBytes += bytes.length;
+    this.#queuedBytes += bytes.length;
     if (heldBackMs > 0) {
       const held = { bytes, sent, due: due + heldBackMs };
       const behind = this.#heldBack.findLastIndex((other) => other.due <= held.due);
@@ -112,7 +110,7 @@ export class BytePump {
     }
     // Never before an earlier parcel: jitter delays bytes, it does not reorder a stream.
     this.#lastDue = Math.max(this.#lastDue, due);
-    this.#line.push({ bytes, sent, due: this.#lastDue });
+    this.#inOrder.push({ bytes, sent, due: this.#lastDue });
   }
 
   /** Forwards everything that is due. Returns the milliseconds until the next parcel is due, if known. */
@@ -121,7 +119,7 @@ export class BytePump {
       if (this.#sink.writableNeedDrain) return undefined;
       const now = performance.now();
       if (next.due > now) return next.due - now;
-      next.reservation ??= this.#condition.bucket?.()?.reserve(next.bytes.length, now);
+      next.reservation ??= this.#link.bucket?.()?.reserve(next.bytes.length, now);
       const { count, due } = next.reservation ?? { count: next.bytes.length, due: now };
       if (due > now) return due - now;
       this.#release(next, count);
@@ -129,18 +127,19 @@ export class BytePump {
     return undefined;
   }
 
-  #next(): Held | undefined {
-    if (this.#leaving !== undefined) return this.#leaving;
-    const [inLine, heldBack] = [this.#line.at(0), this.#heldBack.at(0)];
-    if (inLine === undefined || heldBack === undefined) return inLine ?? heldBack;
-    return heldBack.due < inLine.due ? heldBack : inLine;
+  #next(): QueuedParcel | undefined {
+    if (this.#partlySent !== undefined) return this.#partlySent;
+    const inOrder = this.#inOrder.at(0);
+    const heldBack = this.#heldBack.at(0);
+    if (inOrder === undefined || heldBack === undefined) return inOrder ?? heldBack;
+    return heldBack.due < inOrder.due ? heldBack : inOrder;
   }
 
-  #release(next: Held, count: number): void {
+  #release(next: QueuedParcel, count: number): void {
     const { bytes } = next;
     const isWhole = count === bytes.length;
-    if (this.#leaving === undefined) {
-      if (next === this.#line[0]) this.#line.shift();
+    if (this.#partlySent === undefined) {
+      if (next === this.#inOrder[0]) this.#inOrder.shift();
       else this.#heldBack.shift();
     }
     if (count > 0) this.#sink.write(isWhole ? bytes : bytes.subarray(0, count));
@@ -149,16 +148,15 @@ export class BytePump {
     next.sent -= settled;
     next.reservation = undefined;
     next.bytes = bytes.subarray(count);
-    this.#heldBytes -= count;
-    this.#leaving = isWhole ? undefined : next;
-    this.#condition.left?.(count, settled);
+    this.#queuedBytes -= count;
+    this.#partlySent = isWhole ? undefined : next;
+    this.#link.left?.(count, settled);
   }
 
-  /** Call when the destination socket is gone. */
-  #drop(): void {
-    this.#line.length = 0;
+  #discardAll(): void {
+    this.#inOrder.length = 0;
     this.#heldBack.length = 0;
-    this.#leaving = undefined;
-    this.#heldBytes = 0;
+    this.#partlySent = undefined;
+    this.#queuedBytes = 0;
   }
 }

@@ -32,18 +32,19 @@ export interface ClientCuts {
 export function createClientCuts(cluster: Cluster, cutLinks: () => readonly Link[]): ClientCuts {
   const { time } = cluster;
   const cuts = new Set<readonly NodeId[]>();
-  const isCut = (node: NodeId): boolean => cuts.size > 0 && [...cuts].some((nodes) => nodes.includes(node));
-  const isSilent = (from: NodeId | undefined, to: NodeId | undefined): boolean =>
+  const areClientsCut = (node: NodeId): boolean =>
+    cuts.size > 0 && [...cuts].some((nodes) => nodes.includes(node));
+  const isLinkCut = (from: NodeId | undefined, to: NodeId | undefined): boolean =>
     from !== undefined && to !== undefined && cutLinks().some((link) => link.from === from && link.to === to);
   return {
-    reaches: (beside, node) => !isSilent(beside, node) && !isSilent(node, beside),
+    reaches: (beside, node) => !isLinkCut(beside, node) && !isLinkCut(node, beside),
     cutClients: (nodes) => void cuts.add(nodes),
     freeClients: (nodes) => void cuts.delete(nodes),
     async callAsClient(node, path, body, timeoutMs, beside) {
       const begun = time.now();
-      if (!isCut(node) && !isSilent(beside, node)) {
+      if (!areClientsCut(node) && !isLinkCut(beside, node)) {
         const reply = await cluster.call(node, path, body, timeoutMs);
-        if (!isCut(node) && !isSilent(node, beside)) return reply;
+        if (!areClientsCut(node) && !isLinkCut(node, beside)) return reply;
       }
       await time.sleep(Math.max(0, timeoutMs - (time.now() - begun) / NANOS_PER_MS));
       return { kind: 'lost', error: `no answer within ${timeoutMs} ms` };

@@ -14,13 +14,13 @@ import type { Random } from '../../base/random.ts';
 import { timerMs } from '../../base/time.ts';
 import type { LinkShape } from '../cluster.ts';
 import { Acknowledgements } from './acknowledgements.ts';
-import { BytePump, type LinkCondition } from './byte-pump.ts';
+import { BytePump, type PumpLink } from './byte-pump.ts';
 import { Gate } from './gate.ts';
 import { MessageShaper } from './message-shaper.ts';
 import { ProxyConnection, TcpProxy, resetSocket } from './tcp-proxy.ts';
 
 /** Timeout for the receiver to accept a connection. A node that dials directly uses the same. */
-const DIAL_MS_MAX = 500;
+const DIAL_TIMEOUT_MS = 500;
 
 export class LinkProxy {
   readonly #proxy = new TcpProxy<LinkConnection>({ allowHalfOpen: false });
@@ -78,7 +78,9 @@ class LinkConnection extends ProxyConnection {
   #pumps: readonly BytePump[] = [];
   /** Whether the receiver has accepted the connection. */
   #isEstablished = false;
-  /** It was dialled during a cut, or one side broke during a cut. It is reset when the link heals. */
+  /**
+   * Set if the connection was dialled during a cut, or one side broke during a cut. It is reset when the link heals.
+   */
   #isBroken = false;
   /** The receiver has forgotten the connection, and the sender must not learn of that. */
   #isForgotten = false;
@@ -107,7 +109,7 @@ class LinkConnection extends ProxyConnection {
   #open(receiver: Address): void {
     const outbound = this.connect(receiver);
     this.#pumps = this.#createPumps(outbound);
-    outbound.setTimeout(DIAL_MS_MAX, () => this.reset());
+    outbound.setTimeout(DIAL_TIMEOUT_MS, () => this.reset());
     outbound.on('connect', () => {
       outbound.setTimeout(0);
       this.#isEstablished = true;
@@ -122,25 +124,26 @@ class LinkConnection extends ProxyConnection {
     const isCut = (): boolean => this.#gate.isCut;
     const shaper = new MessageShaper(this.#gate);
     const acknowledgements = new Acknowledgements();
-    const asIs = (bytes: Buffer): ReturnType<LinkCondition['shape']> =>
+    const undelayed = (bytes: Buffer): ReturnType<PumpLink['shape']> =>
       bytes.length === 0 ? [] : [{ bytes, sent: 0, delayMs: 0, heldBackMs: 0 }];
-    const forth: LinkCondition = {
+    const forth: PumpLink = {
       isCut,
       bucket: () => this.#gate.bucket,
       shape: (bytes) => shaper.shape(bytes),
       rest: () => shaper.rest(),
       left(bytes, sent) {
         acknowledgements.left(bytes, sent);
+        // The receiver never sees a lost message, so the proxy acknowledges it.
         const owed = bytes === 0 ? acknowledgements.owed() : undefined;
         if (owed !== undefined) backward.add(owed);
       },
       ended: () => this.#forwardClose(() => outbound.end()),
     };
     // The returning bytes are acknowledgements, not messages. A cut stops them, but the shape does not affect them.
-    const back: LinkCondition = {
+    const back: PumpLink = {
       isCut,
-      shape: (bytes) => asIs(acknowledgements.pass(bytes)),
-      rest: () => asIs(acknowledgements.takeRest()),
+      shape: (bytes) => undelayed(acknowledgements.pass(bytes)),
+      rest: () => undelayed(acknowledgements.takeRest()),
       ended: () => this.#forwardClose(() => inbound.end()),
     };
     const backward = new BytePump(outbound, inbound, back);

@@ -35,18 +35,18 @@ export class MessageShaper {
   shape(chunk: Buffer): Parcel[] {
     const frames = this.#splitter.pass(chunk);
     const { shape } = this.#gate;
-    if (this.#splitter.isOpaque || !shapesMessages(shape)) return this.#late(frames);
+    if (this.#splitter.isOpaque || !shapesMessages(shape)) return this.#delayOnly(frames);
     return framesIn(frames).flatMap((frame) => this.#shapeFrame(frame, shape));
   }
 
   /** The incomplete frame at the end of the connection. */
   rest(): Parcel[] {
-    return this.#late(this.#splitter.takeRest());
+    return this.#delayOnly(this.#splitter.takeRest());
   }
 
   #shapeFrame(frame: Buffer, shape: LinkShape): Parcel[] {
     const kind = kindOf(frame);
-    if (kind !== FRAME.message && kind !== FRAME.probe) return this.#late(frame);
+    if (kind !== FRAME.message && kind !== FRAME.probe) return this.#delayOnly(frame);
     const { loss = 0, duplicate = 0, corrupt = 0 } = shape;
     if (this.#happens(loss))
       return [{ bytes: NOTHING, sent: frame.length, delayMs: this.#gate.drawDelayMs(), heldBackMs: 0 }];
@@ -61,8 +61,7 @@ export class MessageShaper {
     return { bytes, sent, delayMs: this.#gate.drawDelayMs(), heldBackMs };
   }
 
-  /** Passes bytes in order, with the link's delay. */
-  #late(bytes: Buffer): Parcel[] {
+  #delayOnly(bytes: Buffer): Parcel[] {
     if (bytes.length === 0) return [];
     return [{ bytes, sent: bytes.length, delayMs: this.#gate.drawDelayMs(), heldBackMs: 0 }];
   }

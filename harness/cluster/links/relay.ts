@@ -1,8 +1,8 @@
 /**
- * One connection through a proxy. Unlike node programs (link-proxy.ts), outside systems send both ways on a
- * connection. So each direction passes the gate of its own link, and the faults stay within what TCP can show:
+ * One connection through a proxy. Unlike node programs (link-proxy.ts), external systems send both ways on a
+ * connection. So each direction passes the gate of its own link, and faults show only as they do in real TCP:
  *
- * - A cut holds back bytes, FIN and RST in silence. They arrive in order when it heals, as TCP would retransmit them.
+ * - A cut silently holds back bytes, FIN and RST. They arrive in order when it heals.
  * - Against a one-way cut, bytes flow until a window is full, because their acknowledgements are cut.
  * - A handshake needs both directions. The kernel accepts a connection that is dialled during a cut, but the receiver
  *   never learns of it, and it is reset when the cut heals.
@@ -28,9 +28,9 @@ const isAnyCut = (gates: readonly Gate[]): boolean => gates.some(({ isCut }) => 
 export class Relay extends ProxyConnection {
   route: Route;
   #pumps: readonly BytePump[] = [];
-  #isUnanswered = false;
+  #wasDialledDuringCut = false;
   readonly #held = { forth: false, back: false };
-  #awaited = 0;
+  #pendingHolds = 0;
 
   /** @param inbound paused, and allowed to be half open */
   constructor(inbound: Socket, route: Route) {
@@ -47,15 +47,15 @@ export class Relay extends ProxyConnection {
     const { inbound } = this;
     if (inbound.destroyed) return;
     if (isAnyCut(this.gates)) {
-      this.#isUnanswered = true;
+      this.#wasDialledDuringCut = true;
       inbound.resume();
     } else if (port === undefined) {
       this.reset();
     } else {
       const outbound = this.connect({ host, port });
       this.#pumps = [
-        this.#pump(inbound, outbound, 'forth', 'back'),
-        this.#pump(outbound, inbound, 'back', 'forth'),
+        this.#createPump(inbound, outbound, 'forth', 'back'),
+        this.#createPump(outbound, inbound, 'back', 'forth'),
       ];
       this.proceed();
     }
@@ -63,7 +63,7 @@ export class Relay extends ProxyConnection {
 
   /** Acts on a change of the route or its gates. */
   proceed(): void {
-    if (this.#isUnanswered && !isAnyCut(this.gates)) this.reset();
+    if (this.#wasDialledDuringCut && !isAnyCut(this.gates)) this.reset();
     for (const pump of this.#pumps) pump.proceed();
   }
 
@@ -75,9 +75,9 @@ export class Relay extends ProxyConnection {
 
   /** Keeps back the dialler's bytes during the work, whatever `hold` is told meanwhile. */
   protected holdUntil(work: Promise<unknown>): void {
-    this.#awaited++;
+    this.#pendingHolds++;
     void work.finally(() => {
-      this.#awaited--;
+      this.#pendingHolds--;
       this.proceed();
     });
   }
@@ -88,24 +88,25 @@ export class Relay extends ProxyConnection {
   /** Tells such a proxy that this many more bytes have left. */
   protected forwarded?(way: keyof Route, count: number): void;
 
-  #pump(source: Socket, sink: Socket, way: keyof Route, reverse: keyof Route): BytePump {
+  #createPump(source: Socket, sink: Socket, way: keyof Route, reverse: keyof Route): BytePump {
     let unacknowledged = 0;
-    const late = (arrived: Buffer): Parcel[] => {
-      const { bytes = arrived, delayMs: ownMs = 0 } =
-        (arrived.length > 0 && this.intercept?.(way, arrived)) || {};
-      const delayMs = ownMs + Math.max(0, ...this.route[way].map((gate) => gate.drawDelayMs()));
+    const toParcels = (arrived: Buffer): Parcel[] => {
+      const intercepted = arrived.length > 0 ? this.intercept?.(way, arrived) : undefined;
+      const { bytes = arrived, delayMs: interceptMs = 0 } = intercepted ?? {};
+      const delayMs = interceptMs + Math.max(0, ...this.route[way].map((gate) => gate.drawDelayMs()));
       return [{ bytes, sent: bytes.length, delayMs, heldBackMs: 0 }];
     };
     const pump = new BytePump(source, sink, {
       isCut: () => {
+        // While the reverse direction is open, its acknowledgements arrive at once.
         if (!isAnyCut(this.route[reverse])) unacknowledged = 0;
-        if (this.#held[way] || (way === 'forth' && this.#awaited > 0)) return true;
+        if (this.#held[way] || (way === 'forth' && this.#pendingHolds > 0)) return true;
         return isAnyCut(this.route[way]) || unacknowledged >= WINDOW_BYTES;
       },
       bucket: () => this.route[way].find(({ bucket }) => bucket !== undefined)?.bucket,
-      shape: late,
+      shape: toParcels,
       // The end of the stream gets the same delay as its bytes.
-      rest: () => late(Buffer.alloc(0)),
+      rest: () => toParcels(Buffer.alloc(0)),
       left: (bytes) => {
         unacknowledged += bytes;
         this.forwarded?.(way, bytes);

@@ -1,8 +1,6 @@
-/**
- * A token bucket: bounds a rate while letting short bursts through.
- */
+/** A token bucket, which limits a rate but lets short bursts through. */
 
-/** Size of a burst, in milliseconds at the full rate. */
+/** The size of a burst, in milliseconds at the full rate. */
 const BURST_MS = 50;
 
 /** Smallest burst in bytes, so that a slow link still moves small messages whole. */
@@ -32,8 +30,8 @@ export class TokenBucket {
   }
 
   /**
-   * Reserves a part of these bytes, and borrows future tokens if necessary. So connections that share the bucket take
-   * turns, and one with many small messages cannot starve the others.
+   * Reserves up to `bytes`, and borrows future tokens if necessary. The reserved `count` may be sent at `due`. So
+   * connections that share the bucket take turns, and one with many small messages cannot starve the others.
    */
   reserve(bytes: number, now: number): Reservation {
     this.#fill(now);

@@ -14,7 +14,7 @@ import { usedCpuMs } from '../clock.ts';
 import type { FunctionData, FunctionOutcome, NodeFunction } from '../program.ts';
 
 /** V8's timeout for the first attempt, as a multiple of the deadline. */
-const FIRST_LIMIT = 1.5;
+const FIRST_TIMEOUT_FACTOR = 1.5;
 
 export interface FunctionCall {
   readonly name: string;
@@ -40,10 +40,10 @@ export class FunctionRunner {
   }
 
   run(call: FunctionCall): FunctionOutcome {
-    if (call.deadlineMs === Infinity) return this.#try(call);
-    for (let limitMs = Math.max(1, FIRST_LIMIT * call.deadlineMs); ; limitMs *= 2) {
+    if (call.deadlineMs === Infinity) return this.#callOnce(call);
+    for (let limitMs = Math.max(1, FIRST_TIMEOUT_FACTOR * call.deadlineMs); ; limitMs *= 2) {
       const before = this.#readCpuMs();
-      const outcome = within(limitMs, () => this.#try(call));
+      const outcome = runWithTimeout(limitMs, () => this.#callOnce(call));
       if (outcome !== undefined) return outcome;
       if (this.#readCpuMs() - before >= call.deadlineMs) {
         const error = `did not end within ${formatDuration(call.deadlineMs)}`;
@@ -52,7 +52,7 @@ export class FunctionRunner {
     }
   }
 
-  #try({ name, input }: FunctionCall): FunctionOutcome {
+  #callOnce({ name, input }: FunctionCall): FunctionOutcome {
     const steps = this.#steps.fill(0);
     try {
       if (!Object.hasOwn(this.#functions, name)) throw new Error(`the program has no function '${name}'`);
@@ -86,11 +86,11 @@ function isData(result: unknown): result is FunctionData {
 }
 
 /** Made when it is first needed, because most programs have no functions. */
-let caller: { readonly script: Script; readonly globals: { run?: unknown } } | undefined;
+let timeoutScript: { readonly script: Script; readonly globals: { run?: unknown } } | undefined;
 
 /** The result of `run`, or undefined if it was stopped after this much real time. */
-function within<T>(limitMs: number, run: () => T): T | undefined {
-  const { script, globals } = (caller ??= { script: new Script('run()'), globals: createContext() });
+function runWithTimeout<T>(limitMs: number, run: () => T): T | undefined {
+  const { script, globals } = (timeoutScript ??= { script: new Script('run()'), globals: createContext() });
   globals.run = run;
   try {
     return script.runInContext(globals, { timeout: timerMs(Math.ceil(limitMs)) }) as T;

@@ -15,8 +15,12 @@ const HEAP_MIB_MAX = 1024;
 /** Size of V8's young generation. The default would take most of a small container's memory. */
 const YOUNG_MIB = 24;
 
+/** Indexes of the latest call's progress: the number of its steps, and 1 once the thread has begun it. */
+const STEPS = 0;
+const HAS_BEGUN = 1;
+
 export class FunctionThread implements NodeFunctions {
-  /** The steps of the latest call, and whether the thread has begun it. Shared memory outlives the thread. */
+  /** Shared with the thread, and so readable after its death. It has the elements `STEPS` and `HAS_BEGUN`. */
   readonly #progress = new Uint32Array(new SharedArrayBuffer(2 * Uint32Array.BYTES_PER_ELEMENT));
   #thread: Thread<FunctionCall> | undefined;
   #settle: (outcome: FunctionOutcome) => void = () => undefined;
@@ -34,7 +38,7 @@ export class FunctionThread implements NodeFunctions {
       this.#settle = settle;
       this.#progress.fill(0);
       this.#thread ??= this.#start();
-      this.#thread.post({ name, input, deadlineMs }, buffersOf(input));
+      this.#thread.post({ name, input, deadlineMs }, listTransferables(input));
     };
     return this.#enqueue(() => new Promise(call));
   }
@@ -50,9 +54,10 @@ export class FunctionThread implements NodeFunctions {
       onMessage: (message) => ('kind' in message ? this.#settle(message) : this.#logged(message)),
       onEnded: (why) => {
         this.#thread = undefined;
-        const [steps, begun] = this.#progress;
+        const steps = this.#progress[STEPS];
         // The thread ended before the call began, perhaps for lack of descriptors. The function is not to blame.
-        if (begun === 0) throw new Error(`the thread for functions does not work: ${why}`);
+        if (this.#progress[HAS_BEGUN] === 0)
+          throw new Error(`the thread for functions does not work: ${why}`);
         this.#settle(
           why.includes('out of memory')
             ? { kind: 'out-of-memory', error: `needed more than ${heapMib} MiB of memory`, steps }
@@ -63,19 +68,21 @@ export class FunctionThread implements NodeFunctions {
   }
 }
 
-/** The main function of the thread. Returns its log. A thread's own output is buffered, and lost when it dies. */
+/**
+ * The thread's main function. It returns a log that posts to the main thread, since buffered output dies with a thread.
+ */
 export function serveFunctions({ functions = {} }: NodeProgram): (...entry: Logged) => void {
   const { data, listen, post } = insideThread<Uint32Array, FunctionCall, FunctionOutcome | Logged>();
-  const runner = new FunctionRunner(functions, data.subarray(0, 1));
+  const runner = new FunctionRunner(functions, data.subarray(STEPS, STEPS + 1));
   listen((call) => {
-    data[1] = 1;
+    data[HAS_BEGUN] = 1;
     const outcome = runner.run(call);
-    post(outcome, outcome.kind === 'returned' ? buffersOf(outcome) : []);
+    post(outcome, outcome.kind === 'returned' ? listTransferables(outcome) : []);
   });
   return (...entry) => post(entry);
 }
 
 /** The buffers to transfer to the other thread. The data must be a copy. */
-function buffersOf({ blocks = [] }: FunctionData): ArrayBuffer[] {
+function listTransferables({ blocks = [] }: FunctionData): ArrayBuffer[] {
   return blocks.map(({ buffer }) => buffer as ArrayBuffer);
 }

@@ -41,9 +41,9 @@ export const REQUEST_BYTES_MAX = LIMITS.request.most;
 
 const NOTHING = Buffer.alloc(0);
 
-const AT = { checksum: 4, kind: 8, body: 9 } as const;
+const OFFSET = { checksum: 4, kind: 8, body: 9 } as const;
 /** Minimum length of a frame: checksum, kind, and one character of JSON. */
-const FRAME_BYTES_MIN = AT.body - AT.checksum + 1;
+const FRAME_BYTES_MIN = OFFSET.body - OFFSET.checksum + 1;
 
 /** The checksum of a frame is wrong: its content changed on the way. */
 export class DamagedFrame extends Error {
@@ -54,84 +54,77 @@ export class DamagedFrame extends Error {
 export function encodeFrame(kind: number, body: Json, bytes?: Uint8Array): Buffer {
   // A value without a JSON form, such as undefined, arrives as null.
   const text = (JSON.stringify(body) as string | undefined) ?? 'null';
-  const textEnd = AT.body + Buffer.byteLength(text);
-  const size = frameSize(textEnd - AT.body, bytes);
+  const textEnd = OFFSET.body + Buffer.byteLength(text);
+  const size = frameSize(textEnd - OFFSET.body, bytes);
   requireFitting(size);
   const frame = Buffer.allocUnsafe(size);
-  frame.writeUInt32BE(size - AT.checksum, 0);
-  frame.writeUInt8(kind, AT.kind);
-  frame.write(text, AT.body, 'utf8');
+  frame.writeUInt32BE(size - OFFSET.checksum, 0);
+  frame.writeUInt8(kind, OFFSET.kind);
+  frame.write(text, OFFSET.body, 'utf8');
   if (bytes !== undefined) frame.set(bytes, frame.writeUInt8(0, textEnd));
-  frame.writeUInt32BE(crc32(frame.subarray(AT.kind)), AT.checksum);
+  frame.writeUInt32BE(crc32(frame.subarray(OFFSET.kind)), OFFSET.checksum);
   return frame;
 }
 
 /** The size of a whole frame with this much JSON text and this binary part. */
 export function frameSize(textBytes: number, bytes?: Uint8Array): number {
-  return AT.body + textBytes + (bytes === undefined ? 0 : 1 + bytes.length);
+  return OFFSET.body + textBytes + (bytes === undefined ? 0 : 1 + bytes.length);
 }
 
 /** Throws a RangeError if no frame can have this size. */
 export function requireFitting(size: number): void {
-  const length = size - AT.checksum;
+  const length = size - OFFSET.checksum;
   if (length > FRAME_BYTES_MAX)
     throw new RangeError(`a message of ${length} bytes exceeds ${FRAME_BYTES_MAX}`);
 }
 
 export function kindOf(frame: Buffer): number {
-  return frame.readUInt8(AT.kind);
+  return frame.readUInt8(OFFSET.kind);
 }
 
-/**
- * Decodes a complete frame. Throws a `DamagedFrame` if the checksum is wrong, and a SyntaxError if the body is not
- * JSON.
- */
+/** Throws a `DamagedFrame` if the checksum is wrong, and a SyntaxError if the body is not JSON. */
 export function decodeFrame(frame: Buffer): Frame {
-  const checked = frame.subarray(AT.kind);
-  if (crc32(checked) !== frame.readUInt32BE(AT.checksum))
+  const checked = frame.subarray(OFFSET.kind);
+  if (crc32(checked) !== frame.readUInt32BE(OFFSET.checksum))
     throw new DamagedFrame(`a frame of ${frame.length} bytes is not what was sent: its checksum is wrong`);
   const kind = kindOf(frame);
-  const zero = frame.indexOf(0, AT.body);
-  const body = JSON.parse(frame.toString('utf8', AT.body, zero < 0 ? frame.length : zero)) as Json;
+  const zero = frame.indexOf(0, OFFSET.body);
+  const body = JSON.parse(frame.toString('utf8', OFFSET.body, zero < 0 ? frame.length : zero)) as Json;
   if (zero < 0) return { kind, body };
   // A plain Uint8Array, as simulated nodes get. A Buffer's `slice` does not copy, and a view exposes the whole frame.
   return { kind, body, bytes: new Uint8Array(frame.subarray(zero + 1)) };
 }
 
-/**
- * A copy of a complete frame with one bit of the body flipped.
- *
- * @param place in [0, 1), selects the bit
- */
+/** A copy of a complete frame with one bit of the body flipped. `place`, in [0, 1), selects the bit. */
 export function damaged(frame: Buffer, place: number): Buffer {
   const copy = Buffer.from(frame);
-  const bit = Math.floor(place * 8 * (frame.length - AT.body));
-  const at = AT.body + (bit >> 3);
+  const bit = Math.floor(place * 8 * (frame.length - OFFSET.body));
+  const at = OFFSET.body + (bit >> 3);
   copy.writeUInt8(copy.readUInt8(at) ^ (1 << (bit & 7)), at);
   return copy;
 }
 
 /** Splits the byte stream of one connection into frames. The bytes arrive in pieces of any size. */
 export class FrameSplitter {
-  /** Whether `pass` has found that the bytes are not frames. */
+  /** Set once `pass` has found that the stream does not consist of frames. */
   isOpaque = false;
   #chunks: Buffer[] = [];
   #buffered = 0;
   /** Number of bytes that complete the next frame, or its length field. */
-  #wanted: number = AT.checksum;
+  #neededBytes: number = OFFSET.checksum;
 
   /** Returns the frames that this piece completes, in one buffer (see `framesIn`). Throws for an invalid length. */
   push(chunk: Buffer): Buffer {
     this.#chunks.push(chunk);
     this.#buffered += chunk.length;
-    if (this.#buffered < this.#wanted) return NOTHING;
+    if (this.#buffered < this.#neededBytes) return NOTHING;
     // Joins the pieces only when a frame is complete, so that a long frame in many pieces is copied once.
     const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     let end = 0;
     for (;;) {
-      this.#wanted = wantedBytes(bytes, end);
-      if (bytes.length < end + this.#wanted) break;
-      end += this.#wanted;
+      this.#neededBytes = measureFrame(bytes, end);
+      if (bytes.length < end + this.#neededBytes) break;
+      end += this.#neededBytes;
     }
     this.#chunks = end < bytes.length ? [bytes.subarray(end)] : [];
     this.#buffered = bytes.length - end;
@@ -151,16 +144,15 @@ export class FrameSplitter {
     const rest = Buffer.concat(this.#chunks);
     this.#chunks = [];
     this.#buffered = 0;
-    this.#wanted = AT.checksum;
+    this.#neededBytes = OFFSET.checksum;
     return rest;
   }
 }
 
-/** Separates joined frames. */
 export function framesIn(bytes: Buffer): Buffer[] {
   const frames: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
-    const end = at + wantedBytes(bytes, at);
+    const end = at + measureFrame(bytes, at);
     frames.push(bytes.subarray(at, end));
     at = end;
   }
@@ -168,10 +160,10 @@ export function framesIn(bytes: Buffer): Buffer[] {
 }
 
 /** Length of the frame at this offset, or of its length field while that is incomplete. */
-function wantedBytes(bytes: Buffer, at: number): number {
-  if (bytes.length < at + AT.checksum) return AT.checksum;
+function measureFrame(bytes: Buffer, at: number): number {
+  if (bytes.length < at + OFFSET.checksum) return OFFSET.checksum;
   const length = bytes.readUInt32BE(at);
   if (length < FRAME_BYTES_MIN || length > FRAME_BYTES_MAX)
     throw new Error(`a frame claims ${length} bytes, which is not a valid length`);
-  return AT.checksum + length;
+  return OFFSET.checksum + length;
 }

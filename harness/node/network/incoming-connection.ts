@@ -19,7 +19,7 @@ import {
 import type { NodeId } from '../program.ts';
 
 /** Maximum delay of an acknowledgement in milliseconds. Far below the sender's timeout (peer-connection.ts). */
-const ACKNOWLEDGED_MS = 20;
+const ACK_DELAY_MS = 20;
 
 export interface IncomingEvents {
   /** Whether this node is `to`, and `from` is one of its peers. */
@@ -33,23 +33,20 @@ export interface IncomingEvents {
   refused(from: NodeId | undefined, reason: string, damaged: boolean): void;
 }
 
-/**
- * Reads a connection until it ends. Does not catch errors of the message handler, because they are crashes of the
- * program.
- */
+/** Reads a connection until it ends. An error of the message handler is not caught, so that it crashes the program. */
 export function readConnection(socket: Socket, events: IncomingEvents): void {
   const splitter = new FrameSplitter();
   let from: NodeId | undefined;
-  let read = 0;
-  let acknowledging: NodeJS.Timeout | undefined;
+  let bytesRead = 0;
+  let ackTimer: NodeJS.Timeout | undefined;
 
   const acknowledge = (): void => {
-    acknowledging = undefined;
-    socket.write(encodeFrame(FRAME.ack, { bytes: read }));
+    ackTimer = undefined;
+    socket.write(encodeFrame(FRAME.ack, { bytes: bytesRead }));
   };
 
   /** Handles a frame. Returns an error if the frame is not allowed here. */
-  const take = ({ kind, body, bytes }: Frame): Error | undefined => {
+  const handleFrame = ({ kind, body, bytes }: Frame): Error | undefined => {
     const fields = isJsonObject(body) ? body : {};
     if (from === undefined) {
       if (kind !== FRAME.hello) return new Error(`expected a hello first, found a frame of kind ${kind}`);
@@ -73,36 +70,35 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
   };
 
   socket.on('data', (chunk: Buffer) => {
-    const frames = attempt(() => framesIn(splitter.push(chunk)));
+    const frames = catchParseError(() => framesIn(splitter.push(chunk)));
     if (frames instanceof Error) {
       refuse(frames);
       return;
     }
-    const isNew = from === undefined;
+    const awaitsHello = from === undefined;
     for (const bytes of frames) {
-      const frame = attempt(() => decodeFrame(bytes));
-      const problem = frame instanceof Error ? frame : take(frame);
+      const frame = catchParseError(() => decodeFrame(bytes));
+      const problem = frame instanceof Error ? frame : handleFrame(frame);
       if (problem !== undefined) {
         refuse(problem);
         return;
       }
     }
-    read += chunk.length;
+    bytesRead += chunk.length;
     // Only a recognised peer receives an acknowledgement. That tells the peer that it has reached the right node.
     if (from === undefined) return;
-    if (isNew) acknowledge();
-    else acknowledging ??= setTimeout(acknowledge, ACKNOWLEDGED_MS);
+    if (awaitsHello) acknowledge();
+    else ackTimer ??= setTimeout(acknowledge, ACK_DELAY_MS);
   });
   // 'close' follows, and the peer dials again.
   socket.on('error', () => undefined);
   socket.on('close', () => {
-    clearTimeout(acknowledging);
+    clearTimeout(ackTimer);
     if (from !== undefined) events.ended(from);
   });
 }
 
-/** Returns parsing errors, which end only the connection. Errors of the program must not be caught here. */
-function attempt<T>(parse: () => T): T | Error {
+function catchParseError<T>(parse: () => T): T | Error {
   try {
     return parse();
   } catch (error) {

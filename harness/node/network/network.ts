@@ -28,8 +28,7 @@ export async function startNetwork(config: NetworkConfig, log: NodeLog): Promise
   return network;
 }
 
-/** Counts of connections from one peer; see `PeerConnections`. */
-interface Received {
+interface IncomingCounts {
   opened: number;
   open: number;
   damaged: number;
@@ -42,7 +41,7 @@ export class PeerNetwork implements NodeNetwork {
   readonly #server: Server;
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #incoming = new Set<Socket>();
-  readonly #received = new Map<NodeId, Received>();
+  readonly #received = new Map<NodeId, IncomingCounts>();
   readonly #probes = new HeardProbes();
   #handler: MessageHandler | undefined;
 
@@ -54,13 +53,12 @@ export class PeerNetwork implements NodeNetwork {
 
   async open(): Promise<void> {
     const { id: from, host, peerPort, peers, hostsFile } = this.#config;
-    const lookup = hostsFile === undefined ? {} : { lookup: lookupIn(hostsFile) };
+    const lookup = hostsFile === undefined ? {} : { lookup: createHostsLookup(hostsFile) };
     this.#server.listen(peerPort, host);
     await once(this.#server, 'listening');
     for (const [to, text] of Object.entries(peers)) {
       const destination = { ...parseAddress(text, `peers.${to}`), ...lookup };
       this.#links.set(to, new PeerLink({ from, to, destination, log: this.#log }));
-      this.#received.set(to, { opened: 0, open: 0, damaged: 0 });
     }
   }
 
@@ -82,11 +80,10 @@ export class PeerNetwork implements NodeNetwork {
   }
 
   connections(): Record<NodeId, PeerConnections> {
-    const known = [...this.#links].map(([peer, link]) => {
-      const received = { opened: 0, open: 0, damaged: 0, ...this.#received.get(peer) };
-      return [peer, { out: link.connections(), in: received }];
-    });
-    return Object.fromEntries(known) as Record<NodeId, PeerConnections>;
+    const connections: Record<NodeId, PeerConnections> = {};
+    for (const [peer, link] of this.#links)
+      connections[peer] = { out: link.connections(), in: { ...this.#getCounts(peer) } };
+    return connections;
   }
 
   /** Closes the connection to a peer gracefully, and dials a new one. Returns false if none is open. */
@@ -115,22 +112,21 @@ export class PeerNetwork implements NodeNetwork {
       expects: (from, to): from is NodeId =>
         to === this.#config.id && typeof from === 'string' && Object.hasOwn(this.#config.peers, from),
       opened: (from) => {
-        this.#count(from, 'opened', 1);
-        this.#count(from, 'open', 1);
+        this.#getCounts(from).opened++;
+        this.#getCounts(from).open++;
       },
-      ended: (from) => this.#count(from, 'open', -1),
+      ended: (from) => this.#getCounts(from).open--,
       message: (...message) => this.#handler?.(...message),
       probe: (from, nonce) => this.#probes.remember(nonce, from),
       refused: (peer, reason, damaged) => {
-        if (peer !== undefined && damaged) this.#count(peer, 'damaged', 1);
+        if (peer !== undefined && damaged) this.#getCounts(peer).damaged++;
         this.#log.warn('peer-refused', { peer: peer ?? 'unknown', reason });
       },
     });
   }
 
-  #count(peer: NodeId, what: keyof Received, by: number): void {
-    const counts = this.#received.get(peer);
-    if (counts !== undefined) counts[what] += by;
+  #getCounts(peer: NodeId): IncomingCounts {
+    return this.#received.getOrInsert(peer, { opened: 0, open: 0, damaged: 0 });
   }
 }
 
@@ -139,7 +135,7 @@ export class PeerNetwork implements NodeNetwork {
  * each time. Some runtimes cannot remove a name from the system's resolver for one node only, so they remove it from
  * that node's own file. A missing name fails with ENOTFOUND, as it does in the system's resolver.
  */
-function lookupIn(file: string): LookupFunction {
+function createHostsLookup(file: string): LookupFunction {
   return (name, options, callback) => {
     void resolveHost(file, name).then((address) => {
       if (address instanceof Error) callback(address, '', 0);

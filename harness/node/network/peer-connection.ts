@@ -10,8 +10,7 @@ import type { Address } from '../config.ts';
 import type { ConnectionEnd } from './connections.ts';
 import { decodeFrame, FRAME, framesIn, FrameSplitter } from './frames.ts';
 
-/** Timeout for opening a connection, in milliseconds. */
-const CONNECT_MS_MAX = 500;
+const CONNECT_TIMEOUT_MS = 500;
 
 /** Bounds of the timeout for an acknowledgement, in milliseconds. Within them, it adapts to the link. */
 export const PATIENCE_MS = { min: 500, max: 4000 } as const;
@@ -35,33 +34,33 @@ export class PeerConnection {
   readonly #socket: Socket;
   readonly #events: ConnectionEvents;
   readonly #splitter = new FrameSplitter();
-  #end: ConnectionEnd = 'unreachable';
+  #endReason: ConnectionEnd = 'unreachable';
   #established = false;
-  #patienceMs: number;
-  #written = 0;
-  #acknowledged = 0;
+  #ackTimeoutMs: number;
+  #bytesWritten = 0;
+  #bytesAcknowledged = 0;
   #waitingSince = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(destination: Destination, hello: Buffer, patienceMs: number, events: ConnectionEvents) {
+  constructor(destination: Destination, hello: Buffer, ackTimeoutMs: number, events: ConnectionEvents) {
     this.#events = events;
-    this.#patienceMs = patienceMs;
+    this.#ackTimeoutMs = ackTimeoutMs;
     this.#socket = connect({ ...destination, noDelay: true });
-    this.#socket.setTimeout(CONNECT_MS_MAX, () => this.#socket.destroy());
+    this.#socket.setTimeout(CONNECT_TIMEOUT_MS, () => this.#socket.destroy());
     this.#socket.on('connect', () => {
       this.#socket.setTimeout(0);
-      this.#end = 'broken';
+      this.#endReason = 'broken';
       this.write(hello);
     });
     this.#socket.on('data', (chunk: Buffer) => this.#readAcknowledgements(chunk));
     this.#socket.on('drain', () => events.writable());
     // 'close' follows and reports the end.
     this.#socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
-      if (syscall === 'getaddrinfo') this.#end = 'unresolved';
+      if (syscall === 'getaddrinfo') this.#endReason = 'unresolved';
     });
     this.#socket.on('close', () => {
       clearTimeout(this.#timer);
-      events.ended(this.#end);
+      events.ended(this.#endReason);
     });
   }
 
@@ -83,7 +82,7 @@ export class PeerConnection {
   /** Sends complete frames. They are lost if the connection breaks. */
   write(frames: Buffer): void {
     this.#socket.write(frames);
-    this.#written += frames.length;
+    this.#bytesWritten += frames.length;
     if (this.#timer === undefined) this.#awaitAcknowledgement();
   }
 
@@ -93,20 +92,20 @@ export class PeerConnection {
 
   /** Closes the connection after sending what was written. Ignores later acknowledgements. */
   close(): void {
-    this.#end = 'closed';
+    this.#endReason = 'closed';
     this.#socket.destroySoon();
   }
 
   #readAcknowledgements(chunk: Buffer): void {
     const acknowledged = this.#lastAcknowledged(chunk);
-    if (acknowledged <= this.#acknowledged) return;
-    this.#acknowledged = acknowledged;
+    if (acknowledged <= this.#bytesAcknowledged) return;
+    this.#bytesAcknowledged = acknowledged;
     // The timeout grows with the round-trip time of the link, like TCP's own retransmission timeout.
     const waitedMs = performance.now() - this.#waitingSince;
-    this.#patienceMs = Math.min(PATIENCE_MS.max, Math.max(this.#patienceMs, 2 * waitedMs));
+    this.#ackTimeoutMs = Math.min(PATIENCE_MS.max, Math.max(this.#ackTimeoutMs, 2 * waitedMs));
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (acknowledged < this.#written) this.#awaitAcknowledgement();
+    if (acknowledged < this.#bytesWritten) this.#awaitAcknowledgement();
     if (!this.#established) {
       this.#established = true;
       this.#events.opened();
@@ -128,14 +127,14 @@ export class PeerConnection {
   #awaitAcknowledgement(): void {
     this.#waitingSince = performance.now();
     this.#timer = setTimeout(() => {
-      const before = this.#acknowledged;
+      const before = this.#bytesAcknowledged;
       // After a pause of this process, acknowledgements may have arrived without being read. The next round of the
       // event loop reads them, so the decision waits until then.
       setImmediate(() => {
-        if (this.#acknowledged > before || this.#socket.destroyed) return;
-        this.#end = 'silent';
+        if (this.#bytesAcknowledged > before || this.#socket.destroyed) return;
+        this.#endReason = 'silent';
         this.#socket.destroy();
       });
-    }, this.#patienceMs);
+    }, this.#ackTimeoutMs);
   }
 }

@@ -9,7 +9,6 @@ import { encodeFrame, FRAME } from './frames.ts';
 import { PATIENCE_MS, PeerConnection, type Destination } from './peer-connection.ts';
 import type { NodeId, NodeLog } from '../program.ts';
 
-/** Bounds of the queue, in messages and in bytes. */
 export const QUEUE_MAX = { messages: 4096, bytes: 16 * 1024 * 1024 } as const;
 
 /** Bounds of the pause between two connections. It doubles until a connection opens. */
@@ -34,7 +33,7 @@ export class PeerLink {
   #dropped = 0;
   #connection: PeerConnection | undefined;
   #backoffMs: number = BACKOFF_MS.min;
-  #patienceMs: number = PATIENCE_MS.min;
+  #ackTimeoutMs: number = PATIENCE_MS.min;
   #redial: NodeJS.Timeout | undefined;
   #flushing = false;
   #closed = false;
@@ -70,7 +69,6 @@ export class PeerLink {
     return true;
   }
 
-  /** Ends the link for good. */
   close(): void {
     this.#closed = true;
     clearTimeout(this.#redial);
@@ -79,7 +77,7 @@ export class PeerLink {
 
   #dial(): void {
     this.#counts.dialled++;
-    this.#connection = new PeerConnection(this.#options.destination, this.#hello, this.#patienceMs, {
+    this.#connection = new PeerConnection(this.#options.destination, this.#hello, this.#ackTimeoutMs, {
       opened: () => this.#onOpened(),
       writable: () => this.#flush(),
       ended: (end) => this.#onEnded(end),
@@ -96,10 +94,11 @@ export class PeerLink {
     this.#counts.ended[end]++;
     if (this.#closed) return;
     if (this.#connection?.established === true) {
-      this.#patienceMs = PATIENCE_MS.min;
+      this.#ackTimeoutMs = PATIENCE_MS.min;
       this.#options.log.info('peer-lost', { peer: this.#options.to, end });
     } else if (end === 'silent') {
-      this.#patienceMs = Math.min(PATIENCE_MS.max, 2 * this.#patienceMs);
+      // Not even the hello was acknowledged in time, so the link may only be slow.
+      this.#ackTimeoutMs = Math.min(PATIENCE_MS.max, 2 * this.#ackTimeoutMs);
     }
     this.#connection = undefined;
     this.#redial = setTimeout(() => this.#dial(), this.#backoffMs);

@@ -49,13 +49,13 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
     this.#scripts = new Map(
       this.versions.map((version, index) => [version, join(plan.directory, `node-${index + 1}.mjs`)]),
     );
-    const everybody = [...this.nodes, ...this.spares];
-    for (const id of everybody) {
+    const nodeIds = [...this.nodes, ...this.spares];
+    for (const id of nodeIds) {
       const script = join(plan.directory, SCRIPT);
       this.members.set(id, new ProcessNode({ id, plan, script, marks: this.#marks, pool: this.pool }));
     }
     this.links = new ProcessLinks({
-      nodes: everybody,
+      nodes: nodeIds,
       seed: plan.seed,
       peerPort: (node) => this.member(node).port('peer'),
       hostsFile: (node) => this.member(node).hostsFile,

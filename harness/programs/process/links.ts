@@ -45,8 +45,8 @@ export class ProcessLinks {
     const { nodes } = this.#options;
     const peers = new Map<NodeId, Record<NodeId, string>>(nodes.map((node) => [node, {}]));
     for (const link of allLinks(nodes)) {
-      const found = peers.get(link.from);
-      if (found !== undefined) found[link.to] = `${link.to}:${await this.#proxy(link).listen()}`;
+      const port = await this.#proxy(link).listen();
+      peers.getOrInsert(link.from, {})[link.to] = `${link.to}:${port}`;
     }
     for (const node of nodes) this.#writeHosts(node);
     return peers;
@@ -83,11 +83,11 @@ export class ProcessLinks {
 
   #writeHosts(node: NodeId): void {
     const { nodes, hostsFile } = this.#options;
-    const found = nodes.filter((to) => !this.#unresolved.has(linkName({ from: node, to })));
+    const resolvable = nodes.filter((to) => !this.#unresolved.has(linkName({ from: node, to })));
     const file = hostsFile(node);
     mkdirSync(dirname(file), { recursive: true });
     // Replaced atomically, because the node may be reading the file.
-    writeWholeFile(dirname(file), basename(file), found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
+    writeWholeFile(dirname(file), basename(file), resolvable.map((name) => `${LOOPBACK} ${name}\n`).join(''));
   }
 
   #onEach(links: readonly Link[], act: (proxy: LinkProxy) => void): Promise<void> {

@@ -15,22 +15,19 @@ import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
 import type { HttpPool } from '../../cluster/http-pool.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
-import { notStarted } from '../../cluster/not-started.ts';
+import { createStartError } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../silent-exit.ts';
 import type { RunMarks } from '../../platform/process/marks.ts';
 import { NodeDirectory } from '../../platform/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../platform/process/node-process.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 
-/** Timeout for a node to answer after its start. */
-const START_MS_MAX = 10_000;
+const START_TIMEOUT_MS = 10_000;
 /** Time that a restarted node waits for its old ports. */
 const PORT_MS_MAX = 3000;
-/** Timeout of one request, after which the node's process is checked. */
-const ANSWER_MS_MAX = 500;
+const HEALTH_TIMEOUT_MS = 500;
 const POLL_MS = 20;
-/** Timeout for changing the limit of descriptors. */
-const LIMIT_MS_MAX = 15_000;
+const PRLIMIT_TIMEOUT_MS = 15_000;
 /** Number of times that other ports are tried at the first start. */
 const PORT_ATTEMPTS_MAX = 5;
 
@@ -51,8 +48,7 @@ export class ProcessNode extends LocalNode {
   #peers: Readonly<Record<NodeId, string>> = {};
   #starts = 0;
   #stopped = false;
-  /** Share of a processor. */
-  #share = 1;
+  #cpuShare = 1;
   #descriptorsLimited = false;
 
   constructor(options: ProcessNodeOptions) {
@@ -81,11 +77,7 @@ export class ProcessNode extends LocalNode {
     return this.isDown ? `${this.id} is down` : undefined;
   }
 
-  /**
-   * Gives the node an empty disk and free ports. Rejects with a HarnessError when the disk holds files.
-   *
-   * @param peers addresses of the proxies of the node's links
-   */
+  /** Gives the node an empty disk and free ports. `peers` has the addresses of the proxies of its links. */
   async prepare(peers: Readonly<Record<NodeId, string>>): Promise<void> {
     this.#peers = peers;
     mkdirSync(this.disk.path, { recursive: true });
@@ -102,16 +94,12 @@ export class ProcessNode extends LocalNode {
   async start(): Promise<void> {
     for (let attempt = 1; attempt <= PORT_ATTEMPTS_MAX; attempt++) {
       if (attempt > 1) await this.#choosePorts();
-      if ((await this.#run()) === 'up') return;
+      if ((await this.#launch()) === 'up') return;
     }
-    throw this.#portTaken(`in ${PORT_ATTEMPTS_MAX} attempts on different ports`);
+    throw this.#createPortError(`in ${PORT_ATTEMPTS_MAX} attempts on different ports`);
   }
 
-  /**
-   * Restarts the node on the same ports and disk.
-   *
-   * @param script another program from now on
-   */
+  /** Restarts the node on the same ports and disk, and with `script` as another version of the program. */
   async restart(script = this.#script): Promise<void> {
     requireDown(this.id, this.state(), 'restarts');
     this.#script = script;
@@ -119,17 +107,17 @@ export class ProcessNode extends LocalNode {
       await this.start();
       return;
     }
-    const starts = async (): Promise<boolean> => (await this.#run()) === 'up';
-    // The start does not wait, because another fault could find the node down meanwhile and start it too.
+    const tryLaunch = async (): Promise<boolean> => (await this.#launch()) === 'up';
+    // The launch does not wait for `#recordExit`, or another fault could find the node down meanwhile and start it too.
     const [, isUp] = await Promise.all([
       this.#recordExit(),
-      eventually(starts, { withinMs: PORT_MS_MAX, everyMs: POLL_MS }),
+      eventually(tryLaunch, { withinMs: PORT_MS_MAX, everyMs: POLL_MS }),
     ]);
-    if (!isUp) throw this.#portTaken(`for ${PORT_MS_MAX} ms`);
+    if (!isUp) throw this.#createPortError(`for ${PORT_MS_MAX} ms`);
   }
 
   async throttle(share: number): Promise<void> {
-    this.#share = share;
+    this.#cpuShare = share;
     if (this.state() !== 'down') await this.process?.throttle(share);
   }
 
@@ -138,7 +126,7 @@ export class ProcessNode extends LocalNode {
     const { pid } = this.process ?? {};
     if (pid === undefined || this.state() === 'down') return;
     const script = DESCRIPTOR_SCRIPTS[limited ? 'limit' : 'restore'];
-    const options = { environment: { pid: String(pid) }, timeoutMs: LIMIT_MS_MAX };
+    const options = { environment: { pid: String(pid) }, timeoutMs: PRLIMIT_TIMEOUT_MS };
     const { code, output } = await runCommand('sh', ['-e', '-c', script], options);
     // A program may end itself when it can open nothing.
     if (code !== 0 && !this.isDown)
@@ -164,11 +152,12 @@ export class ProcessNode extends LocalNode {
   }
 
   /** Limits that the system imposes end with a process, so they are applied again after each start. */
-  async #settleIn(): Promise<void> {
-    if (this.#share < 1) await this.throttle(this.#share);
+  async #reapplyLimits(): Promise<void> {
+    if (this.#cpuShare < 1) await this.throttle(this.#cpuShare);
     if (this.#descriptorsLimited) await this.limitDescriptors(true);
   }
 
+  /** Adds a line to the log if the previous process has exited by itself without logging why. */
   async #recordExit(): Promise<void> {
     const last = this.process;
     if (last === undefined || last.wasKilled) return;
@@ -183,26 +172,26 @@ export class ProcessNode extends LocalNode {
   }
 
   /** Starts a new incarnation and waits until the node answers. */
-  async #run(): Promise<'up' | 'port taken'> {
+  async #launch(): Promise<'up' | 'port taken'> {
     if (this.#stopped) throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const node = withFile(this.#logFile, 'a', (log) => this.#spawn(log));
     this.process = node;
     this.#starts++;
-    const deadline = Date.now() + START_MS_MAX;
+    const deadline = Date.now() + START_TIMEOUT_MS;
     while (Date.now() < deadline) {
       if (node.state() === 'down') {
         await node.ended;
         if (node.exitCode === EXIT_PORT_TAKEN) return 'port taken';
-        throw this.#notStarted(`it exited with ${node.end}`);
+        throw this.#createStartError(`it exited with ${node.end}`);
       }
-      if (await this.#answersAs(node)) {
-        await this.#settleIn();
+      if (await this.#isServedBy(node)) {
+        await this.#reapplyLimits();
         return 'up';
       }
       await sleep(POLL_MS);
     }
     await node.kill();
-    throw this.#notStarted(`it did not respond on ${this.endpoint} within ${START_MS_MAX} ms`);
+    throw this.#createStartError(`it did not respond on ${this.endpoint} within ${START_TIMEOUT_MS} ms`);
   }
 
   /**
@@ -222,8 +211,8 @@ export class ProcessNode extends LocalNode {
   }
 
   /** Whether this process answers, rather than another program on its port. */
-  async #answersAs(node: NodeProcess): Promise<boolean> {
-    const reply = await callNode(this.endpoint, '_/health', {}, ANSWER_MS_MAX, this.#options.pool);
+  async #isServedBy(node: NodeProcess): Promise<boolean> {
+    const reply = await callNode(this.endpoint, '_/health', {}, HEALTH_TIMEOUT_MS, this.#options.pool);
     return reply.kind === 'answer' && isJsonObject(reply.body) && reply.body['pid'] === node.pid;
   }
 
@@ -255,12 +244,11 @@ export class ProcessNode extends LocalNode {
     return join(this.#directory, 'node.log');
   }
 
-  #notStarted(seen: string): Error {
-    const log = this.log();
-    return notStarted({ node: this.id, seen, log, isFirst: this.#starts === 1 });
+  #createStartError(seen: string): Error {
+    return createStartError({ node: this.id, seen, log: this.log(), isFirst: this.#starts === 1 });
   }
 
-  #portTaken(howLong: string): HarnessError {
+  #createPortError(howLong: string): HarnessError {
     const peer = this.port('peer');
     const client = this.port('client');
     return new HarnessError(

@@ -3,27 +3,26 @@
  * with a fixed port works. Loopback reaches other nodes too, as it does between local processes.
  */
 import assert from 'node:assert';
-import { getOrInsert } from '../../base/collections.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { NodeId } from '../../node/program.ts';
 import { type Endpoint, SUBNET, isLoopback } from '../builtins/network/endpoint.ts';
 
-/** The place of the clients, the probes and the proxies. No fault of a link reaches it. */
+/** The pseudo-node of the clients, the probes and the proxies. Faults of links do not affect it. */
 export const HARNESS = 'harness';
 
-const HARNESS_NUMBER = 254;
+const HARNESS_HOST_NUMBER = 254;
 const FIRST_DECLARED_PORT = 20_001;
 const EPHEMERAL = { first: 32_768, count: 28_000 };
 
 export class Addresses {
   /** The owners of the ports that the harness has handed out, for TCP and UDP alike. */
   readonly declared = new Map<number, NodeId>();
-  readonly #byNode = new Map<NodeId, string>([[HARNESS, `${SUBNET}.${HARNESS_NUMBER}`]]);
+  readonly #byNode = new Map<NodeId, string>([[HARNESS, `${SUBNET}.${HARNESS_HOST_NUMBER}`]]);
   readonly #byName = new Map<string, NodeId>();
 
   constructor(nodes: readonly NodeId[]) {
-    assert(nodes.length < HARNESS_NUMBER, 'too many nodes for one subnet');
-    for (const [at, node] of nodes.entries()) this.#byNode.set(node, `${SUBNET}.${at + 1}`);
+    assert(nodes.length < HARNESS_HOST_NUMBER, 'too many nodes for one subnet');
+    for (const [index, node] of nodes.entries()) this.#byNode.set(node, `${SUBNET}.${index + 1}`);
     for (const [node, address] of this.#byNode)
       for (const name of [node.toLowerCase(), address, `::ffff:${address}`]) this.#byName.set(name, node);
   }
@@ -49,22 +48,22 @@ export class Addresses {
 /** The ports of one protocol. */
 export class Ports<Listener> {
   readonly #addresses: Addresses;
-  /** By port and node. An entry stays when its listener goes, so that loopback still leads to that node. */
+  /** By port and node. A closed listener leaves `undefined`, so that loopback still leads to its node. */
   readonly #listeners = new Map<number, Map<NodeId, Listener | undefined>>();
-  #ephemeral = 0;
+  #ephemeralCount = 0;
 
   constructor(addresses: Addresses) {
     this.#addresses = addresses;
   }
 
-  /** Returns the port, which is a free one in place of 0. Undefined if the port is taken. */
+  /** Binds the wanted port, or a free one if that is 0, and returns it. Undefined if the port is taken. */
   bind(host: NodeId, wanted: number, listener: Listener): number | undefined {
-    const port = wanted || this.pick();
+    const port = wanted === 0 ? this.pick() : wanted;
     // A port that is picked again no longer leads to its former user.
     if (wanted === 0) this.#listeners.delete(port);
     const node = this.#findOwner(host, port);
     if (this.find(node, port) !== undefined) return undefined;
-    getOrInsert(this.#listeners, port, () => new Map()).set(node, listener);
+    this.#listeners.getOrInsertComputed(port, () => new Map()).set(node, listener);
     return port;
   }
 
@@ -88,8 +87,8 @@ export class Ports<Listener> {
   /** A port that no node uses, so that a reply through loopback finds it. */
   pick(): number {
     for (;;) {
-      const port = EPHEMERAL.first + (this.#ephemeral++ % EPHEMERAL.count);
-      if (![...(this.#listeners.get(port)?.values() ?? [])].some(Boolean)) return port;
+      const port = EPHEMERAL.first + (this.#ephemeralCount++ % EPHEMERAL.count);
+      if (this.listUsers(port).every((node) => this.find(node, port) === undefined)) return port;
     }
   }
 
@@ -99,17 +98,19 @@ export class Ports<Listener> {
       const node = this.#addresses.findNode(name);
       return node === undefined ? undefined : { node, address: this.#addresses.get(node), port };
     }
+    // Loopback leads to the only node that uses the port. If several do, each reaches itself.
     const users = this.listUsers(port);
-    const node = this.#addresses.declared.get(port) ?? (users.length > 1 ? from : users.at(0));
+    const loopbackNode = users.length > 1 ? from : users.at(0);
+    const node = this.#addresses.declared.get(port) ?? loopbackNode;
     return node === undefined ? undefined : { node, address: LOOPBACK, port };
   }
 
-  /** The sender, as the receiver sees it. */
+  /** The sender's endpoint, as the receiver sees it. */
   describeSender(node: NodeId, port: number, to: Endpoint): Endpoint {
     return { node, address: to.address === LOOPBACK ? LOOPBACK : this.#addresses.get(node), port };
   }
 
-  /** The harness's proxies listen in the place of a node. */
+  /** A proxy of the harness listens on a port that is declared for a node, and so counts as that node. */
   #findOwner(host: NodeId, port: number): NodeId {
     return host === HARNESS ? (this.#addresses.declared.get(port) ?? host) : host;
   }

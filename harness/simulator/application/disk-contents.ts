@@ -73,7 +73,7 @@ export class DiskContents {
     this.#flush();
     for (const edit of edits) {
       const inode = files.get(edit.file) as Inode;
-      // A file that was moved here may still share its bytes with a real one.
+      // `resize` also detaches a file from the real file that it was read from, so it is called for every edit.
       inode.resize('length' in edit ? edit.length : inode.size);
       if ('bytes' in edit) inode.bytes.set(edit.bytes, edit.offset);
     }
@@ -89,9 +89,8 @@ function listFiles(directory: Inode, prefix: string): [string, Inode][] {
 }
 
 function copyTree(inode: Inode): Inode {
-  const copy = Object.assign(new Inode(inode.number, inode.mode, inode.times.modify), {
-    target: inode.target,
-  });
+  const copy = new Inode(inode.number, inode.mode, inode.times.modify);
+  copy.target = inode.target;
   if (inode.type === S_IFDIR)
     for (const [name, child] of inode.list()) copy.entries.set(name, copyTree(child));
   if (inode.type !== S_IFREG) return copy;

@@ -33,8 +33,10 @@ export class SimHost implements Host {
   hasEnded = false;
   readonly #options: SimHostOptions;
   readonly #subject: Subject;
-  readonly #bornNs: number;
-  /** By delay. The world orders simultaneous events at random, but Node.js keeps the order of equal timers. */
+  readonly #startNs: number;
+  /**
+   * The latest due time for each delay. The world shuffles simultaneous events, but equal timers must keep their order.
+   */
   readonly #lastDueNs = new Map<number, number>();
 
   constructor(options: SimHostOptions) {
@@ -45,7 +47,7 @@ export class SimHost implements Host {
     this.sent = options.sent;
     this.#options = options;
     this.#subject = subjectOf(id);
-    this.#bornNs = world.now;
+    this.#startNs = world.now;
     this.random = world.random(`host/${id}/${world.now}`);
     this.momentRandom = world.place(`math/${id}`);
   }
@@ -55,7 +57,7 @@ export class SimHost implements Host {
   }
 
   monotonic(): number {
-    return (this.#options.world.now - this.#bornNs) / NANOS_PER_MS;
+    return (this.#options.world.now - this.#startNs) / NANOS_PER_MS;
   }
 
   after(ms: number, run: () => void, cause: Cause = 'timer'): () => void {
@@ -64,20 +66,21 @@ export class SimHost implements Host {
     const dueNs = Math.max(world.now + Math.ceil(ms * NANOS_PER_MS), (this.#lastDueNs.get(ms) ?? 0) + 1);
     this.#lastDueNs.set(ms, dueNs);
     const context = new AsyncResource('Simulated');
-    let isWanted = true;
+    let isActive = true;
     const fire = (): void => {
-      if (isWanted) run();
+      if (isActive) run();
     };
-    const kind = perform === undefined ? EVENT.wait : cause === 'timer' ? EVENT.timer : EVENT.disk;
+    const programKind = cause === 'timer' ? EVENT.timer : EVENT.disk;
+    const kind = perform === undefined ? EVENT.wait : programKind;
     const due = (): void => this.perform(cause, context, fire);
     const event = world.after((dueNs - world.now) / NANOS_PER_MS, kind, due, this.#subject);
     return () => {
-      isWanted = false;
+      isActive = false;
       world.cancel(event);
     };
   }
 
-  /** Gives the running event to this host. */
+  /** Runs the code on this host, as part of the current event. */
   perform(cause: Cause, context: AsyncResource, run: () => void): void {
     const { perform } = this.#options;
     const enter = (code: () => void): void => context.runInAsyncScope(() => runOnHost(this, code));
@@ -115,7 +118,7 @@ export class SimHost implements Host {
   }
 }
 
-/** The context of an uncaught error tells whether a client's driver threw it, and would be gone outside the event. */
+/** Rethrows an error in the current asynchronous context, which tells whether a client's driver threw it. */
 function throwInContext(run: () => void): void {
   try {
     run();

@@ -1,6 +1,6 @@
 /**
- * TCP keep-alive of one end. A probe that succeeds changes nothing, so probes are events only from a fault on, until
- * one gets a response. Idle connections then cost no time.
+ * TCP keep-alive of one end of a connection. A successful probe changes nothing, so probes are simulated only from the
+ * start of a fault until one gets a response. Idle connections therefore cost no events.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { KeepAliveOptions } from '../builtins/network/stream-end.ts';
@@ -8,7 +8,7 @@ import type { KeepAliveOptions } from '../builtins/network/stream-end.ts';
 export interface ProbedConnection {
   readonly clock: { readonly now: number };
   after(ms: number, run: () => void): void;
-  /** Linux sends no probe while it has bytes to send again, which is `busy`. */
+  /** Returns `busy` if no probe is sent, because the connection still has bytes to retransmit. */
   probe(): 'done' | 'silent' | 'busy';
   timeOut(): void;
 }
@@ -16,19 +16,19 @@ export interface ProbedConnection {
 export class KeepAlive {
   readonly options: KeepAliveOptions;
   readonly #connection: ProbedConnection;
-  #heardNs: number;
+  #lastHeardNs: number;
   #silentProbes = 0;
   #isProbing = false;
 
   constructor(options: KeepAliveOptions, connection: ProbedConnection) {
     this.options = options;
     this.#connection = connection;
-    this.#heardNs = connection.clock.now;
+    this.#lastHeardNs = connection.clock.now;
   }
 
   /** Call when the peer has sent or acknowledged something. */
   hear(): void {
-    this.#heardNs = this.#connection.clock.now;
+    this.#lastHeardNs = this.#connection.clock.now;
     this.#silentProbes = 0;
   }
 
@@ -36,16 +36,17 @@ export class KeepAlive {
   watch(): void {
     if (this.#isProbing) return;
     const { idleMs } = this.options;
-    const quietMs = (this.#connection.clock.now - this.#heardNs) / NANOS_PER_MS;
+    const quietMs = (this.#connection.clock.now - this.#lastHeardNs) / NANOS_PER_MS;
+    // The probes that were not simulated have succeeded every `idleMs`, so the next one follows that rhythm.
     this.#probeAfter(idleMs - (quietMs % idleMs));
   }
 
   #probeAfter(ms: number): void {
-    const heardNs = this.#heardNs;
+    const heardNs = this.#lastHeardNs;
     this.#isProbing = true;
     this.#connection.after(ms, () => {
       this.#isProbing = false;
-      if (heardNs === this.#heardNs) this.#probe();
+      if (heardNs === this.#lastHeardNs) this.#probe();
       else this.watch();
     });
   }

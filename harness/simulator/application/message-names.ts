@@ -8,7 +8,7 @@ import { type Json, isJsonObject } from '../../base/json.ts';
 const HEAD_BYTES = 2000;
 const REQUEST_LINE = /^([A-Z]+ \/[!-~]*?)(?:\?\S*)? HTTP\/1/;
 const STATUS_LINE = /^HTTP\/1\.\d (101|[2-5]\d\d)/;
-/** The most that a length, a checksum or a tag takes in front of JSON. */
+/** The maximum size of a length, a checksum or a tag in front of JSON. */
 const PREFIX_BYTES = 16;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]/g;
 const TYPE_FIELD = /^_*(?:(?:msg|message)_?)?(?:type|method|op|cmd|command|action|kind|event|rpc)$/i;
@@ -17,7 +17,12 @@ const NAME = /^[a-z_][a-z_ ./:-]{0,39}\d?$/i;
 const ID_FIELD = /^(?:id|.*_id|.*Id|jsonrpc)$/;
 const TYPE_NUMBER_MAX = 255;
 
-/** By the first byte of a WebSocket frame. */
+/** A path segment with a digit, unless it is a version such as `v2`. */
+const ID_SEGMENT = /\/(?!v\d(?:\/|$))[^/]*\d[^/]*/g;
+
+/** These values of a WebSocket frame's length field say that the real length follows in this many bytes. */
+const EXTENDED_LENGTH_BYTES: Partial<Record<number, number>> = { 126: 2, 127: 8 };
+/** The first bytes of WebSocket frames. */
 const DATA_FRAMES = [0x81, 0x82];
 const CONTROL_FRAMES: Partial<Record<number, string>> = { 0x88: 'close', 0x89: 'ping', 0x8a: 'pong' };
 
@@ -33,7 +38,7 @@ export function readStatus(bytes: Buffer): string | undefined {
 /** The type of the first message in a write or a datagram, or else `data`. */
 export function nameMessage(bytes: Buffer): string {
   const request = readRequestLine(bytes);
-  if (request !== undefined) return request.replace(/\/(?!v\d(?:\/|$))[^/]*\d[^/]*/g, '/*');
+  if (request !== undefined) return request.replace(ID_SEGMENT, '/*');
   const status = readStatus(bytes);
   if (status !== undefined) return `HTTP ${status}`;
   return nameFrame(bytes) ?? nameValue(findJson(bytes)) ?? 'data';
@@ -45,7 +50,7 @@ function nameFrame(bytes: Buffer): string | undefined {
   if (control === undefined && !DATA_FRAMES.includes(bytes[0])) return undefined;
   const isMasked = bytes[1] >= 0x80;
   const length = bytes[1] & 0x7f;
-  const start = 2 + (length === 126 ? 2 : length === 127 ? 8 : 0) + (isMasked ? 4 : 0);
+  const start = 2 + (EXTENDED_LENGTH_BYTES[length] ?? 0) + (isMasked ? 4 : 0);
   if (control !== undefined) return bytes.length === start + length ? control : undefined;
   const payload = Buffer.from(bytes.subarray(start));
   if (isMasked) for (let at = 0; at < payload.length; at++) payload[at] ^= bytes[start - 4 + (at % 4)];
@@ -72,7 +77,7 @@ function nameValue(value: Json | undefined): string | undefined {
   const first = Array.isArray(value) ? (value as Json[]).at(0) : value;
   if (typeof first === 'string') return NAME.test(first) ? first : undefined;
   if (!isJsonObject(first)) return undefined;
-  const key = Object.keys(first).find((one) => !ID_FIELD.test(one));
+  const key = Object.keys(first).find((field) => !ID_FIELD.test(field));
   // An envelope, such as { raft: { type: 'vote' } }, is named after its content.
   const type = readType(first) ?? Object.values(first).map(readType).find(Boolean);
   return type ?? (key !== undefined && NAME.test(key) ? key : undefined);

@@ -6,10 +6,10 @@ import type { Random } from '../../base/random.ts';
 import type { MomentRandom } from '../moment-random.ts';
 import type { SimSettings } from '../options.ts';
 
-/** Length prefixes and headers lie here. */
+/** The usual size of a length prefix or a header. */
 const HEAD_BYTES = 8;
-/** How often a write that is split is split once more. */
-const SPLIT_AGAIN = 0.3;
+/** The chance that the rest of a split write is split again. */
+const SPLIT_AGAIN_CHANCE = 0.3;
 /** The longest wait for further writes, which is that of a delayed ACK on Linux. */
 const HELD_MS_MAX = 40;
 
@@ -26,14 +26,12 @@ export class Pieces {
     const random = this.#random.here();
     const pieces: Buffer[] = [];
     let rest = bytes;
-    for (
-      let share = this.#settings.splits ?? 0;
-      rest.length > 1 && random.chance(share);
-      share = SPLIT_AGAIN
-    ) {
+    let chance = this.#settings.splits ?? 0;
+    while (rest.length > 1 && random.chance(chance)) {
       const at = pickCut(rest.length, random);
       pieces.push(rest.subarray(0, at));
       rest = rest.subarray(at);
+      chance = SPLIT_AGAIN_CHANCE;
     }
     return [...pieces, rest];
   }

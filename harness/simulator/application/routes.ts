@@ -1,5 +1,4 @@
-/** The way of TCP segments and datagrams from one place to another. Faults reach only those between two nodes. */
-import { getOrInsert } from '../../base/collections.ts';
+/** The routes of TCP segments and datagrams. Faults of links affect only the routes between two different nodes. */
 import { type Link, linkName } from '../../cluster/cluster.ts';
 import { subjectOf } from '../event-queue.ts';
 import type { LinkRoute, SimNetwork } from '../network.ts';
@@ -7,7 +6,7 @@ import { type SimSettings, drawMs } from '../options.ts';
 import { EVENT, type World } from '../world.ts';
 import { HARNESS } from './addresses.ts';
 
-/** The time between two sockets of one node. */
+/** The travel time between two sockets of one node. */
 export const LOCAL_MS = 0.005;
 
 export interface Route extends LinkRoute {
@@ -32,13 +31,18 @@ export class Routes {
   find(link: Link): Route {
     const { from, to } = link;
     const name = linkName(link);
-    return getOrInsert(this.#routes, name, (): Route => {
-      const plain = { subject: subjectOf(name), isCut: () => false, shape: () => ({}), happens: () => false };
-      if (from === to) return { ...plain, kind: EVENT.wait, travelMs: () => LOCAL_MS };
+    return this.#routes.getOrInsertComputed(name, (): Route => {
+      const faultless = {
+        subject: subjectOf(name),
+        isCut: () => false,
+        shape: () => ({}),
+        happens: () => false,
+      };
+      if (from === to) return { ...faultless, kind: EVENT.wait, travelMs: () => LOCAL_MS };
       if (from !== HARNESS && to !== HARNESS) return { kind: EVENT.message, ...this.#network.route(link) };
       const random = this.world.place(`link/${name}`);
       const travelMs = (): number => drawMs(this.settings.latencyMs, random.here());
-      return { ...plain, kind: from === HARNESS ? EVENT.request : EVENT.reply, travelMs };
+      return { ...faultless, kind: from === HARNESS ? EVENT.request : EVENT.reply, travelMs };
     });
   }
 }

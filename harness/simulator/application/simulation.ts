@@ -40,7 +40,7 @@ export class Simulation {
   readonly #network: SimNetwork;
   readonly #heard = new HeardProbes();
   readonly #ended = Promise.withResolvers<undefined>();
-  /** Rejects at the end. All calls of `enter` share it, or the end would create an error for each probe of the run. */
+  /** Rejects when the simulation ends. All calls of `enter` share it, so that only one error is created. */
   #stopped: Promise<never> | undefined;
 
   readonly links: Parts['links'] = {
@@ -66,7 +66,6 @@ export class Simulation {
     },
   };
 
-  /** Throws a UsageError if the plan's simulator settings are invalid. */
   constructor(plan: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings'>) {
     const { seed, nodes, settings } = plan;
     installBuiltins();
@@ -74,7 +73,7 @@ export class Simulation {
     this.settings = parseSettings(settings);
     this.world = new World(seed);
     this.time = this.world.time;
-    // These two settings are for datagrams. TCP hides them, so the pings must not suffer them either.
+    // `loss` and `duplicates` apply only to datagrams. Pings stand for TCP, which repairs both.
     this.#network = new SimNetwork(this.world, nodes, { ...this.settings, loss: 0, duplicates: 0 });
     this.record = this.#network.createRecord();
     this.tcp = new SimTcp(new Routes(this.world, this.#network, this.settings), nodes);
@@ -106,7 +105,9 @@ export class Simulation {
     return this.time.until(Promise.race([done, this.#stopped]));
   }
 
-  /** Runs code of the harness in the middle of any event. So a line of output is no event, and changes no run. */
+  /**
+   * Runs code of the harness within the current event, so that a line of output, for example, does not change the run.
+   */
   tellHarness(run: () => void): void {
     runForNobody(() => runOnHost(this.harness, run));
   }
@@ -115,7 +116,8 @@ export class Simulation {
   probe(node: NodeId, name: string, body: JsonObject): JsonObject {
     if (name === 'connections') return this.#network.connections(node);
     const { to, nonce, times = 1 } = body as { to: NodeId; nonce: string; times?: number };
-    if (name === 'heard') return tallyProbes(numberNonces(nonce, times).map((one) => this.#heard.find(one)));
+    if (name === 'heard')
+      return tallyProbes(numberNonces(nonce, times).map((sent) => this.#heard.find(sent)));
     if (name === 'hang-up') {
       this.tcp.hangUp({ from: node, to });
       return { closed: this.#network.hangUp(node, to) };
@@ -135,11 +137,11 @@ export class Simulation {
   }
 }
 
-let obstacle: Promise<string | undefined> | undefined;
+let selfTestResult: Promise<string | undefined> | undefined;
 
 /** Why ordinary programs cannot be simulated on this version of Node.js, if so. */
 export function testSimulator(): Promise<string | undefined> {
-  return (obstacle ??= findNodeObstacle().then((found) => found ?? findNetworkObstacle()));
+  return (selfTestResult ??= findNodeObstacle().then((found) => found ?? findNetworkObstacle()));
 }
 
 async function findNetworkObstacle(): Promise<string | undefined> {

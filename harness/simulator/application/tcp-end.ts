@@ -1,10 +1,12 @@
 /**
- * One end of a TCP connection. The faults stay within what TCP can show: a cut holds back bytes, SYN, FIN and RST until
- * it heals, a lost segment is sent again later, a doubled one is not seen, and no delay reorders a connection. Only
- * a kernel that still has the connection sends again, so what is held back dies with a reset, a timeout or the machine.
+ * One end of a TCP connection. Faults show only as they do in real TCP: a cut holds back bytes, SYN, FIN and RST until
+ * it heals, a lost segment is retransmitted, and nothing is duplicated or reordered. Only a kernel that still has the
+ * connection retransmits, so a reset, a timeout or a power failure discards what is held back.
  *
- * ACKs and the repeats of a segment that has arrived are not events. An end only remembers which response it awaits,
- * and works out what a repeat would bring whenever a fault begins or ends.
+ * Each packet gets one delivery event. If the packet cannot pass then, the event is *stalled*, and `retransmit`
+ * schedules it again. ACKs and needless retransmissions are not events: an end only remembers which response it awaits,
+ * and `repeat` works out what a retransmission would bring whenever a fault begins or ends. An end has *vanished* if
+ * its kernel has forgotten the connection.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Endpoint } from '../builtins/network/endpoint.ts';
@@ -20,9 +22,9 @@ import type { EndTap, PacketLabel } from './tap.ts';
 const SEGMENT_BYTES = 65_536;
 /** The send buffer. A sender that is further ahead has to wait. */
 const WINDOW_BYTES = 4 * SEGMENT_BYTES;
-/** It doubles with each loss. Linux goes on to two minutes, which would outlast the recovery from the fault. */
+/** The timeout doubles with each loss. Linux goes up to two minutes, which would outlast the recovery from a fault. */
 const RETRANSMISSION_MS = { first: 200, most: 3200 };
-/** How long Linux sends again by default: a SYN, the rest of a closed socket, and other segments. */
+/** How long Linux retransmits by default: a SYN, the rest of a closed socket, and other segments. */
 const TIMEOUT_MS = { dialling: 127_000, closed: 102_000, open: 925_000 };
 
 export interface Direction extends Route {
@@ -35,8 +37,9 @@ export interface Direction extends Route {
 /** A segment or datagram on its way. It is the content of an event, so two runs can be compared by their bytes. */
 export class Packet {
   segment: Segment;
-  /** Whether this packet is lost or damaged. A number is the milliseconds that it waits to join later writes. */
-  fate: 'lost' | 'damaged' | number = 0;
+  fate: 'intact' | 'lost' | 'damaged' = 'intact';
+  /** How long an intact packet waits at its receiver, to be read together with later writes. */
+  joinDelayMs = 0;
   /** Whether its sender has lost the connection, and cannot send it again. */
   isAbandoned = false;
   readonly sentNs: number;
@@ -52,6 +55,10 @@ export class Packet {
   }
 }
 
+function hasRoomFor(segment: Segment, bytes: Buffer): segment is Buffer {
+  return typeof segment !== 'string' && segment.length + bytes.length <= SEGMENT_BYTES;
+}
+
 export class TcpEnd implements SocketEnd {
   receive: SocketEnd['receive'] = () => undefined;
   drained: (() => void) | undefined;
@@ -63,19 +70,19 @@ export class TcpEnd implements SocketEnd {
   isUnreachable = false;
   hasTimedOut = false;
   /** Whether a node's program reads this end, and not the harness or a database server. */
-  isOfProgram = false;
+  isReadByProgram = false;
   readonly local: Endpoint;
   readonly #world: World;
   readonly #direction: Direction;
-  /** What this end has sent, and its peer has not received. An event delivers the oldest, whichever it was made for. */
+  /**
+   * The packets in transit to the peer. Every delivery event takes the oldest, whichever packet it was scheduled for.
+   */
   readonly #packets: Packet[] = [];
-  #bytes = 0;
-  /** The number of events that could not deliver. */
-  #stalled = 0;
+  #bytesInTransit = 0;
+  #stalledEvents = 0;
   #lastDueNs = 0;
   #sending: 'open' | 'ended' | 'reset' = 'open';
-  /** Whether the oldest packet holds up the others. */
-  #isWaiting = false;
+  #isOldestDelayed = false;
   #isReading = true;
   #isClosed = false;
   #hasVanished = false;
@@ -93,11 +100,11 @@ export class TcpEnd implements SocketEnd {
   }
 
   get isFull(): boolean {
-    return this.#bytes > WINDOW_BYTES;
+    return this.#bytesInTransit > WINDOW_BYTES;
   }
 
   get roomBytes(): number {
-    return Math.max(0, WINDOW_BYTES - this.#bytes);
+    return Math.max(0, WINDOW_BYTES - this.#bytesInTransit);
   }
 
   get #isDialling(): boolean {
@@ -110,12 +117,12 @@ export class TcpEnd implements SocketEnd {
   }
 
   /** A listener gets no connection before its reply has got through, so a SYN needs both directions. */
-  get #isCut(): boolean {
+  get #isDeliveryCut(): boolean {
     return this.#direction.isCut() || (this.#awaited === 'handshake' && this.peer.#direction.isCut());
   }
 
   get #pieces(): Pieces | undefined {
-    return this.peer.isOfProgram ? this.#direction.pieces : undefined;
+    return this.peer.isReadByProgram ? this.#direction.pieces : undefined;
   }
 
   send(segment: Segment): void {
@@ -129,28 +136,23 @@ export class TcpEnd implements SocketEnd {
     const label = this.tap?.sent(segment);
     if (typeof segment === 'string') {
       if (segment !== 'open') this.#sending = segment === 'end' ? 'ended' : 'reset';
-      else if (this.hasDialled) this.#await('handshake');
+      else if (this.hasDialled) this.#expect('handshake');
       this.#enqueue(segment, label);
       return;
     }
-    this.#bytes += segment.length;
+    this.#bytesInTransit += segment.length;
     const pieces = this.#pieces?.split(segment) ?? [segment];
     const first = pieces[0];
     const last = this.#packets.at(-1);
-    const isSameEvent = last?.sentNs === this.#world.now;
     // The writes of one event travel together, as they mostly do between real programs.
-    if (
-      isSameEvent &&
-      typeof last.segment !== 'string' &&
-      last.segment.length + first.length <= SEGMENT_BYTES
-    ) {
+    if (last?.sentNs === this.#world.now && hasRoomFor(last.segment, first)) {
       last.segment = Buffer.concat([last.segment, first]);
       pieces.shift();
     }
     for (const piece of pieces)
       for (let at = 0; at < piece.length; at += SEGMENT_BYTES) {
         const bytes = piece.length > SEGMENT_BYTES ? piece.subarray(at, at + SEGMENT_BYTES) : piece;
-        // A piece that waited for the rest of its write would undo the split.
+        // Only the last piece may wait to be joined, or the join would undo the split.
         this.#enqueue(bytes, label, piece === pieces.at(-1));
       }
   }
@@ -209,15 +211,24 @@ export class TcpEnd implements SocketEnd {
     if (this.#isBlocked || peer.#isBlocked) {
       // A packet that has yet to arrive starts the timeout by itself.
       if (this.#packets.length === 0) this.#startTimeout();
-    } else if (this.#awaited !== 'handshake') {
+    } else if (this.#awaited === 'handshake') this.#repeatSyn();
+    else {
       if (peer.#hasVanished) peer.#transmit('reset');
       if (this.#awaited === 'ack') this.#stopAwaiting();
-    } else if (this.#isDialling) {
-      if (!this.#isWaiting) this.retransmit();
-    } else if (peer.#hasVanished && peer.#packets.length === 0) this.#enqueue('open', undefined);
+    }
   }
 
-  /** Takes the connection from its owner, who sees an error. The peer gets a FIN, or nothing. */
+  #repeatSyn(): void {
+    if (this.#isDialling) {
+      if (!this.#isOldestDelayed) this.retransmit();
+      return;
+    }
+    // The SYN has arrived, but the peer has vanished together with its reply.
+    const isReplyLost = this.peer.#hasVanished && this.peer.#packets.length === 0;
+    if (isReplyLost) this.#enqueue('open', undefined);
+  }
+
+  /** Ends the connection against its owner's will, who sees a reset. The peer gets a FIN, or with `vanish` nothing. */
   abort(how: 'close' | 'vanish'): void {
     this.#after(LOCAL_MS, () => {
       if (this.#isClosed) return;
@@ -227,18 +238,19 @@ export class TcpEnd implements SocketEnd {
   }
 
   retransmit(): void {
-    for (; this.#stalled > 0; this.#stalled--) this.#schedule(LOCAL_MS);
+    for (; this.#stalledEvents > 0; this.#stalledEvents--) this.#schedule(LOCAL_MS);
   }
 
   /** Loses what is on its way, and sends RST. */
   breakOff(): void {
-    for (const packet of this.#packets) Object.assign(packet, { segment: 'reset', fate: 0 });
-    this.#bytes = 0;
+    for (const packet of this.#packets)
+      Object.assign(packet, { segment: 'reset', fate: 'intact', joinDelayMs: 0 });
+    this.#bytesInTransit = 0;
     this.#transmit('reset');
-    this.#await('reset');
+    this.#expect('reset');
   }
 
-  #await(response: 'handshake' | 'ack' | 'reset'): void {
+  #expect(response: 'handshake' | 'ack' | 'reset'): void {
     if (!this.#isClosed) this.#awaited = response;
   }
 
@@ -257,12 +269,13 @@ export class TcpEnd implements SocketEnd {
   }
 
   #startTimeout(): void {
-    // An RST that waits stands for the responses to all that the peer sends again.
+    // A pending RST never times out, because the kernel would send a new one for each retransmission of the peer.
     if (this.#packets.at(0)?.segment === 'reset') return;
-    const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#awaited === 'handshake' ? 'dialling' : 'open'];
+    const phase = this.#awaited === 'handshake' ? 'dialling' : 'open';
+    const ms = this.#isClosed ? TIMEOUT_MS.closed : TIMEOUT_MS[phase];
     this.#timeout ??= this.#after(ms, () => {
       this.#timeout = undefined;
-      if (this.#isWaiting || this.#direction.isCut() || this.#awaited !== undefined) this.#timeOut();
+      if (this.#isOldestDelayed || this.#direction.isCut() || this.#awaited !== undefined) this.#timeOut();
     });
   }
 
@@ -285,32 +298,33 @@ export class TcpEnd implements SocketEnd {
     this.#sending = 'ended';
     for (const packet of this.#packets) packet.isAbandoned = true;
     // On a link with a limited rate, packets wait in their sender's queue.
-    if (this.#stalled > 0 || this.#direction.shape().rate !== undefined) this.#dropAbandoned();
+    if (this.#stalledEvents > 0 || this.#direction.shape().rate !== undefined) this.#dropAbandoned();
     this.peer.watch();
   }
 
   #dropAbandoned(): void {
     const isCut = this.#direction.isCut();
     if (this.#isDialling) this.peer.vanish();
-    const isKept = ({ isAbandoned, segment, fate }: Packet): boolean =>
-      !isAbandoned || (segment === 'reset' && fate === 0 && !isCut);
+    // An RST needs no connection, so it survives if nothing is in its way.
+    const isKept = ({ isAbandoned, segment, fate, joinDelayMs }: Packet): boolean =>
+      !isAbandoned || (segment === 'reset' && fate === 'intact' && joinDelayMs === 0 && !isCut);
     this.#packets.push(...this.#packets.splice(0).filter(isKept));
     for (const packet of this.#packets) packet.isAbandoned = false;
-    this.#bytes = 0;
-    this.#stalled = this.#packets.length;
+    this.#bytesInTransit = 0;
+    this.#stalledEvents = this.#packets.length;
     this.#cancelTimeout();
     this.retransmit();
     this.#forgetIfDone();
     this.peer.repeat();
   }
 
-  #enqueue(segment: Segment, label: PacketLabel | undefined, mayWait = false): void {
+  #enqueue(segment: Segment, label: PacketLabel | undefined, mayJoin = false): void {
     const direction = this.#direction;
     const { loss, corrupt, closeMs = 0 } = direction.shape();
     const packet = new Packet(segment, this.#world.now, label);
     if (direction.happens(loss)) packet.fate = 'lost';
     else if (typeof segment !== 'string' && direction.happens(corrupt)) packet.fate = 'damaged';
-    else if (mayWait) packet.fate = this.#pieces?.pickHoldMs() ?? 0;
+    else if (mayJoin) packet.joinDelayMs = this.#pieces?.pickHoldMs() ?? 0;
     this.#packets.push(packet);
     direction.senders.add(this);
     const isClosing = segment === 'end' || segment === 'reset';
@@ -336,27 +350,27 @@ export class TcpEnd implements SocketEnd {
       this.tap?.sent('open');
     }
     const { peer } = this;
-    const { fate, segment: oldest, isAbandoned } = this.#packets[0];
-    const isCut = this.#isCut;
+    const { fate, joinDelayMs, segment: oldest, isAbandoned } = this.#packets[0];
+    const isCut = this.#isDeliveryCut;
     const hasRoom = peer.#isReading || oldest === 'reset';
-    const isHeld = this.#isWaiting || isCut || !hasRoom;
-    if (isAbandoned && (isHeld || fate === 'lost')) {
+    const isStalled = this.#isOldestDelayed || isCut || !hasRoom;
+    if (isAbandoned && (isStalled || fate === 'lost')) {
       this.#dropAbandoned();
       return;
     }
     if (isCut || fate === 'lost') this.#startTimeout();
-    if (isHeld) {
-      this.#stalled++;
+    if (isStalled) {
+      this.#stalledEvents++;
       return;
     }
     if (fate === 'damaged') {
       this.breakOff();
       peer.breakOff();
-    } else if (fate !== 0) {
-      this.#stalled++;
-      this.#isWaiting = true;
+    } else if (fate === 'lost' || joinDelayMs > 0) {
+      this.#stalledEvents++;
+      this.#isOldestDelayed = true;
       if (fate === 'lost') this.#resendAfter(RETRANSMISSION_MS.first);
-      else this.#after(fate, () => this.#join());
+      else this.#after(joinDelayMs, () => this.#join());
       return;
     }
     this.#handOverOldest();
@@ -365,10 +379,10 @@ export class TcpEnd implements SocketEnd {
   #handOverOldest(): void {
     const { peer } = this;
     const { segment } = this.#packets.shift() as Packet;
-    if (typeof segment !== 'string') this.#bytes -= segment.length;
+    if (typeof segment !== 'string') this.#bytesInTransit -= segment.length;
     if (this.#awaited === undefined) {
       this.#cancelTimeout();
-      if (segment !== 'reset' && peer.#isBlocked) this.#await('ack');
+      if (segment !== 'reset' && peer.#isBlocked) this.#expect('ack');
     }
     if (segment === 'reset' || peer.#awaited === 'handshake') peer.#stopAwaiting();
     peer.#keepAlive?.hear();
@@ -379,6 +393,7 @@ export class TcpEnd implements SocketEnd {
     if (this.#sending === 'reset') this.retransmit();
     if (!peer.#isClosed) peer.#deliver(segment);
     else if (typeof segment !== 'string' || (peer.#hasVanished && segment !== 'reset')) {
+      // A closed socket responds to data with an RST. A vanished one responds to anything but an RST.
       peer.#abandon();
       peer.#transmit('reset');
     }
@@ -392,32 +407,32 @@ export class TcpEnd implements SocketEnd {
         this.#resendAfter(Math.min(2 * ms, RETRANSMISSION_MS.most));
         return;
       }
-      for (const packet of this.#packets) if (packet.fate === 'lost') packet.fate = 0;
+      for (const packet of this.#packets) if (packet.fate === 'lost') packet.fate = 'intact';
       this.#stopWaiting();
     });
   }
 
-  /** Adds to the oldest packet those that have arrived while it waited. */
+  /** Appends to the oldest packet the packets that have arrived while it waited. The last of them may be split. */
   #join(): void {
     const [oldest] = this.#packets;
-    while (this.#stalled > 1 && this.#packets.length > 1 && typeof oldest.segment !== 'string') {
+    while (this.#stalledEvents > 1 && this.#packets.length > 1 && typeof oldest.segment !== 'string') {
       const next = this.#packets[1];
       const { segment, fate } = next;
-      if (typeof segment === 'string' || typeof fate === 'string') break;
+      if (typeof segment === 'string' || fate !== 'intact') break;
       if (oldest.segment.length + segment.length > SEGMENT_BYTES) break;
-      const count = this.#stalled === 2 ? this.#pieces?.pickJoinedBytes(segment.length) : undefined;
+      const count = this.#stalledEvents === 2 ? this.#pieces?.pickJoinedBytes(segment.length) : undefined;
       oldest.segment = Buffer.concat([oldest.segment, segment.subarray(0, count)]);
       next.segment = segment.subarray(count ?? segment.length);
       if (next.segment.length > 0) break;
       this.#packets.splice(1, 1);
-      this.#stalled--;
+      this.#stalledEvents--;
     }
-    if (this.#packets.length > 0) oldest.fate = 0;
+    if (this.#packets.length > 0) Object.assign(oldest, { fate: 'intact', joinDelayMs: 0 });
     this.#stopWaiting();
   }
 
   #stopWaiting(): void {
-    this.#isWaiting = false;
+    this.#isOldestDelayed = false;
     this.retransmit();
   }
 

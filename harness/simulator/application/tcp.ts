@@ -1,5 +1,4 @@
 /** TCP on the links of the simulated network: listeners, and the faults of connections. See also tcp-end.ts. */
-import { getOrInsert } from '../../base/collections.ts';
 import { type Link, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Endpoint } from '../builtins/network/endpoint.ts';
@@ -20,9 +19,8 @@ interface Listener {
 
 export class SimTcp {
   tap: Tap | undefined;
-  /** Present if the nodes are in the world's peer, and only the harness is here. */
+  /** Present if the nodes run in a virtual machine (`World.peer`), and only the harness is simulated here. */
   dialPeer: ((remote: Endpoint) => SocketEnd) | undefined;
-  /** It shares the addresses, the routes and the tap. */
   readonly udp: SimUdp;
   readonly #routes: Routes;
   readonly #addresses: Addresses;
@@ -46,7 +44,7 @@ export class SimTcp {
     return node === undefined ? undefined : this.address(node);
   }
 
-  /** Whether a fault keeps `from` from finding the node with this name or address. */
+  /** Whether a fault keeps `from` from resolving this name or address. */
   isHidden(from: NodeId, name: string): boolean {
     const to = this.#addresses.findNode(name);
     return to !== undefined && this.#routes.find({ from, to }).shape().unresolved === true;
@@ -57,7 +55,6 @@ export class SimTcp {
     return this.#addresses.declare(node);
   }
 
-  /** Returns the port, which is a free one in place of 0. Undefined if the port is taken. */
   listen(node: NodeId, wanted: number, accept: Listener['accept']): number | undefined {
     return this.#ports.bind(node, wanted, { host: node, accept });
   }
@@ -71,7 +68,7 @@ export class SimTcp {
     return [...new Set([...this.#ports.list(node), ...this.udp.ports.list(node)])];
   }
 
-  /** Undefined if that leads out of the simulation. */
+  /** Dials, and returns the near end of the connection. Undefined if the address is outside the simulation. */
   connect(from: NodeId, port: number, name = 'localhost'): SocketEnd | undefined {
     const remote = this.#ports.resolve(from, name, port);
     if (remote === undefined) return undefined;
@@ -79,11 +76,13 @@ export class SimTcp {
     if (this.dialPeer !== undefined && to !== HARNESS) return this.dialPeer(remote);
     const local = this.#ports.describeSender(from, this.#ports.pick(), remote);
     const near = new TcpEnd(this.#routes.world, this.#findDirection({ from, to }), local);
-    Object.assign(near, { hasDialled: true, isOfProgram: from !== HARNESS });
+    near.hasDialled = true;
+    near.isReadByProgram = from !== HARNESS;
     const createPeer = (): TcpEnd => {
       const far = new TcpEnd(this.#routes.world, this.#findDirection({ from: to, to: from }), remote);
       far.peer = near;
-      return (near.peer = far);
+      near.peer = far;
+      return far;
     };
     if (this.isHidden(from, to)) {
       near.isUnreachable = true;
@@ -94,9 +93,10 @@ export class SimTcp {
     near.renewPeer = () => {
       const far = createPeer();
       if (this.tap !== undefined) [near.tap, far.tap] = this.tap.dialled({ from, to });
+      // The kernel responds to the SYN. A listener that accepts the connection replaces this handler.
       far.receive = (segment) => {
         const listener = segment === 'open' ? this.#ports.find(to, port) : undefined;
-        far.isOfProgram = listener?.host !== HARNESS;
+        far.isReadByProgram = listener?.host !== HARNESS;
         far.send(listener === undefined ? 'refused' : 'open');
         if (listener === undefined) far.close();
         else listener.accept(far);
@@ -158,7 +158,7 @@ export class SimTcp {
 
   #findDirection(link: Link): Direction {
     const name = linkName(link);
-    return getOrInsert(this.#directions, name, (): Direction => {
+    return this.#directions.getOrInsertComputed(name, (): Direction => {
       const { world, settings, silent } = this.#routes;
       const pieces =
         settings.splits || settings.joins ? new Pieces(settings, world.place(`reads/${name}`)) : undefined;

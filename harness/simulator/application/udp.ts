@@ -57,17 +57,17 @@ export class SimUdp implements DatagramNetwork {
   send(node: NodeId, port: number, to: Endpoint, bytes: Buffer): void {
     const from = this.ports.describeSender(node, port, to);
     const route = this.#routes.find({ from: node, to: to.node });
-    const isDoubled =
+    const isDuplicated =
       route.happens(this.#routes.settings.duplicates) || route.happens(route.shape().duplicate);
     this.#dispatch(route, from, to, bytes);
-    if (isDoubled) this.#dispatch(route, from, to, bytes);
+    if (isDuplicated) this.#dispatch(route, from, to, bytes);
   }
 
   #dispatch(route: Route, from: Endpoint, to: Endpoint, bytes: Buffer): void {
     const { world } = this.#routes;
     const [near, far] = this.#findTap()?.posted(from, to) ?? [];
     const packet = new Packet(bytes, world.now, near?.sent(bytes));
-    const aheadBytes = this.#joinBurst(to, bytes);
+    const aheadBytes = this.#addToBurst(to, bytes);
     const arrive = (): void => {
       const sockets = this.#findSockets(to).filter((socket) => socket.accepts(from));
       const ready = sockets.filter(({ roomBytes }) => roomBytes >= aheadBytes);
@@ -77,18 +77,18 @@ export class SimUdp implements DatagramNetwork {
       else if (ready.length === 0) far?.closed(sockets.length === 0 ? 'down' : 'overflow');
       else if (far === undefined) deliver();
       else far.receive(bytes, deliver);
-      if (sockets.length === 0 && !route.isCut()) this.#refuse(from, to);
+      if (sockets.length === 0 && !route.isCut()) this.#sendPortUnreachable(from, to);
     };
-    const obstacle = this.#findObstacle(route);
-    if (obstacle !== undefined) far?.closed(obstacle);
+    const lossReason = this.#findLossReason(route);
+    if (lossReason !== undefined) far?.closed(lossReason);
     else world.after(route.travelMs(bytes.length), route.kind, arrive, route.subject, packet);
   }
 
   /**
-   * Returns the bytes that are ahead of this datagram. A receiver takes no time here, but a real one may read nothing
-   * before a burst is over, and then loses what exceeds its buffer.
+   * Returns the bytes that this event has already sent to the port. A real receiver may read nothing until a burst is
+   * over, and then loses the datagrams that exceed its buffer.
    */
-  #joinBurst({ node, port }: Endpoint, { length }: Buffer): number {
+  #addToBurst({ node, port }: Endpoint, { length }: Buffer): number {
     const { world } = this.#routes;
     if (this.#burst.event !== world.events) this.#burst = { event: world.events, bytes: new Map() };
     const name = `${node}:${port}`;
@@ -97,17 +97,16 @@ export class SimUdp implements DatagramNetwork {
     return aheadBytes;
   }
 
-  /** Responds with ICMP's "port unreachable". */
-  #refuse(from: Endpoint, to: Endpoint): void {
+  #sendPortUnreachable(from: Endpoint, to: Endpoint): void {
     const { world, silent } = this.#routes;
     if (silent.has(to.node)) return;
     const back = this.#routes.find({ from: to.node, to: from.node });
     const arrive = (): void => this.#findSockets(from).at(0)?.refused(to);
-    if (this.#findObstacle(back) === undefined)
+    if (this.#findLossReason(back) === undefined)
       world.after(back.travelMs(0), EVENT.wait, arrive, back.subject);
   }
 
-  #findObstacle(route: Route): LossReason | undefined {
+  #findLossReason(route: Route): LossReason | undefined {
     const { loss, corrupt } = route.shape();
     if (route.isCut()) return 'cut';
     if (route.happens(this.#routes.settings.loss) || route.happens(loss)) return 'lost';
@@ -117,6 +116,7 @@ export class SimUdp implements DatagramNetwork {
   #findSockets({ node, address, port }: Endpoint): DatagramSocket[] {
     const sockets = [...(this.ports.find(node, port) ?? [])];
     if (isMulticast(address)) return sockets.filter(({ groups }) => groups.has(address));
+    // Of the sockets that share a port, only the latest gets a unicast datagram.
     return isBroadcast(address) ? sockets : sockets.slice(-1);
   }
 }

@@ -1,4 +1,4 @@
-/** Every way to ask for the time. */
+/** Makes every clock of Node.js read its host's virtual time. */
 import os from 'node:os';
 import hooks from 'node:perf_hooks';
 import zlib from 'node:zlib';
@@ -6,12 +6,15 @@ import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../base/time.ts';
 import { currentHost, type Host, perHost } from '../guard/host.ts';
 import { type AnyFunction, define, refuse, replace, replaceValue, type Simulated } from './replace.ts';
 
-/** After this many readings at one instant, each further one takes time. A busy wait would otherwise never end. */
-const SPIN = { readings: 10_000, stepMs: 0.01 };
+/**
+ * Virtual time stands still within an event, so a busy wait would never end. After this many readings at one instant,
+ * each further reading advances the host's clock by a step.
+ */
+const BUSY_WAIT = { readings: 10_000, stepMs: 0.01 };
 /** The resolution of times in a ZIP archive. */
 const ZIP_TICK_MS = 2000;
 
-interface Entry {
+interface TimelineEntry {
   readonly name: unknown;
   readonly entryType: string;
   readonly startTime: number;
@@ -19,22 +22,23 @@ interface Entry {
   readonly detail: unknown;
 }
 
-interface EntryOptions extends Partial<Entry> {
+interface EntryOptions extends Partial<TimelineEntry> {
   readonly start?: unknown;
   readonly end?: unknown;
 }
 
-const spins = perHost(() => ({ atMs: 0, readings: 0, untilMs: 0 }));
-const timelines = perHost(() => new Set<Entry>());
-const origins = perHost((host) => host.wall() - host.monotonic());
+const getBusyWait = perHost(() => ({ atMs: 0, readings: 0, reportedMs: 0 }));
+const getTimeline = perHost(() => new Set<TimelineEntry>());
+const getTimeOrigin = perHost((host) => host.wall() - host.monotonic());
 
 function readMonotonic(host: Host): number {
-  const spin = spins(host);
+  const busyWait = getBusyWait(host);
   const ms = host.monotonic();
-  spin.readings = ms === spin.atMs ? spin.readings + 1 : 0;
-  spin.atMs = ms;
-  spin.untilMs = Math.max(spin.untilMs, ms) + (spin.readings > SPIN.readings ? SPIN.stepMs : 0);
-  return spin.untilMs;
+  busyWait.readings = ms === busyWait.atMs ? busyWait.readings + 1 : 0;
+  busyWait.atMs = ms;
+  busyWait.reportedMs =
+    Math.max(busyWait.reportedMs, ms) + (busyWait.readings > BUSY_WAIT.readings ? BUSY_WAIT.stepMs : 0);
+  return busyWait.reportedMs;
 }
 
 function readWall(host: Host): number {
@@ -51,7 +55,7 @@ export function replaceClocks(): void {
   replaceHiddenClocks();
   replaceTimeline();
   replace(performance, 'now', readMonotonic);
-  replaceValue(performance, 'timeOrigin', origins);
+  replaceValue(performance, 'timeOrigin', getTimeOrigin);
   replace(process.hrtime, 'bigint', (host) => BigInt(readNanos(host)));
   replace(process, 'hrtime', (host, [since = [0, 0]]) => {
     const [seconds, nanos] = since as number[];
@@ -65,7 +69,7 @@ function replaceDates(): void {
   const RealDate = Date;
   replace(Date, 'now', readWall);
   replace(globalThis, 'Date', (host, args, _, real) => {
-    // Called without `new`.
+    // `real` is the class itself only in a call without `new`, which returns a string.
     if (real === RealDate) return new RealDate(readWall(host)).toString();
     return args.length === 0 ? real(readWall(host)) : real(...args);
   });
@@ -97,15 +101,13 @@ function replaceTemporal(): void {
     plainDateISO: (host, [zone]) => readZoned(host, zone).toPlainDate(),
     plainTimeISO: (host, [zone]) => readZoned(host, zone).toPlainTime(),
   };
-  for (const name of Object.getOwnPropertyNames(Now))
-    replace(
-      Now,
-      name,
-      methods[name] ?? ((host) => refuse(host, `Temporal.Now.${name}()`, 'it is not simulated')),
-    );
+  for (const name of Object.getOwnPropertyNames(Now)) {
+    const refuseCall: Simulated = (host) => refuse(host, `Temporal.Now.${name}()`, 'it is not simulated');
+    replace(Now, name, methods[name] ?? refuseCall);
+  }
 }
 
-/** Functions that read the real clock inside Node.js. */
+/** Handles the functions that read the real clock inside Node.js, where `Date` is not replaced. */
 function replaceHiddenClocks(): void {
   replace(hooks, 'createSlidingWindowHistogram', (host, [options], _, real) =>
     Reflect.get(Object(options), 'chunkDuration') === undefined
@@ -124,18 +126,18 @@ function replaceHiddenClocks(): void {
       });
 }
 
-function findEntries(host: Host, name?: unknown, type?: unknown): Entry[] {
-  return [...timelines(host)].filter(
+function findEntries(host: Host, name?: unknown, type?: unknown): TimelineEntry[] {
+  return [...getTimeline(host)].filter(
     (entry) => entry.name === (name ?? entry.name) && entry.entryType === (type ?? entry.entryType),
   );
 }
 
-function addEntry(host: Host, entry: Entry): Entry {
-  timelines(host).add(entry);
+function addEntry(host: Host, entry: TimelineEntry): TimelineEntry {
+  getTimeline(host).add(entry);
   return entry;
 }
 
-function measure(host: Host, [name, from, to]: unknown[]): Entry {
+function measure(host: Host, [name, from, to]: unknown[]): TimelineEntry {
   const options = (typeof from === 'object' && from !== null ? from : { start: from }) as EntryOptions;
   const [start, end] = [options.start, options.end ?? to].map((mark) => {
     if (typeof mark !== 'string') return mark as number | undefined;
@@ -145,13 +147,8 @@ function measure(host: Host, [name, from, to]: unknown[]): Entry {
   });
   const endTime = end ?? readMonotonic(host);
   const { duration = endTime - (start ?? 0), detail = null } = options;
-  return addEntry(host, {
-    name,
-    entryType: 'measure',
-    startTime: start ?? endTime - duration,
-    duration,
-    detail,
-  });
+  const startTime = start ?? endTime - duration;
+  return addEntry(host, { name, entryType: 'measure', startTime, duration, detail });
 }
 
 /** Node.js keeps marks and measures in one list for the whole process. */
@@ -166,6 +163,6 @@ function replaceTimeline(): void {
   replace(performance, 'getEntriesByType', (host, [type]) => findEntries(host, undefined, type));
   for (const [method, type] of Object.entries({ clearMarks: 'mark', clearMeasures: 'measure' }))
     replace(performance, method, (host, [name]) => {
-      for (const entry of findEntries(host, name, type)) timelines(host).delete(entry);
+      for (const entry of findEntries(host, name, type)) getTimeline(host).delete(entry);
     });
 }

@@ -1,6 +1,7 @@
 /**
- * Puts the replacements in place. Node programs need only some, and only while simulations run, so a test runner finds
- * its globals untouched afterwards. Once an application is simulated, all of them stay for good.
+ * Installs the replacements of Node's functions. Node programs need only the common ones, and only while simulations
+ * run, so a test runner finds its globals untouched afterwards. Once an application is simulated, all replacements stay
+ * until the process ends.
  */
 import { syncBuiltinESMExports } from 'node:module';
 import { interceptExit } from '../../base/threads/exit-guard.ts';
@@ -22,9 +23,9 @@ import { replaceThreadPool } from './thread-pool.ts';
 import { replaceTimers } from './timers.ts';
 
 let holders = 0;
-let common: readonly Replacement[] | undefined;
-/** What stays for good, by the function that has put it in place. */
-const lasting = new Map<() => void, readonly Replacement[]>();
+let commonReplacements: readonly Replacement[] | undefined;
+/** The permanent replacements, by the function that has made them. */
+const permanent = new Map<() => void, readonly Replacement[]>();
 
 function replaceCommon(): void {
   // Otherwise `releaseBuiltins` could put back a `process.exit` that is not intercepted.
@@ -46,8 +47,10 @@ function replaceCommon(): void {
 export function holdBuiltins(): void {
   if (++holders > 1) return;
   runOnHost(undefined, () => {
-    if (common === undefined) common = recordReplacements(replaceCommon);
-    else for (const { holder, name, replaced } of common) Object.defineProperty(holder, name, replaced);
+    if (commonReplacements === undefined) commonReplacements = recordReplacements(replaceCommon);
+    else
+      for (const { holder, name, replaced } of commonReplacements)
+        Object.defineProperty(holder, name, replaced);
     syncBuiltinESMExports();
   });
 }
@@ -55,7 +58,7 @@ export function holdBuiltins(): void {
 /** Reverses one `holdBuiltins`; the last one restores everything. */
 export function releaseBuiltins(): void {
   if (--holders > 0) return;
-  for (const { holder, name, original } of common?.toReversed() ?? []) {
+  for (const { holder, name, original } of commonReplacements?.toReversed() ?? []) {
     if (original === undefined) Reflect.deleteProperty(holder, name);
     else Object.defineProperty(holder, name, original);
   }
@@ -68,27 +71,27 @@ export async function guardedLoad<T>(load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } finally {
-    // By then the simulation has begun and holds them too, which saves restoring and replacing them for each run.
+    // By the next tick the simulation holds them too, which saves restoring and replacing them for each run.
     setRealImmediate(releaseBuiltins);
   }
 }
 
 /** Replaces what applications need, except for the network. Call it before each simulation. */
 export function installBuiltins(): void {
-  if (lasting.size === 0) holdBuiltins();
-  installOnce(replaceRest);
+  if (permanent.size === 0) holdBuiltins();
+  installOnce(replaceApplicationBuiltins);
   runOnHost(undefined, renewReplacements);
 }
 
 export function installOnce(replaceAll: () => void): void {
-  if (lasting.has(replaceAll)) return;
+  if (permanent.has(replaceAll)) return;
   runOnHost(undefined, () => {
-    lasting.set(replaceAll, recordReplacements(replaceAll));
+    permanent.set(replaceAll, recordReplacements(replaceAll));
     syncBuiltinESMExports();
   });
 }
 
-function replaceRest(): void {
+function replaceApplicationBuiltins(): void {
   replaceFiles();
   replaceProcess();
   refuseToApplications();
@@ -98,7 +101,7 @@ function replaceRest(): void {
 
 /** A test's mock may have put back Node's own function. The next run would then read the real clock, unnoticed. */
 function renewReplacements(): void {
-  for (const replacement of [common ?? [], ...lasting.values()].flat()) {
+  for (const replacement of [commonReplacements ?? [], ...permanent.values()].flat()) {
     if (!isUndone(replacement)) continue;
     Object.defineProperty(replacement.holder, replacement.name, replacement.replaced);
     syncBuiltinESMExports();

@@ -30,6 +30,6 @@ export function loadBuiltin(name: string): object {
 
 /** Reads a field that Node.js keeps under a symbol of its own. */
 export function readSymbol(holder: object, description: string): unknown {
-  const symbol = Object.getOwnPropertySymbols(holder).find((one) => one.description === description);
+  const symbol = Object.getOwnPropertySymbols(holder).find((key) => key.description === description);
   return symbol && Reflect.get(holder, symbol);
 }

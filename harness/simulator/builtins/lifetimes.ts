@@ -1,6 +1,7 @@
 /**
- * A program must not see the garbage collector, which runs at other moments in each run. And what it registers with the
- * whole process must neither hear other hosts, nor keep its own in memory once that has ended.
+ * Hides the garbage collector, which runs at different moments in each run. Also confines what a program registers with
+ * the whole process, such as hooks and subscriptions: they are called only for its own host, and released when that
+ * host ends.
  */
 import hooks, { type AsyncHook, type AsyncLocalStorage } from 'node:async_hooks';
 import { channel, type Channel } from 'node:diagnostics_channel';
@@ -8,18 +9,14 @@ import { getEventListeners } from 'node:events';
 import { currentHost, type Host, perHost, runOnHost } from '../guard/host.ts';
 import { type AnyFunction, replace } from './replace.ts';
 
-const confined = perHost(() => new WeakMap<AnyFunction, AnyFunction>());
+const getWrappers = perHost(() => new WeakMap<AnyFunction, AnyFunction>());
 
-/** The listener, but deaf to other hosts. The same listener gives the same result, so that it can be removed. */
+/** Wraps a listener so that it ignores other hosts. A listener always gets the same wrapper, so it can be removed. */
 function confine(host: Host, given: unknown): unknown {
   if (typeof given !== 'function') return given;
   const listener = given as AnyFunction;
-  const known = confined(host);
-  if (!known.has(listener)) {
-    const wrapper: AnyFunction = (...args) => currentHost() === host && listener(...args);
-    known.set(listener, wrapper);
-  }
-  return known.get(listener);
+  const wrapper: AnyFunction = (...args) => currentHost() === host && listener(...args);
+  return getWrappers(host).getOrInsert(listener, wrapper);
 }
 
 /** Releases each result of the function when its host ends. */
@@ -32,6 +29,7 @@ function releaseResults(holder: object, name: string, release: (result: never) =
 }
 
 export function replaceLifetimes(): void {
+  // Each WeakRef keeps its target alive, so `deref` never depends on the garbage collector.
   const targets = new WeakMap<object, unknown>();
   replace(globalThis, 'WeakRef', (_, [target], __, real) => {
     const reference = real(target) as object;
@@ -60,14 +58,16 @@ function replaceSubscriptions(): void {
   // A channel has another prototype while it has subscribers, and all subscriptions pass through that one.
   const sample = channel(Symbol('sample'));
   sample.subscribe(() => undefined);
-  const active = Reflect.getPrototypeOf(sample) as object;
-  replace(active, 'subscribe', (host, [listener], self, real) => {
-    const own = confine(host, listener) as AnyFunction;
-    real.call(self, own);
-    host.cleanups.add(() => runOnHost(undefined, () => (self as Channel).unsubscribe(own)));
+  const activePrototype = Reflect.getPrototypeOf(sample) as object;
+  replace(activePrototype, 'subscribe', (host, [listener], self, real) => {
+    const wrapper = confine(host, listener) as AnyFunction;
+    real.call(self, wrapper);
+    host.cleanups.add(() => runOnHost(undefined, () => (self as Channel).unsubscribe(wrapper)));
   });
-  replace(active, 'unsubscribe', (host, [listener], self, real) => real.call(self, confine(host, listener)));
-  replace(active, 'bindStore', (host, [store, transform], self, real) => {
+  replace(activePrototype, 'unsubscribe', (host, [listener], self, real) =>
+    real.call(self, confine(host, listener)),
+  );
+  replace(activePrototype, 'bindStore', (host, [store, transform], self, real) => {
     real.call(self, store, confine(host, transform));
     host.cleanups.add(() => (self as Channel).unbindStore(store as AsyncLocalStorage<unknown>));
   });

@@ -1,4 +1,4 @@
-/** Every host sees the same idle machine with one CPU. Libraries store these figures, and shed load by them. */
+/** Shows every host the same idle machine with one CPU, because libraries record such figures and shed load by them. */
 import os from 'node:os';
 import hooks from 'node:perf_hooks';
 import tty from 'node:tty';
@@ -15,7 +15,7 @@ const STACK_FRAMES = 10;
 
 const stackLimit = { holders: 0, real: STACK_FRAMES };
 
-function fixResults(holder: object, results: Record<string, unknown>): void {
+function returnConstants(holder: object, results: Record<string, unknown>): void {
   for (const [name, result] of Object.entries(results)) replace(holder, name, () => structuredClone(result));
 }
 
@@ -52,7 +52,7 @@ function listInterfaces(host: Host): object {
 export function replaceMachine(): void {
   replace(os, 'hostname', (host) => host.id);
   replace(os, 'networkInterfaces', listInterfaces);
-  fixResults(os, {
+  returnConstants(os, {
     availableParallelism: 1,
     cpus: [{ model: 'simulated', speed: 1000, times: { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 } }],
     loadavg: [0, 0, 0],
@@ -61,8 +61,8 @@ export function replaceMachine(): void {
     getPriority: 0,
     setPriority: undefined,
   });
-  fixResults(process.memoryUsage, { rss: MEMORY.rss });
-  fixResults(process, {
+  returnConstants(process.memoryUsage, { rss: MEMORY.rss });
+  returnConstants(process, {
     memoryUsage: MEMORY,
     availableMemory: FREE_BYTES,
     constrainedMemory: 0,
@@ -74,9 +74,9 @@ export function replaceMachine(): void {
     _getActiveRequests: [],
   });
   for (const holder of [performance, hooks])
-    fixResults(holder, { eventLoopUtilization: { idle: 0, active: 0, utilization: 0 } });
-  fixResults(tty, { isatty: false });
-  fixResults(v8, {
+    returnConstants(holder, { eventLoopUtilization: { idle: 0, active: 0, utilization: 0 } });
+  returnConstants(tty, { isatty: false });
+  returnConstants(v8, {
     getHeapSpaceStatistics: zeroed(v8.getHeapSpaceStatistics()),
     getHeapStatistics: {
       ...zeroed(v8.getHeapStatistics()),
@@ -86,8 +86,8 @@ export function replaceMachine(): void {
       heap_size_limit: FREE_BYTES,
     },
   });
-  fixResults(performance, { markResourceTiming: undefined });
-  fixResults(hooks.PerformanceObserver.prototype, { observe: undefined });
+  returnConstants(performance, { markResourceTiming: undefined });
+  returnConstants(hooks.PerformanceObserver.prototype, { observe: undefined });
   replace(hooks, 'monitorEventLoopDelay', () => {
     const histogram = hooks.createHistogram();
     // The mean of an empty histogram is NaN, which libraries take for a blocked event loop.

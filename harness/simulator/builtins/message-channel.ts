@@ -11,8 +11,9 @@ class MessagePort extends EventEmitter {
   peer: MessagePort | undefined;
   readonly #host: Host;
   readonly #target = new EventTarget();
-  /** Messages wait here until the port has a listener. */
-  #waiting: unknown[] | undefined = [];
+  /** Messages wait here until the port is started, which its first listener does. */
+  readonly #waiting: unknown[] = [];
+  #isStarted = false;
   #onmessage: Listener | null = null;
 
   constructor(host: Host) {
@@ -43,11 +44,10 @@ class MessagePort extends EventEmitter {
   }
 
   start(): void {
-    const waiting = this.#waiting;
-    if (waiting === undefined) return;
-    this.#waiting = undefined;
+    if (this.#isStarted) return;
+    this.#isStarted = true;
     this.ref();
-    for (const data of waiting) this.#receive(data);
+    for (const data of this.#waiting.splice(0)) this.#receive(data);
   }
 
   postMessage(data: unknown, transfer?: ArrayBuffer[] | { transfer: ArrayBuffer[] }): void {
@@ -73,7 +73,7 @@ class MessagePort extends EventEmitter {
   }
 
   #receive(data: unknown): void {
-    if (this.#waiting === undefined) this.#dispatch('message', data);
+    if (this.#isStarted) this.#dispatch('message', data);
     else this.#waiting.push(data);
   }
 

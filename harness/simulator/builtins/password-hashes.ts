@@ -1,6 +1,6 @@
 /**
- * Remembers the results of password hashes, which are slow on purpose. Salts come from the seed, so every candidate of
- * shrinking signs up its users with the same ones. A hash takes no simulated time, so no run can tell the difference.
+ * Caches password hashes, which are slow on purpose. Salts come from the seed, so the runs that shrinking tries all
+ * compute the same hashes. A hash takes no virtual time, so the cache changes no run.
  */
 import crypto from 'node:crypto';
 import { replace } from './replace.ts';
@@ -9,7 +9,7 @@ const ENTRIES_MAX = 1000;
 const KEY_BYTES_MAX = 1024;
 
 /** By a digest of the call, oldest first. */
-const keys = new Map<string, Uint8Array>();
+const derivedKeys = new Map<string, Uint8Array>();
 
 export function rememberPasswordHashes(): void {
   for (const name of ['pbkdf2Sync', 'scryptSync', 'argon2Sync'])
@@ -17,13 +17,13 @@ export function rememberPasswordHashes(): void {
       const parts = args.map(describeArgument);
       if (parts.includes(undefined)) return real.apply(self, args);
       const call = crypto.hash('sha256', `${name}(${parts.join()})`);
-      const known = keys.get(call);
+      const known = derivedKeys.get(call);
       // The caller may overwrite its key.
       if (known !== undefined) return Buffer.from(known.slice().buffer);
       const key = real.apply(self, args) as Buffer;
-      if (key.length <= KEY_BYTES_MAX) keys.set(call, new Uint8Array(key));
-      const [oldest] = keys.keys();
-      if (keys.size > ENTRIES_MAX) keys.delete(oldest);
+      if (key.length <= KEY_BYTES_MAX) derivedKeys.set(call, new Uint8Array(key));
+      const [oldest] = derivedKeys.keys();
+      if (derivedKeys.size > ENTRIES_MAX) derivedKeys.delete(oldest);
       return key;
     });
 }

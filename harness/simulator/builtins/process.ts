@@ -1,16 +1,16 @@
 /** The `process` and `console` of one start of an application's instance, and the ways in which it ends. */
-import { Console } from 'node:console';
 import { EventEmitter } from 'node:events';
 import fs from 'node:fs';
 import os from 'node:os';
 import { Readable, Writable } from 'node:stream';
 import util, { inspect, parseEnv } from 'node:util';
-import { rejectionNow } from '../guard/blame.ts';
+import { currentRejection } from '../guard/blame.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
 import type { Disk } from './files/disk.ts';
 import { FileThreads } from './files/file-threads.ts';
 import { type NodeFiles, systemError } from './files/node-files.ts';
 import { mounts, SystemCalls } from './files/system-calls.ts';
+import { createConsole } from './program-output.ts';
 import { type AnyFunction, refuse, replace, replaceValue } from './replace.ts';
 import { completeLater } from './timers.ts';
 
@@ -32,7 +32,7 @@ export interface ProcessPlan {
 const IGNORED_SIGNALS = new Set(['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH']);
 /** Node's exit code when a listener for uncaught errors throws. */
 const LISTENER_FAILED = 7;
-/** What the real process has as the child of a search, and its own main module. */
+/** The real process's IPC channel to a search, and its main module. */
 const NOT_INHERITED = /^(_?send|_?disconnect|connected|_?channel|mainModule)$/;
 
 const processes = new WeakMap<Host, NodeJS.Process>();
@@ -49,38 +49,27 @@ export class SimProcess {
   #capture: AnyFunction | null = null;
   #isExiting = false;
   /** Whether `beforeExit` was emitted, and its listeners may still start work from a microtask. */
-  #isLeaving = false;
+  #isInBeforeExit = false;
 
   constructor(host: Host, plan: ProcessPlan) {
     this.#host = host;
     this.#plan = plan;
     const calls = new SystemCalls(host, plan.files, plan.cwd, (text) => this.#write(text), plan.disk);
     const { disk } = plan;
-    if (disk !== undefined)
-      calls.threads = new FileThreads(
-        host,
-        () => disk.random,
-        () => this.process.env['UV_THREADPOOL_SIZE'],
-      );
-    const own = { ...this.#createProperties(), ...this.#createMethods(calls) };
+    const readPoolSize = (): string | undefined => this.process.env['UV_THREADPOOL_SIZE'];
+    if (disk !== undefined) calls.threads = new FileThreads(host, () => disk.random, readPoolSize);
+    const overrides = { ...this.#createProperties(), ...this.#createMethods(calls) };
     for (const name of Object.keys(process))
-      if (!(name in own) && !(name in this.#events) && !NOT_INHERITED.test(name))
+      if (!(name in overrides) && !(name in this.#events) && !NOT_INHERITED.test(name))
         Reflect.set(this.#events, name, Reflect.get(process, name));
-    this.process = Object.assign(this.#events, own) as NodeJS.Process;
-    const { stdout, stderr } = this.process;
-    const { timeStamp, profile, profileEnd } = console;
-    this.console = Object.assign(new Console({ stdout, stderr, colorMode: false, ignoreErrors: false }), {
-      Console,
-      timeStamp,
-      profile,
-      profileEnd,
-    });
+    this.process = Object.assign(this.#events, overrides) as NodeJS.Process;
+    this.console = createConsole(this.process.stdout, this.process.stderr);
     mounts.set(host, calls);
     processes.set(host, this.process);
   }
 
   signal(name: string): void {
-    this.#run(() => {
+    this.#runOnHost(() => {
       const isHandled =
         name !== 'SIGKILL' && this.#events.emit(name, name, Reflect.get(os.constants.signals, name));
       if (!isHandled && !IGNORED_SIGNALS.has(name)) this.#end(name);
@@ -89,39 +78,39 @@ export class SimProcess {
 
   /** The program threw, or a promise was rejected, and nothing caught it. */
   uncaught(error: unknown): void {
-    const promise = rejectionNow();
-    this.#run(() => {
-      if (promise === undefined) this.#fail(error, 'uncaughtException');
+    const promise = currentRejection();
+    this.#runOnHost(() => {
+      if (promise === undefined) this.#handleUncaught(error, 'uncaughtException');
       else if (!this.#events.emit('unhandledRejection', error, promise))
-        this.#fail(error, 'unhandledRejection');
+        this.#handleUncaught(error, 'unhandledRejection');
     });
   }
 
-  /** Nothing keeps the process alive. */
+  /** Call when nothing keeps the process alive. It exits, unless a listener of `beforeExit` starts new work. */
   idle(): void {
-    this.#run(() => {
-      if (this.#isLeaving) return;
+    this.#runOnHost(() => {
+      if (this.#isInBeforeExit) return;
       if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) this.#exit();
-      this.#isLeaving = true;
+      this.#isInBeforeExit = true;
       this.#host.after(0, () => {
-        this.#isLeaving = false;
+        this.#isInBeforeExit = false;
         if (this.#host.handles.size === 0) this.#exit();
       });
     });
   }
 
-  #run(code: () => void): void {
+  #runOnHost(code: () => void): void {
     if (this.#host.hasEnded) return;
     runOnHost(this.#host, () => {
       try {
         code();
       } catch (error) {
-        this.#fail(error, 'uncaughtException');
+        this.#handleUncaught(error, 'uncaughtException');
       }
     });
   }
 
-  #fail(error: unknown, origin: string): void {
+  #handleUncaught(error: unknown, origin: string): void {
     if (this.#host.hasEnded) return;
     try {
       this.#events.emit('uncaughtExceptionMonitor', error, origin);
@@ -130,8 +119,8 @@ export class SimProcess {
       if (this.#events.emit('uncaughtException', error, origin)) return;
       this.#write(`${inspect(error)}\n`);
       this.#exit(1);
-    } catch (second) {
-      this.#write(`${inspect(second)}\n`);
+    } catch (listenerError) {
+      this.#write(`${inspect(listenerError)}\n`);
       this.#end(`exit code ${LISTENER_FAILED}`);
     }
   }
@@ -196,17 +185,17 @@ export class SimProcess {
   }
 
   #createMethods(calls: SystemCalls): object {
-    // The rest of the event cannot be stopped. An error skips most of it, and the host ignores what remains.
-    const unwinding =
+    // The current event cannot be stopped. Throwing skips most of it, and the ended host ignores the rest.
+    const throwingAfter =
       (end: (code?: number) => void) =>
       (code?: number): never => {
         end(code);
         throw new Error('the process has exited');
       };
     return {
-      exit: unwinding((code) => this.#exit(code)),
-      reallyExit: unwinding((code = 0) => this.#end(`exit code ${code}`)),
-      abort: unwinding(() => this.#end('SIGABRT')),
+      exit: throwingAfter((code) => this.#exit(code)),
+      reallyExit: throwingAfter((code = 0) => this.#end(`exit code ${code}`)),
+      abort: throwingAfter(() => this.#end('SIGABRT')),
       kill: (pid: number, signal: string | number = 'SIGTERM') => this.#kill(pid, signal),
       cwd: () => calls.cwd,
       chdir: (path: string) => calls.chdir(path),
@@ -227,7 +216,7 @@ export class SimProcess {
 
   #kill(pid: number, signal: string | number): true {
     if (pid !== this.#plan.pid) {
-      // Asks whether the owner of a lock file is alive. On its node, this is the only process.
+      // Programs use signal 0 to ask whether the owner of a lock file is alive. A node has no other process.
       if (signal === 0) throw systemError('ESRCH', 'kill');
       refuse(this.#host, 'process.kill()', 'signals to other processes are not simulated');
     }
@@ -240,9 +229,8 @@ export class SimProcess {
   }
 
   #warn(given: string | Error, type: unknown, code: unknown): void {
-    const { type: name = 'Warning', ...details } = Object(
-      typeof type === 'string' ? { type, code } : type,
-    ) as { type?: string };
+    const options = typeof type === 'string' ? { type, code } : type;
+    const { type: name = 'Warning', ...details } = Object(options) as { type?: string };
     const warning = typeof given === 'string' ? Object.assign(new Error(given), { name }, details) : given;
     process.nextTick(() => {
       this.#write(`(node:${this.#plan.pid}) ${warning.name}: ${warning.message}\n`);
@@ -251,20 +239,20 @@ export class SimProcess {
   }
 }
 
-/** Node's own modules, such as `path`, ask the real process. */
+/** Redirects the real `process` to the current host's, because Node's own modules, such as `path`, use the real one. */
 export function replaceProcess(): void {
   const redirect = (
     holder: object,
     name: string,
-    call: (own: NodeJS.Process, args: unknown[]) => unknown,
+    call: (simulated: NodeJS.Process, args: unknown[]) => unknown,
   ): void => {
     replace(holder, name, (host, args, self, real) => {
-      const own = processes.get(host);
-      return own === undefined ? real.apply(self, args) : call(own, args);
+      const simulated = processes.get(host);
+      return simulated === undefined ? real.apply(self, args) : call(simulated, args);
     });
   };
   for (const name of ['cwd', 'chdir', 'umask', 'loadEnvFile', 'exit', 'reallyExit', 'abort', 'kill'])
-    redirect(process, name, (own, args) => (Reflect.get(own, name) as AnyFunction).apply(own, args));
+    redirect(process, name, (target, args) => (Reflect.get(target, name) as AnyFunction).apply(target, args));
   // Node.js gives most of its own warnings once in a process, so they would be in the log of only one run.
   redirect(process, 'emitWarning', () => undefined);
   // `util.parseArgs` reads the arguments, for example, and `util.styleText` the variables.
@@ -277,10 +265,7 @@ export function replaceProcess(): void {
   replace(os, 'homedir', (host, _, self, real) => processes.get(host)?.env['HOME'] ?? real.call(self));
   // By default it asks whether the real stdout is a terminal.
   replace(util, 'styleText', (host, [format, text, options], self, real) =>
-    real.call(self, format, text, {
-      stream: processes.get(host)?.stdout,
-      ...(options as object | undefined),
-    }),
+    real.call(self, format, text, { stream: processes.get(host)?.stdout, ...(options as object) }),
   );
   // Packages ask for a report to tell glibc from musl. It would look up the names of all real sockets.
   Object.assign(process.report, { excludeNetwork: true });

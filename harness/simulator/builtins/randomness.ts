@@ -10,6 +10,7 @@ import { callBackLater } from './timers.ts';
 const UNSEEDED = "its result depends on OpenSSL's own random numbers, which are not simulated";
 const RANDOMIZED_ALGORITHM = /^(ec|ecdsa|dsa|rsa-pss|rsa-oaep|ml-.*|slh-.*)$/i;
 
+/** Uses each random number for four bytes. */
 export function fillRandomly<Bytes extends Uint8Array>(host: Host, bytes: Bytes): Bytes {
   for (let index = 0, bits = 0; index < bytes.length; index++, bits >>>= 8) {
     if (index % 4 === 0) bits = host.random.int(2 ** 32);
@@ -66,14 +67,14 @@ const pickInteger: Simulated = (host, args, _, real) => {
 };
 
 export function replaceRandomness(): void {
-  const web = Reflect.getPrototypeOf(crypto.webcrypto) as object;
+  const webCrypto = Reflect.getPrototypeOf(crypto.webcrypto) as object;
   const pickBytes = withOptionalCallback((host, [size], _, real) => fillRandomly(host, real(size) as Buffer));
   replace(Math, 'random', pickFraction);
   for (const name of ['randomBytes', 'pseudoRandomBytes', 'prng', 'rng']) replace(crypto, name, pickBytes);
   replace(crypto, 'randomFillSync', fillRange);
-  replace(web, 'getRandomValues', (host, [data], self, real) => fillRange(host, [data], self, real));
+  replace(webCrypto, 'getRandomValues', (host, [data], self, real) => fillRange(host, [data], self, real));
   replace(crypto, 'randomInt', withOptionalCallback(pickInteger));
-  for (const holder of [crypto, web]) replace(holder, 'randomUUID', (host) => createUuid(host, 4));
+  for (const holder of [crypto, webCrypto]) replace(holder, 'randomUUID', (host) => createUuid(host, 4));
   replace(crypto, 'randomUUIDv7', (host) => createUuid(host, 7));
   replace(crypto, 'generateKeySync', (host, args, _, real) =>
     crypto.createSecretKey(reseedSecret(host, real(...args) as KeyObject)),

@@ -1,4 +1,4 @@
-/** What is not simulated is refused, with the line that asked for it. */
+/** Refuses the functions of Node.js that are not simulated. Each refusal names the line that made the call. */
 import { asyncWrapProviders, createHook } from 'node:async_hooks';
 import { builtinModules } from 'node:module';
 import { UsageError } from '../../base/errors.ts';
@@ -16,7 +16,7 @@ import {
   replaceForApplications,
 } from './replace.ts';
 
-/** Names of functions, by module. `*` stands for all but the classes. */
+/** The names of functions by module, separated by spaces. `*` stands for all functions that are not classes. */
 type Calls = Readonly<Record<string, string>>;
 
 const THREADS: Calls = {
@@ -62,7 +62,7 @@ const ALLOWED_WHILE_LOADING = /Sync\(|^fs\.(promises\.)?(read(File|dir|link)|l?s
 /** Node.js offers each new module only with the prefix `node:`. These are the ones that the simulator knows. */
 const KNOWN_MODULES = /^node:(sea|sqlite|test|test\/reporters)$/;
 
-/** By the reason. */
+/** The refused calls, by the reason that the message gives. */
 const REFUSED_TO_ALL: Readonly<Record<string, Calls>> = {
   'it would use real timers': { util: 'debounce throttle' },
   'all nodes would share its locks': { locks: 'request query' },
@@ -83,12 +83,12 @@ const REFUSED_TO_APPLICATIONS: Readonly<Record<string, Calls>> = {
 };
 
 /** Native resources that wait for nothing by themselves, or whose waiting is simulated. */
-const HARMLESS =
+const HARMLESS_RESOURCES =
   /^(PROMISE|FSREQCALLBACK|ZLIB|BLOBREADER|HTTP(INCOMING|CLIENT).*|DNSCHANNEL|WRITEWRAP|JSSTREAM)$/;
 
 /** `call` is as a program writes it: `fs.readFileSync()`. */
 function listCalls(calls: Calls): { holder: object; name: string; call: string }[] {
-  const objects: Partial<Record<string, (name: string) => unknown>> = {
+  const specialHolders: Partial<Record<string, (name: string) => unknown>> = {
     global: () => globalThis,
     Atomics: () => Atomics,
     report: () => process.report,
@@ -96,7 +96,7 @@ function listCalls(calls: Calls): { holder: object; name: string; call: string }
     ZipFile: (): unknown => Reflect.get(loadBuiltin('zlib'), 'ZipFile'),
   };
   return Object.entries(calls).flatMap(([module, listed]) => {
-    const holder = Object((objects[module] ?? loadBuiltin)(module)) as object;
+    const holder = Object((specialHolders[module] ?? loadBuiltin)(module)) as object;
     const prefix = module === 'global' ? '' : `${module.replace('/', '.')}.`;
     const functions = Object.keys(holder).filter((name) => /^[a-z]/.test(name));
     const names = listed.split(' ').flatMap((name) => (name === '*' ? functions : name));
@@ -160,13 +160,10 @@ export function refuseToApplications(): void {
   replaceForApplications(children, 'spawn', (host) =>
     refuse(host, 'child_process.spawn()', 'child processes are not simulated'),
   );
-  // This one does not end the run, because many packages fall back to JavaScript.
+  // This refusal does not end the run, because many packages fall back to JavaScript.
   replaceForApplications(process, 'dlopen', (host, args) => {
-    const error = createRefusal(
-      host,
-      `process.dlopen() for ${String(args[1])}`,
-      'native add-ons are not simulated',
-    );
+    const call = `process.dlopen() for ${String(args[1])}`;
+    const error = createRefusal(host, call, 'native add-ons are not simulated');
     throw Object.assign(error, { code: 'ERR_DLOPEN_FAILED' });
   });
   refuseRealWork();
@@ -176,9 +173,9 @@ export function refuseToApplications(): void {
 function refuseRealWork(): void {
   const types = [...Object.keys(asyncWrapProviders), 'Timeout', 'Immediate'];
   // Creating a child process is refused with a better message.
-  const real = new Set(types.filter((type) => !HARMLESS.test(type) && type !== 'PROCESSWRAP'));
+  const realTypes = new Set(types.filter((type) => !HARMLESS_RESOURCES.test(type) && type !== 'PROCESSWRAP'));
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
-    const host = real.has(type) ? currentHost() : undefined;
+    const host = realTypes.has(type) ? currentHost() : undefined;
     if (host === undefined || isNodeProgram(host) || supervisor?.isInteractive === true) return;
     if (!type.endsWith('REQUEST')) {
       reportRealWork(host, type);
@@ -198,10 +195,13 @@ function refuseRealWork(): void {
 /** Must not throw, since an error in a hook ends the process. */
 function reportRealWork(host: Host, type: string): void {
   const stack = stackHere().filter(({ file }) => file !== '' && file !== import.meta.filename);
-  const outside = stack.findIndex((frame) => !isOfNode(frame));
-  const entry = stack
-    .slice(0, outside < 0 ? undefined : outside)
+  // Finds the outermost function of Node.js, which is the one that the program has called.
+  const callerIndex = stack.findIndex((frame) => !isOfNode(frame));
+  const nodeFunction = stack
+    .slice(0, callerIndex < 0 ? undefined : callerIndex)
     .findLast(({ file }) => !file.endsWith('/task_queues'));
   const why = `that starts real work (${type}), which is not simulated`;
-  host.refuse(createRefusal(host, `${entry?.function ?? ''}() of ${entry?.file ?? 'Node.js'}`, why));
+  host.refuse(
+    createRefusal(host, `${nodeFunction?.function ?? ''}() of ${nodeFunction?.file ?? 'Node.js'}`, why),
+  );
 }

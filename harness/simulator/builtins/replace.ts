@@ -30,7 +30,9 @@ export function recordReplacements(replaceAll: () => void): Replacement[] {
   return replacements;
 }
 
-/** Whether the property is as it was before this replacement. Somebody's wrapper around the replacement is not. */
+/**
+ * Whether something has restored the original. A wrapper that a package has put around the replacement does not count.
+ */
 export function isUndone({ holder, name, original }: Replacement): boolean {
   const inherited = Object.getOwnPropertyDescriptor(Reflect.getPrototypeOf(holder) ?? {}, name);
   const now = Object.getOwnPropertyDescriptor(holder, name);
@@ -56,17 +58,19 @@ export function replace(holder: object, name: PropertyKey, simulated: Simulated)
       const host = currentHost();
       return host === undefined ? Reflect.apply(real, self, args) : simulated(host, args, self, real);
     },
-    construct(real, args: unknown[], made): object {
+    construct(real, args: unknown[], newTarget): object {
       const host = currentHost();
-      const target = made === value ? real : made;
+      const target = newTarget === value ? real : newTarget;
       const construct = (...given: unknown[]): object => Reflect.construct(real, given, target) as object;
-      return host === undefined ? construct(...args) : (simulated(host, args, made, construct) as object);
+      return host === undefined
+        ? construct(...args)
+        : (simulated(host, args, newTarget, construct) as object);
     },
   });
   define(holder, name, { value, writable: true });
 }
 
-/** Like `replace`, but leaves node programs with what they had. */
+/** Like `replace`, but node programs still get the previous function. */
 export function replaceForApplications(holder: object, name: PropertyKey, simulated: Simulated): void {
   replace(holder, name, (host, args, self, real) =>
     isNodeProgram(host) ? real.apply(self, args) : simulated(host, args, self, real),
@@ -82,11 +86,10 @@ export function replaceValue(
   // Node's lazy properties redefine themselves when they are first read.
   Reflect.get(holder, name);
   const original = Object.getOwnPropertyDescriptor(holder, name);
-  const shadow = Object.create(
-    Reflect.getPrototypeOf(holder),
-    original ? { [name]: original } : {},
-  ) as object;
-  const readReal = (): unknown => Reflect.get(shadow, name, holder);
+  // This object keeps the original property, which may be an accessor or inherited.
+  const properties = original ? { [name]: original } : {};
+  const realHolder = Object.create(Reflect.getPrototypeOf(holder), properties) as object;
+  const readReal = (): unknown => Reflect.get(realHolder, name, holder);
   const assigned = new WeakMap<Host, unknown>();
   define(holder, name, {
     get(): unknown {
@@ -96,7 +99,7 @@ export function replaceValue(
     },
     set(value: unknown): void {
       const host = currentHost();
-      if (host === undefined) Reflect.set(shadow, name, value);
+      if (host === undefined) Reflect.set(realHolder, name, value);
       else assigned.set(host, value);
     },
   });
@@ -114,8 +117,8 @@ export function describeCaller(): string {
   const caller = callers.at(0);
   if (caller === undefined || !isOfPackage(caller)) return placeName(caller);
   const [scope, name] = (caller.file.split(`${sep}node_modules${sep}`).at(-1) ?? '').split(sep);
-  const own = callers.find((frame) => !isOfPackage(frame));
-  const origin = own === undefined ? '' : `, called from ${placeName(own)}`;
+  const userFrame = callers.find((frame) => !isOfPackage(frame));
+  const origin = userFrame === undefined ? '' : `, called from ${placeName(userFrame)}`;
   return `${placeName(caller)} (package ${scope.startsWith('@') ? `${scope}/${name}` : scope}${origin})`;
 }
 

@@ -21,7 +21,7 @@ export type Check = (host: TrialHost) => unknown;
 const TRIAL_DIRECTORY = '/proc';
 const EVENTS_MAX = 1000;
 
-/** A host without a world. */
+/** A minimal host with its own event queue, so that the checks need no `World`. */
 class TrialHost implements Host {
   readonly id = 'self-test';
   readonly random = createRandom(this.id);
@@ -57,13 +57,11 @@ class TrialHost implements Host {
   /** Runs events until the check has ended. */
   async run(check: Check): Promise<void> {
     const result = runOnHost(this, () => Promise.resolve(this).then(check)).then(() => true);
-    for (
-      let left = EVENTS_MAX;
-      !(await Promise.race([result, new Promise<void>(setRealImmediate)]));
-      left--
-    ) {
-      const event = [...this.#events].toSorted((one, other) => one.atMs - other.atMs).at(0);
-      if (event === undefined || left === 0) throw new Error('it waits for something real');
+    // One turn of the real event loop lets all continuations of the last event run.
+    const hasEnded = (): Promise<unknown> => Promise.race([result, new Promise<void>(setRealImmediate)]);
+    for (let eventsLeft = EVENTS_MAX; !(await hasEnded()); eventsLeft--) {
+      const event = [...this.#events].toSorted((a, b) => a.atMs - b.atMs).at(0);
+      if (event === undefined || eventsLeft === 0) throw new Error('it waits for something real');
       this.#events.delete(event);
       this.#ms = event.atMs;
       runOnHost(this, event.run);
@@ -78,10 +76,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     deepStrictEqual([new Date().getTime(), performance.now(), process.hrtime()], [5, 5, [0, 5e6]]);
   },
   randomness(host) {
-    deepStrictEqual(
-      crypto.getRandomValues(Buffer.alloc(4)).readUInt32LE(),
-      createRandom(host.id).int(2 ** 32),
-    );
+    const expected = createRandom(host.id).int(2 ** 32);
+    deepStrictEqual(crypto.getRandomValues(Buffer.alloc(4)).readUInt32LE(), expected);
   },
   async compression(host) {
     deepStrictEqual(String(zlib.gunzipSync(await promisify(zlib.gzip)('text'))), 'text');
@@ -96,22 +92,19 @@ const CHECKS: Readonly<Record<string, Check>> = {
     await promisify(fs.utimes)(file, 1, 2);
     const { size, mtimeMs } = await fs.promises.stat(file);
     const [entry] = fs.readdirSync(TRIAL_DIRECTORY, { withFileTypes: true });
-    deepStrictEqual(
-      [await text(fs.createReadStream(file)), size, mtimeMs, entry.isFile()],
-      ['ab', 2, 2000, true],
-    );
+    const content = await text(fs.createReadStream(file));
+    deepStrictEqual([content, size, mtimeMs, entry.isFile()], ['ab', 2, 2000, true]);
   },
   async 'whole files and trees'() {
     fs.mkdirSync(`${TRIAL_DIRECTORY}/tree`, { recursive: true });
     await promisify(fs.appendFile)('tree/trial', 'a');
     const entries = await fs.promises.readdir('.', { recursive: true, withFileTypes: true });
-    deepStrictEqual(
-      [await fs.promises.readFile('tree/trial', 'utf8'), entries.map(({ parentPath }) => parentPath)],
-      ['a', ['.', 'tree']],
-    );
+    const content = await fs.promises.readFile('tree/trial', 'utf8');
+    deepStrictEqual([content, entries.map(({ parentPath }) => parentPath)], ['a', ['.', 'tree']]);
   },
   'refusal of real work'(host) {
     const real = runOnHost(undefined, () => setImmediate(() => undefined));
+    // Constructing Node's own `Immediate` bypasses every replaced function.
     Reflect.construct(real.constructor, [() => undefined]);
     deepStrictEqual(host.refusals.splice(0).length, 1);
   },

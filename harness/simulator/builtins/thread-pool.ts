@@ -6,6 +6,15 @@ import { withOptionalCallback } from './randomness.ts';
 import { type AnyFunction, replace, type Simulated } from './replace.ts';
 import { callBackLater, completeLater, settleLater } from './timers.ts';
 
+/** One stream for each class of native handle. */
+const ZLIB_KINDS = [
+  'Inflate',
+  'BrotliCompress',
+  'BrotliDecompress',
+  'ZstdCompress',
+  'ZstdDecompress',
+] as const;
+
 /** The native side of a compression stream. */
 interface ZlibHandle {
   onerror: AnyFunction;
@@ -19,21 +28,21 @@ interface Wasm {
   readonly instantiate: AnyFunction;
 }
 
-/** Makes a function that takes a callback use its synchronous twin. */
-export function bySyncTwin(holder: object, name: string): Simulated {
+/** Simulates a function with a callback by calling its synchronous variant, such as `pbkdf2Sync`. */
+export function viaSyncVariant(holder: object, name: string): Simulated {
   const sync = Reflect.get(holder, `${name}Sync`) as AnyFunction;
   return (host, args, _, real) => {
-    const last = args.findLastIndex((given) => typeof given === 'function');
+    const callbackIndex = args.findLastIndex((given) => typeof given === 'function');
     // Without a callback, Node.js throws its own error.
-    if (last < 0) real(...args);
-    else callBackLater(host, args[last], () => sync(...args.slice(0, last)));
+    if (callbackIndex < 0) real(...args);
+    else callBackLater(host, args[callbackIndex], () => sync(...args.slice(0, callbackIndex)));
   };
 }
 
 export function replaceThreadPool(): void {
   rememberPasswordHashes();
   for (const name of ['pbkdf2', 'scrypt', 'hkdf', 'argon2', 'checkPrime', 'generateKey', 'randomFill'])
-    replace(crypto, name, bySyncTwin(crypto, name));
+    replace(crypto, name, viaSyncVariant(crypto, name));
   const atOnce = withOptionalCallback((_, args, self, real) => real.apply(self, args));
   for (const name of ['sign', 'verify', 'diffieHellman', 'decapsulate']) replace(crypto, name, atOnce);
   const subtle = Reflect.getPrototypeOf(crypto.subtle) as object;
@@ -63,13 +72,8 @@ function streamBlob(blob: Blob): ReadableStream {
 
 function replaceCompression(): void {
   const callbacks = new WeakMap<ZlibHandle, AnyFunction>();
-  for (const kind of [
-    'Inflate',
-    'BrotliCompress',
-    'BrotliDecompress',
-    'ZstdCompress',
-    'ZstdDecompress',
-  ] as const) {
+  for (const kind of ZLIB_KINDS) {
+    // The classes of the handles are not exported, so a temporary stream provides each prototype.
     const stream = zlib[`create${kind}`]();
     const handles = Reflect.getPrototypeOf(Reflect.get(stream, '_handle') as object) as object;
     stream.close();
@@ -82,6 +86,7 @@ function replaceCompression(): void {
       let complete = callbacks.get(handle);
       // The stream was created outside the simulation.
       if (complete === undefined) return void real.apply(self, args);
+      // `writeSync` reports an error through `onerror`. That call is postponed, and then replaces the usual callback.
       const { onerror } = handle;
       handle.onerror = (...failure) => (complete = () => onerror.apply(handle, failure));
       handle.writeSync(...args);

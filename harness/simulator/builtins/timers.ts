@@ -1,4 +1,4 @@
-/** Timers as events of their host. */
+/** Replaces Node's timers with events of their host, and lets other replacements complete their work in an event. */
 import { AsyncResource } from 'node:async_hooks';
 import timers, { type TimerOptions } from 'node:timers';
 import promises from 'node:timers/promises';
@@ -9,8 +9,8 @@ import { type AnyFunction, define, replace } from './replace.ts';
 const ITERATION_MS = 0.02;
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Timers that were converted to numbers. These begin far above the numbers of real timers. */
-const numbered = perHost(() => ({ last: 2 ** 30, timers: new Map<number, Timeout>() }));
+/** The timers that a program has converted to numbers. These numbers begin far above those of real timers. */
+const getNumberedTimers = perHost(() => ({ last: 2 ** 30, timers: new Map<number, Timeout>() }));
 
 class Timeout {
   readonly #host: Host;
@@ -36,24 +36,24 @@ class Timeout {
     if (this.#isClosed) return this;
     this.#cancel?.();
     this.#cancel = this.#host.after(this.#ms, () => this.#fire());
-    return this.#register();
+    return this.#updateRegistration();
   }
 
   close(): this {
     this.#isClosed = true;
     this.#cancel?.();
     this.#cancel = undefined;
-    return this.#register();
+    return this.#updateRegistration();
   }
 
   ref(): this {
     this.#hasRef = true;
-    return this.#register();
+    return this.#updateRegistration();
   }
 
   unref(): this {
     this.#hasRef = false;
-    return this.#register();
+    return this.#updateRegistration();
   }
 
   hasRef(): boolean {
@@ -65,8 +65,8 @@ class Timeout {
   }
 
   [Symbol.toPrimitive](): number {
-    this.#number ??= ++numbered(this.#host).last;
-    this.#register();
+    this.#number ??= ++getNumberedTimers(this.#host).last;
+    this.#updateRegistration();
     return this.#number;
   }
 
@@ -76,17 +76,17 @@ class Timeout {
       this.#context.runInAsyncScope(this.#run, undefined, this);
     } finally {
       if (this.#repeats) this.refresh();
-      else this.#register();
+      else this.#updateRegistration();
     }
   }
 
-  #register(): this {
+  #updateRegistration(): this {
     const isPending = this.#cancel !== undefined;
     if (isPending && this.#hasRef) this.#host.handles.add(this);
     else this.#host.handles.delete(this);
     if (this.#number === undefined) return this;
-    if (isPending) numbered(this.#host).timers.set(this.#number, this);
-    else numbered(this.#host).timers.delete(this.#number);
+    if (isPending) getNumberedTimers(this.#host).timers.set(this.#number, this);
+    else getNumberedTimers(this.#host).timers.delete(this.#number);
     return this;
   }
 }
@@ -117,11 +117,8 @@ export function callBackLater(host: Host, callback: unknown, work: () => unknown
 /** Does the work at once, and settles in an event. */
 export function settleLater(host: Host, work: () => unknown): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    callBackLater(
-      host,
-      (error: Error | null, result: unknown) => (error ? reject(error) : resolve(result)),
-      work,
-    );
+    const settle = (error: Error | null, result: unknown): void => (error ? reject(error) : resolve(result));
+    callBackLater(host, settle, work);
   });
 }
 
@@ -157,7 +154,7 @@ async function* tick(host: Host, ms: number, value: unknown, options: unknown): 
     yield await sleep(host, Math.max(due - host.monotonic(), 0), value, options);
 }
 
-function replaceKind(holder: object, kind: string): void {
+function replaceTimerFunctions(holder: object, kind: string): void {
   replace(holder, `set${kind}`, (host, [callback, ...args], _, real) => {
     // Throws Node's own error.
     if (typeof callback !== 'function') return real(callback);
@@ -165,10 +162,10 @@ function replaceKind(holder: object, kind: string): void {
     return new Timeout(host, ms, (timer) => void Reflect.apply(callback, timer, args), kind === 'Interval');
   });
   const clearReal = Reflect.get(holder, `clear${kind}`) as AnyFunction;
-  // The timer decides, and not the caller: the harness clears timers of both sorts, with and without a host.
+  // This also works without a host, because the harness clears both real and simulated timers from anywhere.
   const clear = (given: unknown): void => {
     const host = typeof given === 'number' || typeof given === 'string' ? currentHost() : undefined;
-    const timer = host === undefined ? given : numbered(host).timers.get(Number(given));
+    const timer = host === undefined ? given : getNumberedTimers(host).timers.get(Number(given));
     if (timer instanceof Timeout) timer.close();
     else clearReal(timer);
   };
@@ -177,7 +174,7 @@ function replaceKind(holder: object, kind: string): void {
 
 export function replaceTimers(): void {
   for (const holder of [globalThis, timers])
-    for (const kind of ['Timeout', 'Interval', 'Immediate']) replaceKind(holder, kind);
+    for (const kind of ['Timeout', 'Interval', 'Immediate']) replaceTimerFunctions(holder, kind);
   replace(promises, 'setTimeout', (host, [ms, value, options]) => sleep(host, toDelay(ms), value, options));
   replace(promises, 'setInterval', (host, [ms, value, options]) => tick(host, toDelay(ms), value, options));
   replace(promises, 'setImmediate', (host, [value, options]) => sleep(host, ITERATION_MS, value, options));

@@ -1,28 +1,22 @@
 /**
- * Tells which node the running code belongs to. An event of the simulation belongs to one node, with all the microtasks
- * that follow from it, or to the harness. Four things depend on that:
- * - An assertion goes to the log of its node.
- * - A node that throws outside any `catch`, in a microtask or in a promise that is never awaited, would end a real
- *   process. Here it must end only its own simulated node.
- * - A node program gets simulated time and randomness from Node's own modules (host.ts).
- * - A node that never yields is caught (run-away.ts).
+ * Tracks the owner of the running code. An event belongs to one node or to the harness, and so do all the microtasks
+ * that follow from it. The owner decides whose log gets an assertion, whose host provides time and randomness
+ * (host.ts), which node an uncaught error crashes, and which node is blamed for an endless loop (run-away.ts).
  *
- * Node.js reports uncaught errors to the whole process before the next event begins, so they belong to the node of the
- * running event. While a simulation runs, its listeners replace all others, since a test runner would take a node's
- * crash for its own. Errors of the harness are passed on to the other listeners.
+ * Node.js reports uncaught errors before the next event begins, so they belong to the owner of the current one. While a
+ * simulation runs, its listeners replace all others, because a test runner would take a node's crash for a failed test.
+ * Errors of the harness are passed on to the other listeners.
  */
 import type { UsageError } from '../../base/errors.ts';
-import { hostAssertions, type NodeAssertions } from '../../node/assertions.ts';
+import { setAssertionsFinder, type NodeAssertions } from '../../node/assertions.ts';
 import { type Host, runOnHost, setEventHost } from './host.ts';
 
-/** The owner of the code that runs. */
-export interface Culprit {
-  /** Name of the node. */
+export interface EventOwner {
   readonly id: string;
   /** Virtual time in nanoseconds. */
   readonly now: number;
   readonly assertions?: NodeAssertions;
-  /** Only for a node program. */
+  /** Present only for a node program. */
   readonly programHost?: Host | undefined;
   /** The node's code threw, and nothing caught it. */
   crash(error: unknown): void;
@@ -30,7 +24,7 @@ export interface Culprit {
   refuse(error: UsageError): void;
 }
 
-const EVENTS = ['unhandledRejection', 'uncaughtException'] as const;
+const ERROR_EVENTS = ['unhandledRejection', 'uncaughtException'] as const;
 
 type Listener = (...details: unknown[]) => void;
 
@@ -41,47 +35,47 @@ type Listener = (...details: unknown[]) => void;
 export const pulse = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 let beat = 0;
-let running: Culprit | undefined;
+let runningOwner: EventOwner | undefined;
 let holders = 0;
 let displaced: { readonly name: string; readonly listeners: readonly Listener[] }[] = [];
-let onSwitch: ((culprit: Culprit | undefined) => void) | undefined;
+let ownerListener: ((owner: EventOwner | undefined) => void) | undefined;
 let rejection: unknown;
 
-/** Sets the listener that is told whenever the running code gets its owner. */
-export function watchCulprit(listener: typeof onSwitch): void {
-  onSwitch = listener;
+export function onOwnerChange(listener: typeof ownerListener): void {
+  ownerListener = listener;
 }
 
-function switchTo(culprit: Culprit | undefined): void {
-  running = culprit;
-  setEventHost(culprit?.programHost);
-  onSwitch?.(culprit);
+function switchTo(owner: EventOwner | undefined): void {
+  runningOwner = owner;
+  setEventHost(owner?.programHost);
+  ownerListener?.(owner);
 }
 
 /** During a call of `Culprit.crash` for an unhandled rejection: its promise. */
-export function rejectionNow(): unknown {
+export function currentRejection(): unknown {
   return rejection;
 }
 
 /** Runs code of this node. Everything that follows from it until the next event belongs to the node as well. */
-export function runFor(culprit: Culprit, run: () => void): void {
-  switchTo(culprit);
+export function runFor(owner: EventOwner, run: () => void): void {
+  switchTo(owner);
+  // An odd value tells the watchdog that a node's code is running.
   pulse[0] = beat |= 1;
   try {
     run();
   } catch (error) {
-    culprit.crash(error);
+    owner.crash(error);
   }
 }
 
 /** Runs code of the harness, such as an observer's, in the middle of a node's event, and without a host. */
 export function runForNobody<T>(run: () => T): T {
-  const culprit = running;
+  const owner = runningOwner;
   switchTo(undefined);
   try {
     return runOnHost(undefined, run);
   } finally {
-    switchTo(culprit);
+    switchTo(owner);
   }
 }
 
@@ -91,6 +85,7 @@ export function runUnwatched<T>(run: () => T): T {
   try {
     return run();
   } finally {
+    // A new value restarts the watchdog's clock for the rest of the event.
     pulse[0] = beat = (beat + 2) | 0;
   }
 }
@@ -102,38 +97,40 @@ export function beginEvent(): void {
 }
 
 /** The owner of the running code; undefined for the harness. */
-export function culpritNow(): Culprit | undefined {
-  return running;
+export function currentOwner(): EventOwner | undefined {
+  return runningOwner;
 }
 
-/** Uncaught errors go to their node from now on. Calls are counted, because simulations may run side by side. */
+/** Sends uncaught errors to their node until `releaseErrors`. Calls are counted, because simulations may overlap. */
 export function holdErrors(): void {
   holders++;
   if (holders > 1) return;
-  hostAssertions(() => running?.assertions);
+  setAssertionsFinder(() => runningOwner?.assertions);
   displaceListeners();
 }
 
 function displaceListeners(): void {
-  displaced = EVENTS.map((name) => ({ name, listeners: process.listeners(name as 'exit') as Listener[] }));
-  for (const name of EVENTS) process.removeAllListeners(name).on(name, handlers[name]);
+  displaced = ERROR_EVENTS.map((name) => ({
+    name,
+    listeners: process.listeners(name as 'exit') as Listener[],
+  }));
+  for (const name of ERROR_EVENTS) process.removeAllListeners(name).on(name, handlers[name]);
 }
 
-/** Reverses one `holdErrors`. */
 export function releaseErrors(): void {
   holders--;
   if (holders === 0) restoreListeners();
 }
 
 function restoreListeners(): void {
-  for (const name of EVENTS) process.off(name, handlers[name]);
+  for (const name of ERROR_EVENTS) process.off(name, handlers[name]);
   for (const { name, listeners } of displaced) for (const listener of listeners) process.on(name, listener);
   displaced = [];
 }
 
 /**
- * Gives an error to the displaced listeners, and throws it if none takes it. Mocha's listener does not take a
- * rejection: it steps aside and emits the event again.
+ * Gives an error to the displaced listeners, and throws it if there are none. For a rejection, Mocha's listener removes
+ * itself and emits the event again, which `throwIfAlone` also catches.
  */
 function passOn(name: string, error: unknown, details: readonly unknown[]): void {
   const emitter: NodeJS.EventEmitter = process;
@@ -150,13 +147,13 @@ function passOn(name: string, error: unknown, details: readonly unknown[]): void
 }
 
 const handlers = Object.fromEntries(
-  EVENTS.map((name) => [
+  ERROR_EVENTS.map((name) => [
     name,
     (error: unknown, ...details: unknown[]): void => {
       rejection = name === 'unhandledRejection' ? details[0] : undefined;
-      if (running === undefined) passOn(name, error, details);
-      else running.crash(error);
+      if (runningOwner === undefined) passOn(name, error, details);
+      else runningOwner.crash(error);
       rejection = undefined;
     },
   ]),
-) as Record<(typeof EVENTS)[number], Listener>;
+) as Record<(typeof ERROR_EVENTS)[number], Listener>;

@@ -1,10 +1,9 @@
 /**
- * A host is what Node's own modules run on in the simulator: one start of a node, or the harness while it drives a
- * simulated application. All hosts share one realm, because Node's buffers and errors fail `instanceof` in another. So
- * each replaced function (builtins/) asks which host is calling.
+ * Tells Node's replaced functions (../builtins) which host is calling. All hosts share one realm, because Node's
+ * buffers and errors would fail `instanceof` in another.
  *
- * The asynchronous context tells. Code that something real has woken therefore still has its host, and cannot escape.
- * A node program's host comes with its event instead (blame.ts), because following the context costs time.
+ * The host is kept in the asynchronous context, so code keeps its host even if something real wakes it. Following that
+ * context costs time, so a node program's host is set for each event instead (blame.ts).
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { UsageError } from '../../base/errors.ts';
@@ -48,7 +47,7 @@ export function currentHost(): Host | undefined {
   return eventHost ?? hosts.getStore();
 }
 
-/** All code is on this host until the next call. */
+/** Makes this the host of all code until the next call. */
 export function setEventHost(host: Host | undefined): void {
   eventHost = host;
 }
@@ -68,8 +67,5 @@ export function runOnHost<T>(host: Host | undefined, run: () => T): T {
 /** State that Node.js has once in a process, and each host needs for itself. */
 export function perHost<T>(create: (host: Host) => T): (host: Host) => T {
   const states = new WeakMap<Host, T>();
-  return (host) => {
-    if (!states.has(host)) states.set(host, create(host));
-    return states.get(host) as T;
-  };
+  return (host) => states.getOrInsertComputed(host, create);
 }

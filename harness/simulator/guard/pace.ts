@@ -1,28 +1,32 @@
 /**
- * Limits the actions of a node per window of simulated time. A node may set timers of 0 ms for ever, or answer every
- * message with two. Each of its events ends, but virtual time hardly passes, so the run would never finish. No real
- * node does as much as the limits allow, so a node that exceeds them is ended like a crashed one.
+ * Limits a node's actions per window of virtual time. A node may set timers of 0 ms for ever, or answer every message
+ * with two. Each event ends, but time hardly passes, so the run would never finish. No real node reaches these limits.
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../base/time.ts';
 
-/** Maximum events and messages in a window of this length. */
 const LIMITS = [
-  { span: NANOS_PER_MS, most: 100_000, name: 'millisecond' },
-  { span: NANOS_PER_SECOND, most: 1_000_000, name: 'second' },
+  { spanNs: NANOS_PER_MS, maxActions: 100_000, name: 'millisecond' },
+  { spanNs: NANOS_PER_SECOND, maxActions: 1_000_000, name: 'second' },
 ] as const;
 
 export class Pace {
-  readonly #windows = LIMITS.map(({ span, most, name }) => ({ span, most, name, begun: 0, count: 0 }));
+  readonly #windows = LIMITS.map(({ spanNs, maxActions, name }) => ({
+    spanNs,
+    maxActions,
+    name,
+    startNs: 0,
+    count: 0,
+  }));
 
   /** Counts one more action; returns the exceeded limit in words, if any. */
   exceeds(now: number): string | undefined {
     for (const window of this.#windows) {
-      if (now - window.begun >= window.span) {
-        window.begun = now;
+      if (now - window.startNs >= window.spanNs) {
+        window.startNs = now;
         window.count = 0;
       }
-      if (++window.count > window.most)
-        return `${window.most} events and messages in a simulated ${window.name}`;
+      if (++window.count > window.maxActions)
+        return `${window.maxActions} events and messages in a simulated ${window.name}`;
     }
     return undefined;
   }

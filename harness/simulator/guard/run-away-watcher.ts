@@ -11,26 +11,27 @@ import type { PausedFrame, WatchPlan } from './run-away.ts';
 
 const STDERR = 2;
 const TICK_MS = 100;
-/** Time that the main thread gets to stop and report. */
-const END_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 /** Maximum debugger steps to get the main thread into the program's code. */
 const STEPS_MAX = 100;
 
 const { pulse, limitMs, suspensions, ended } = insideThread<WatchPlan>().data;
 
-let beat = 0;
-/** Processor time when the current value of the pulse was first seen. */
-let since = 0;
+let lastBeat = 0;
+let cpuMsAtLastBeat = 0;
 /** Set while the main thread is being stopped. This timer ends the process unless it exits first. */
-let stopping: NodeJS.Timeout | undefined;
+let killTimer: NodeJS.Timeout | undefined;
 
 setInterval(() => {
-  const now = Atomics.load(pulse, 0);
-  if (now !== beat || now % 2 === 0 || Atomics.load(suspensions, 0) > 0) {
-    beat = now;
-    since = usedCpuMs(process.cpuUsage());
-  } else if (stopping === undefined && usedCpuMs(process.cpuUsage()) - since >= Atomics.load(limitMs, 0)) {
-    stopping = setTimeout(kill, END_MS);
+  const beat = Atomics.load(pulse, 0);
+  const isNodeRunning = beat % 2 !== 0;
+  const isSuspended = Atomics.load(suspensions, 0) > 0;
+  const cpuMs = usedCpuMs(process.cpuUsage());
+  if (beat !== lastBeat || !isNodeRunning || isSuspended) {
+    lastBeat = beat;
+    cpuMsAtLastBeat = cpuMs;
+  } else if (killTimer === undefined && cpuMs - cpuMsAtLastBeat >= Atomics.load(limitMs, 0)) {
+    killTimer = setTimeout(kill, STOP_TIMEOUT_MS);
     stopMainThread();
   }
 }, TICK_MS);
@@ -53,29 +54,32 @@ function stopMainThread(): void {
   session.on('Debugger.scriptParsed', ({ params }) => files.set(params.scriptId, params.url));
   session.on('Debugger.paused', ({ params }) => {
     if (params.callFrames.length === 0) return;
-    const stack = params.callFrames.map((frame) => frameOf(frame, files));
+    const stack = params.callFrames.map((frame) => toPausedFrame(frame, files));
     // Between two microtasks, no code of the program is running.
-    if (!stack.some(isOfProgram) && steps++ < STEPS_MAX) {
+    if (!stack.some(isProgramFrame) && steps++ < STEPS_MAX) {
       session.post('Debugger.stepInto');
       return;
     }
     const expression = `globalThis[${JSON.stringify(ended)}](${JSON.stringify(stack)})`;
-    // Not in the paused frame, where `globalThis` is the node's own.
+    // The call is not evaluated in the paused frame, because `globalThis` there is the node's own.
     session.post('Runtime.evaluate', { expression }, () => {
-      // The call has returned, so it was a false alarm.
+      // The call ends the process, and returns only if the node has yielded after all.
       session.disconnect();
-      clearTimeout(stopping);
-      stopping = undefined;
+      clearTimeout(killTimer);
+      killTimer = undefined;
     });
   });
   session.post('Debugger.enable');
   session.post('Debugger.pause');
 }
 
-function isOfProgram({ file }: PausedFrame): boolean {
+function isProgramFrame({ file }: PausedFrame): boolean {
   return !isOfNode({ file }) && !isOfHarness({ file: pathOf(file) });
 }
 
-function frameOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): PausedFrame {
+function toPausedFrame(
+  { functionName, location }: Debugger.CallFrame,
+  files: Map<string, string>,
+): PausedFrame {
   return { function: functionName, file: files.get(location.scriptId) ?? '', location };
 }

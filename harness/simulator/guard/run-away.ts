@@ -1,13 +1,10 @@
 /**
- * Catches a node whose code never returns, because of an endless loop or an endless chain of microtasks. All nodes
- * share the main thread, so no code there can notice. A second thread watches the heartbeat `pulse` (blame.ts). When
- * one event keeps the processor busy for too long, the watcher pauses the main thread like a debugger, finds the line,
- * and calls `ended` there.
+ * Catches a node whose code never returns, because of an endless loop or an endless chain of microtasks. A second
+ * thread watches the heartbeat `pulse` (blame.ts). When one event uses too much CPU time, that thread pauses the main
+ * thread like a debugger, and calls `reportAndExit` there. A sleeping machine or a breakpoint uses no CPU time.
  *
- * JavaScript cannot be taken out of a loop safely (`Runtime.terminateExecution` corrupts the state of Node.js). So the
- * loop is reported and the process ends with exit code 1, because the program has failed. The history holds everything
- * until then. Searches therefore run in child processes, and lose only one run. The limit is on processor time, so that
- * a sleeping machine or a breakpoint does not count as a loop.
+ * JavaScript cannot be taken out of a loop safely: `Runtime.terminateExecution` corrupts the state of Node.js. So the
+ * process must end, which is why searches run in child processes.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { devNull } from 'node:os';
@@ -15,16 +12,10 @@ import { isMainThread } from 'node:worker_threads';
 import { EXIT, messageOf } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
-import { beginEvent, culpritNow, pulse } from './blame.ts';
+import { beginEvent, currentOwner, pulse } from './blame.ts';
 import { runOnHost } from './host.ts';
-import {
-  isOfHarness,
-  isOfNode,
-  isOfPackage,
-  sourceOf,
-  placeName,
-  type ScriptLocation,
-} from '../../base/stack.ts';
+import { isOfHarness, isOfNode, isOfPackage, sourceOf, placeName } from '../../base/stack.ts';
+import type { ScriptLocation } from '../../base/stack.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
 import { startThread } from '../../base/threads/thread.ts';
 
@@ -42,7 +33,6 @@ export interface PausedFrame {
   readonly location: ScriptLocation;
 }
 
-/** Data for the watching thread. */
 export interface WatchPlan {
   readonly pulse: Int32Array;
   /** Processor time that one event may take, in the first element. */
@@ -54,8 +44,8 @@ export interface WatchPlan {
 }
 
 const LIMIT_MS = 5000;
-const STACK_SHOWN = 8;
-const ENDED = 'splitbrain: a node did not give way';
+const STACK_FRAMES_MAX = 8;
+const REPORT_FUNCTION = 'splitbrain: a node did not give way';
 const STDERR = 2;
 
 const limitMs = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(LIMIT_MS);
@@ -95,8 +85,10 @@ export function watchForRunAways(): void {
   // The watcher can stop only the main thread.
   if (isWatched || !isMainThread) return;
   isWatched = true;
-  Object.assign(globalThis, { [ENDED]: (stack: PausedFrame[]) => runOnHost(undefined, () => ended(stack)) });
-  const plan: WatchPlan = { pulse, limitMs, suspensions, ended: ENDED };
+  Object.assign(globalThis, {
+    [REPORT_FUNCTION]: (stack: PausedFrame[]) => runOnHost(undefined, () => reportAndExit(stack)),
+  });
+  const plan: WatchPlan = { pulse, limitMs, suspensions, ended: REPORT_FUNCTION };
   startThread(moduleBeside(import.meta.url, './run-away-watcher'), {
     data: plan,
     isUnwatched: true,
@@ -107,32 +99,30 @@ export function watchForRunAways(): void {
 }
 
 /** Called by the watcher in the middle of the loop. Returns only if the node has yielded at the last moment. */
-function ended(stack: readonly PausedFrame[]): void {
-  const culprit = culpritNow();
-  if (culprit === undefined) return;
+function reportAndExit(stack: readonly PausedFrame[]): void {
+  const owner = currentOwner();
+  if (owner === undefined) return;
   // The code from here on belongs to the harness.
   beginEvent();
-  const own = stack
+  const userFrames = stack
     .map((frame) => ({ function: frame.function, ...sourceOf(frame.file, frame.location) }))
     .filter((place) => !isOfNode(place) && !isOfHarness(place));
-  // A user's loop that calls a package is mostly caught inside the package.
-  const called = own
-    .splice(
-      0,
-      own.findIndex((place) => !isOfPackage(place)),
-    )
-    .at(0);
-  const inside = called === undefined ? '' : `, which has called ${placeName(called)}`;
-  const node = culprit.id;
-  const atMs = culprit.now / NANOS_PER_MS;
-  const where = `${own[0]?.function ?? ''} (${placeName(own[0])})`.trimStart();
+  // A loop that calls a package is usually paused inside the package. Name the user's own frame first.
+  const firstOwnIndex = userFrames.findIndex((place) => !isOfPackage(place));
+  const packageFrame = userFrames.splice(0, firstOwnIndex).at(0);
+  const inside = packageFrame === undefined ? '' : `, which has called ${placeName(packageFrame)}`;
+  const node = owner.id;
+  const atMs = owner.now / NANOS_PER_MS;
+  const where = `${userFrames[0]?.function ?? ''} (${placeName(userFrames[0])})`.trimStart();
   try {
     report({
       // Stored runs keep only this sentence, and history/failure-name.ts reads the frame from it.
       summary:
         `${node} is blocking the event loop: since ${formatDuration(atMs)} of simulated time it has been ` +
         `running without returning, in ${where}${inside}. Look for an infinite loop there.`,
-      stack: own.slice(0, STACK_SHOWN).map((place) => `${place.function} (${placeName(place)})`.trimStart()),
+      stack: userFrames
+        .slice(0, STACK_FRAMES_MAX)
+        .map((place) => `${place.function} (${placeName(place)})`.trimStart()),
     });
   } catch (error) {
     writeSync(STDERR, `splitbrain: ${node} is blocking the event loop; ${messageOf(error)}\n`);

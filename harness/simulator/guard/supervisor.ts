@@ -1,21 +1,19 @@
 /**
- * Lets `replay --debug` stand between the simulator and the node programs. Like a debugger, a supervisor applies to
- * the whole thread, so no other simulation may run beside a supervised one.
+ * The hook through which `replay --debug` sees each turn, which is one call from the simulator into a program. Like a
+ * debugger, a supervisor applies to the whole thread, so no other simulation may run beside a supervised one.
  */
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 
-/** Why a program gets a turn. */
 export type TurnCause =
   | { readonly what: 'start' | 'timer' | 'disk' | 'io' }
   | { readonly what: 'message'; readonly from: NodeId; readonly message: Json }
-  /** The turn is of the client that gets this node's answer. */
+  /** This turn runs the client that receives the node's answer. */
   | { readonly what: 'answer'; readonly path: string }
   | { readonly what: 'request'; readonly path: string; readonly body: JsonObject };
 
 interface SupervisedNode {
   readonly id: NodeId;
-  /** See world.ts. */
   readonly world: { readonly now: number; whenSettled(run: () => void): void };
 }
 
@@ -27,7 +25,7 @@ export interface Supervisor {
    * its turn then runs no code of the program.
    */
   turn<T>(node: SupervisedNode, cause: TurnCause, run: () => T): T;
-  /** Gives the outcome of a call of one of the program's `functions`. */
+  /** Runs one of the program's `functions`, perhaps with another deadline. */
   call(deadlineMs: number, run: (deadlineMs: number) => FunctionOutcome): FunctionOutcome;
 }
 

@@ -3,7 +3,7 @@
  * a false `always` is noted and does not throw.
  */
 import assert from 'node:assert/strict';
-import { hostAssertions, NodeAssertions } from '../../../harness/node/assertions.ts';
+import { setAssertionsFinder, NodeAssertions } from '../../../harness/node/assertions.ts';
 
 /** If an invariant is named, the story must break it. */
 export async function pastAssertions<T>(story: () => Promise<T>, invariant?: string): Promise<T> {
@@ -12,12 +12,12 @@ export async function pastAssertions<T>(story: () => Promise<T>, invariant?: str
     log: (level, _event, { name }) => void (level === 'error' && broken.push(name)),
     wall: () => 0,
   });
-  hostAssertions(() => assertions);
+  setAssertionsFinder(() => assertions);
   try {
     const result = await story();
     if (invariant !== undefined) assert.ok(broken.includes(invariant), `broken: ${broken.join(', ')}`);
     return result;
   } finally {
-    hostAssertions(() => undefined);
+    setAssertionsFinder(() => undefined);
   }
 }

@@ -11,7 +11,7 @@ import { fail, Failure, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from '.
 import type { SystemCalls } from './system-calls.ts';
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
-/** libuv's numbers for the types of directory entries. */
+/** libuv's codes for the types of directory entries. */
 const ENTRY_TYPES = { [S_IFREG]: 1, [S_IFDIR]: 2, [S_IFLNK]: 3, [S_IFCHR]: 6 };
 
 type Encoding = BufferEncoding | 'buffer' | null | undefined;
@@ -24,22 +24,22 @@ export interface NativeFunction {
   readonly run: (calls: SystemCalls, ...args: never[]) => unknown;
 }
 
-const taking =
+const withPathCount =
   (paths: number) =>
   (run: NativeFunction['run'], syscall?: string): NativeFunction => ({ paths, run, syscall });
-const onDescriptor = taking(0);
-const onPath = taking(1);
-const onPaths = taking(2);
+const onDescriptor = withPathCount(0);
+const onPath = withPathCount(1);
+const onPaths = withPathCount(2);
 
 function encode(text: string, encoding: Encoding): string | Buffer {
   return encoding === 'buffer' ? Buffer.from(text) : Buffer.from(text).toString(encoding ?? 'utf8');
 }
 
-function pack(figures: number[], isBig: boolean): Float64Array | BigInt64Array {
-  return isBig ? BigInt64Array.from(figures, BigInt) : Float64Array.from(figures);
+function pack(values: number[], useBigInt: boolean): Float64Array | BigInt64Array {
+  return useBigInt ? BigInt64Array.from(values, BigInt) : Float64Array.from(values);
 }
 
-function packStats(inode: Inode, isBig: boolean): unknown {
+function packStats(inode: Inode, useBigInt: boolean): unknown {
   const { mode, links, number, times } = inode;
   const size = inode.type === S_IFLNK ? Buffer.byteLength(inode.target) : inode.size;
   const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
@@ -47,21 +47,20 @@ function packStats(inode: Inode, isBig: boolean): unknown {
     Math.floor(ms / 1000),
     Math.round((ms % 1000) * NANOS_PER_MS),
   ]);
-  return pack(
-    [1, mode, links, ...owner, 0, BLOCK_BYTES, number, size, Math.ceil(size / 512), ...stamps],
-    isBig,
-  );
+  // The order is that of `fs.Stats`: dev, mode, nlink, uid, gid, rdev, blksize, ino, size, blocks, and the times.
+  const values = [1, mode, links, ...owner, 0, BLOCK_BYTES, number, size, Math.ceil(size / 512), ...stamps];
+  return pack(values, useBigInt);
 }
 
 function stat(follows: boolean): NativeFunction {
-  return onPath((calls, path: string, isBig: boolean, _: unknown, throwsIfMissing?: boolean) => {
+  return onPath((calls, path: string, useBigInt: boolean, _: unknown, throwsIfMissing?: boolean) => {
     const inode = throwsIfMissing === false ? calls.tryFind(path, follows) : calls.find(path, follows);
-    return inode && packStats(inode, isBig);
+    return inode && packStats(inode, useBigInt);
   });
 }
 
 /** The three forms of a function that changes an inode: `chown`, `lchown` and `fchown`. */
-function changing(
+function createChangeVariants(
   name: string,
   change: (inode: Inode, ...args: number[]) => void,
 ): Record<string, NativeFunction> {
@@ -101,10 +100,8 @@ function transfer(
 function transferRange(how: 'read' | 'write'): NativeFunction {
   return onDescriptor(
     (calls, fd: number, buffer: unknown, offset?: number, length?: number, at?: unknown) => {
-      const range = asBytes(buffer)
-        .subarray(offset ?? 0)
-        .subarray(0, length ?? Infinity);
-      return transfer(calls, how, fd, [range], at);
+      const rest = asBytes(buffer).subarray(offset ?? 0);
+      return transfer(calls, how, fd, [rest.subarray(0, length ?? Infinity)], at);
     },
     how,
   );
@@ -160,7 +157,7 @@ function copyFile(calls: SystemCalls, from: string, to: string, how: number): vo
   }
 }
 
-/** Breadth first, and through links. With types, the names come in groups, one for each directory. */
+/** A recursive `readdir`, in the order and the form of Node's own: breadth first, and following symbolic links. */
 function listTree(calls: SystemCalls, root: string, encoding: Encoding, withTypes: boolean): unknown {
   const directories = [''];
   const groups = [];
@@ -171,11 +168,11 @@ function listTree(calls: SystemCalls, root: string, encoding: Encoding, withType
       if (calls.tryFind(`${root}/${path}`)?.type === S_IFDIR) directories.push(path);
     groups.push(group);
   }
-  const all = groups.flat();
-  if (!withTypes) return all.map(({ path }) => encode(path, encoding));
+  const allEntries = groups.flat();
+  if (!withTypes) return allEntries.map(({ path }) => encode(path, encoding));
   return [
-    all.map(({ name }) => encode(name, encoding)),
-    all.map(({ type }) => ENTRY_TYPES[type]),
+    allEntries.map(({ name }) => encode(name, encoding)),
+    allEntries.map(({ type }) => ENTRY_TYPES[type]),
     groups.map(({ length }) => length),
     directories.map((path) => encode(path, encoding)),
   ];
@@ -188,6 +185,7 @@ function pickFreePath(calls: SystemCalls, prefix: string): string {
   return path;
 }
 
+/** By their names in `process.binding('fs')`. Node.js dictates the arguments and the results. */
 export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
   open: onPath((calls, path: string, flags: number, mode: number) => calls.open(path, flags, mode)),
   close: onDescriptor((calls, fd: number) => calls.close(fd)),
@@ -211,11 +209,11 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
 
   stat: stat(true),
   lstat: stat(false),
-  fstat: onDescriptor((calls, fd: number, isBig: boolean) => packStats(calls.file(fd).inode, isBig)),
-  statfs: onPath((calls, path: string, isBig: boolean) => {
+  fstat: onDescriptor((calls, fd: number, useBigInt: boolean) => packStats(calls.file(fd).inode, useBigInt)),
+  statfs: onPath((calls, path: string, useBigInt: boolean) => {
     calls.find(path);
-    // Newer versions have a second block size. Equal figures suit both layouts.
-    return pack([0, ...Array.from({ length: 7 }, () => 2 ** 18)], isBig);
+    // Newer releases of Node.js expect a second block size. Equal values suit both layouts.
+    return pack([0, ...Array.from({ length: 7 }, () => 2 ** 18)], useBigInt);
   }),
   existsSync: onPath((calls, path: string) => calls.tryFind(path) !== undefined),
   internalModuleStat: onPath((calls, path: string) => {
@@ -223,11 +221,12 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
     return inode === undefined ? -1 : Number(inode.type === S_IFDIR);
   }),
   access: onPath((calls, path: string, how: number) => {
-    if ((calls.find(path).mode & 0o111) === 0 && (how & X_OK) !== 0) fail('EACCES');
+    const isExecutable = (calls.find(path).mode & 0o111) !== 0;
+    if ((how & X_OK) !== 0 && !isExecutable) fail('EACCES');
   }),
-  ...changing('chmod', (inode, mode) => void (inode.mode = inode.type | (mode & 0o7777))),
-  ...changing('chown', () => undefined),
-  ...changing('utimes', ({ times }, access, modify) => {
+  ...createChangeVariants('chmod', (inode, mode) => void (inode.mode = inode.type | (mode & 0o7777))),
+  ...createChangeVariants('chown', () => undefined),
+  ...createChangeVariants('utimes', ({ times }, access, modify) => {
     times.access = access * 1000;
     times.modify = modify * 1000;
   }),

@@ -10,13 +10,13 @@ export interface DiskWait {
   readonly finish?: () => void;
 }
 
-/** A name gets this inode, or is removed. `place` is as it was before. */
+/** Points a name to an inode, or removes the name if there is none. `place` is the state before the change. */
 export interface NameChange {
   readonly place: Place;
   readonly inode: Inode | undefined;
 }
 
-/** A method that fails does so like a system call, and has then not called `apply`. */
+/** A method that fails throws a `Failure` (node-files.ts), and has then not called `apply`. */
 export interface Disk {
   readonly random: Random;
   holds(path: string): boolean;
@@ -28,8 +28,8 @@ export interface Disk {
   /** Creates, removes or moves a name. The changes are atomic. */
   rename(changes: readonly NameChange[], apply: () => void): void;
   sync(inode: Inode, path: string): DiskWait;
-  /** For a call that takes effect later, when the line that made it has left the stack. `call` must not throw. */
+  /** Remembers the calling source line for a call that takes effect later. `call` must not throw. */
   bindCaller(call: () => void): () => void;
-  /** A synchronous call has waited for the disk. */
+  /** Blocks the program's event loop for as long as a slow disk delays a synchronous call. */
   block(): void;
 }

@@ -7,13 +7,13 @@ import type { Random } from '../../../base/random.ts';
 import type { Host } from '../../guard/host.ts';
 import { completeLater } from '../timers.ts';
 
-const THREADS = 4;
-const TAKES_EFFECT_AT_START = 0.4;
-/** Times are multiples of this, because a host remembers each delay that it has seen. */
+const DEFAULT_THREADS = 4;
+const EFFECT_AT_START_CHANCE = 0.4;
+/** Durations are multiples of this, because a host keeps an entry for each distinct delay. */
 const STEP_MS = 0.01;
 /** Most calls only touch the page cache. Some wait for the journal, or for a CPU. */
 const MEAN_STEPS = { usual: 5, slow: 200 };
-const SLOW = 0.05;
+const SLOW_CHANCE = 0.05;
 
 export interface FileCall {
   /** Must not throw. */
@@ -30,11 +30,10 @@ export class FileThreads {
   readonly #queue = new Set<() => void>();
   /** The calls that have not taken effect. */
   readonly #pending = new Set<FileCall>();
-  #size: number | undefined;
-  /** The calls that run or wait. */
-  #calls = 0;
+  #poolSize: number | undefined;
+  #activeCalls = 0;
 
-  /** @param readSize reads `UV_THREADPOOL_SIZE`, which counts when the first call is made */
+  /** @param readSize reads `UV_THREADPOOL_SIZE`. As in libuv, that happens at the first call. */
   constructor(host: Host, findRandom: () => Random, readSize: () => string | undefined) {
     this.#host = host;
     this.#findRandom = findRandom;
@@ -42,9 +41,10 @@ export class FileThreads {
   }
 
   submit(call: FileCall): void {
-    this.#size ??= Math.max(1, Number(this.#readSize() ?? THREADS) || 0);
+    this.#poolSize ??= Math.max(1, Number(this.#readSize() ?? DEFAULT_THREADS) || 0);
     this.#pending.add(call);
-    if (this.#calls++ < this.#size) this.#start(call);
+    this.#activeCalls++;
+    if (this.#activeCalls <= this.#poolSize) this.#start(call);
     else this.#queue.add(AsyncResource.bind(() => this.#start(call)));
   }
 
@@ -55,9 +55,9 @@ export class FileThreads {
 
   #start(call: FileCall): void {
     const random = this.#findRandom();
-    const steps =
-      1 + Math.floor(random.exponential(random.chance(SLOW) ? MEAN_STEPS.slow : MEAN_STEPS.usual));
-    if (random.chance(TAKES_EFFECT_AT_START)) this.#takeEffect(call);
+    const meanSteps = random.chance(SLOW_CHANCE) ? MEAN_STEPS.slow : MEAN_STEPS.usual;
+    const steps = 1 + Math.floor(random.exponential(meanSteps));
+    if (random.chance(EFFECT_AT_START_CHANCE)) this.#takeEffect(call);
     const end = (): void => {
       this.#takeEffect(call);
       call.complete(this.#release);
@@ -71,7 +71,9 @@ export class FileThreads {
 
   readonly #release = (): void => {
     const next = this.#queue.values().next().value;
-    this.#calls--;
-    if (next !== undefined && this.#queue.delete(next)) next();
+    this.#activeCalls--;
+    if (next === undefined) return;
+    this.#queue.delete(next);
+    next();
   };
 }

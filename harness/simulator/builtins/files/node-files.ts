@@ -18,7 +18,7 @@ const REAL_FILES_MS = Date.UTC(2025, 0, 1);
 const LINKS_MAX = 40;
 const DEVICES = ['null', 'zero', 'random', 'urandom', 'stdin', 'stdout', 'stderr'];
 
-/** A failed system call, before it is known which. Its message is the code. */
+/** A failed system call. The message is the error code, and replace-files.ts adds the call's name and paths. */
 export class Failure extends Error {}
 
 export function fail(code: keyof typeof os.constants.errno): never {
@@ -27,7 +27,7 @@ export function fail(code: keyof typeof os.constants.errno): never {
 
 let descriptions: Map<number, [string, string]> | undefined;
 
-/** An error as Node.js words it. */
+/** Creates the error of a system call, with the message and the fields that Node.js gives it. */
 export function systemError(code: string, syscall: string, path?: string, dest?: string): Error {
   const errno = -Number(Reflect.get(os.constants.errno, code));
   const description = (descriptions ??= getSystemErrorMap()).get(errno)?.[1] ?? '';
@@ -47,9 +47,9 @@ export class Inode {
   readonly times: { access: number; modify: number; change: number; readonly birth: number };
   /** Where a symbolic link points, or the name of a device. */
   target = '';
-  /** The real file or directory. A file loses it with its first change. */
+  /** The path of the real file or directory that this inode mirrors. A file's first change clears it. */
   source: string | undefined;
-  /** The names of a directory that were looked up. Undefined hides a real file. */
+  /** A directory's entries so far. `undefined` marks a name as absent, even if a real file has it. */
   readonly entries = new Map<string, Inode | undefined>();
   /** Present while SQLite has a working copy of the file (../sqlite). It brings the inode up to date. */
   refresh: (() => void) | undefined;
@@ -103,10 +103,7 @@ export class Inode {
   child(name: string): Inode | undefined {
     const { source, entries } = this;
     if (source !== undefined && !entries.has(name))
-      entries.set(
-        name,
-        runOnHost(undefined, () => mirror(join(source, name))),
-      );
+      runOnHost(undefined, () => entries.set(name, mirrorRealFile(join(source, name))));
     const inode = entries.get(name);
     inode?.refresh?.();
     return inode?.isAbsent === true ? undefined : inode;
@@ -116,7 +113,7 @@ export class Inode {
   list(): [string, Inode][] {
     const { source } = this;
     if (this.type !== S_IFDIR) fail('ENOTDIR');
-    // Other programs keep changing the temporary directory.
+    // The real content of the temporary directory is hidden, because other programs keep changing it.
     const real = runOnHost(undefined, () =>
       source === undefined || [os.tmpdir(), '/tmp'].includes(source) ? [] : fs.readdirSync(source),
     );
@@ -134,8 +131,8 @@ export class Inode {
   }
 }
 
-/** Real pipes, sockets and devices stay hidden. */
-function mirror(path: string): Inode | undefined {
+/** Creates the inode of a real file, directory or link. Its number is a hash, far above those of new files. */
+function mirrorRealFile(path: string): Inode | undefined {
   const stats = fs.lstatSync(path, { throwIfNoEntry: false });
   if (stats === undefined || ![S_IFREG, S_IFDIR, S_IFLNK].includes(stats.mode & S_IFMT)) return undefined;
   const inode = new Inode(2 ** 32 + new SeedHash(path).a, stats.mode);
@@ -162,7 +159,7 @@ export class NodeFiles {
     this.#root.source = '/';
     const devices = this.createInode(S_IFDIR | 0o755);
     for (const target of DEVICES) devices.entries.set(target, this.createDevice(target));
-    // The kernel's files hold figures of the real machine.
+    // /proc and /sys are hidden, because they describe the real machine.
     this.#root.entries.set('dev', devices).set('proc', undefined).set('sys', undefined);
   }
 
@@ -185,13 +182,16 @@ export class NodeFiles {
     }, this.#root);
   }
 
-  /** Walks an absolute path. Only its last name may be missing. */
+  /**
+   * Resolves an absolute path. Only its last name may be missing. `followsLast`: follow a link in the last name too.
+   */
   locate(path: string, followsLast: boolean): Place {
     const trail: Place[] = [{ parent: this.#root, name: '', path: '/', inode: this.#root }];
     const names = path.split('/').filter((name) => name !== '');
-    for (let links = 0, name; (name = names.shift()) !== undefined;) {
-      const here = trail[trail.length - 1];
-      const parent = here.inode ?? fail('ENOENT');
+    let links = 0;
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      const current = trail[trail.length - 1];
+      const parent = current.inode ?? fail('ENOENT');
       if (parent.type !== S_IFDIR) fail('ENOTDIR');
       if (name === '..' && trail.length > 1) trail.pop();
       if (name === '' || name === '.' || name === '..') continue;
@@ -200,7 +200,7 @@ export class NodeFiles {
         if (++links > LINKS_MAX) fail('ELOOP');
         if (inode.target.startsWith('/')) trail.length = 1;
         names.unshift(...inode.target.split('/'));
-      } else trail.push({ parent, name, path: join(here.path, name), inode });
+      } else trail.push({ parent, name, path: join(current.path, name), inode });
     }
     return trail[trail.length - 1];
   }

@@ -1,6 +1,7 @@
 /**
- * Puts `node:fs` on the simulator. An application gets its node's files, and the harness the real ones. An asynchronous
- * call completes in an event. That of the harness takes effect at once, and that of an application on file-threads.ts.
+ * Simulates `node:fs` by replacing its native functions. An application gets its node's files, and the harness the real
+ * ones. An asynchronous call completes in an event. A call of the harness takes effect at once, and that of an
+ * application when its thread runs (file-threads.ts).
  */
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -8,7 +9,7 @@ import { type Host, runOnHost } from '../../guard/host.ts';
 import { withoutWarnings } from '../internals.ts';
 import { asBytes } from '../randomness.ts';
 import { type AnyFunction, refuse, replaceForApplications as replace } from '../replace.ts';
-import { bySyncTwin } from '../thread-pool.ts';
+import { viaSyncVariant } from '../thread-pool.ts';
 import { callBackLater, completeLater, settleLater } from '../timers.ts';
 import { NATIVE_FUNCTIONS, type NativeFunction } from './binding.ts';
 import type { DiskWait } from './disk.ts';
@@ -19,42 +20,41 @@ import { replaceWholeFiles } from './whole-files.ts';
 
 interface Binding {
   readonly FSReqCallback: new () => { oncomplete: AnyFunction };
-  /** Stands in the place of the request to ask for a promise. */
+  /** Node.js passes this symbol in place of a request object to get a promise. */
   readonly kUsePromises: symbol;
   readonly statValues: Float64Array;
   readonly open: AnyFunction;
   readonly close: AnyFunction;
 }
 
-interface Called {
+interface CallOutcome {
   readonly result: unknown;
   readonly wait?: DiskWait | undefined;
 }
 
 /** Only Node's module loader calls these, and they only read. */
-const OF_LOADER = new Set(['getFormatOfExtensionlessFile', 'legacyMainResolve']);
+const LOADER_FUNCTIONS = new Set(['getFormatOfExtensionlessFile', 'legacyMainResolve']);
 /** These do no work by themselves, or refusals.ts catches it. */
 const HARMLESS_CLASSES = new Set(['FSReqCallback', 'FileHandle', 'StatWatcher']);
 
 export function replaceFiles(): void {
   const binding = withoutWarnings(() => (Reflect.get(process, 'binding') as AnyFunction)('fs')) as Binding;
   for (const name of Object.keys(binding)) {
-    if (OF_LOADER.has(name) || HARMLESS_CLASSES.has(name)) continue;
+    if (LOADER_FUNCTIONS.has(name) || HARMLESS_CLASSES.has(name)) continue;
     if (/^[a-z]/.test(name)) replaceNative(binding, name);
     else refuseClass(binding, name);
   }
   replaceFileHandles(binding);
   replaceWholeFiles(binding);
 
-  // These reach the kernel in other ways.
+  // These functions do not go through the native functions above.
   replace(fs, 'opendirSync', (host, [path, options]) => openDirectory(host, path as string, options));
-  replace(fs, 'cpSync', (host, [from, to, options], _, real) =>
-    mounts.has(host)
-      ? copyTree(host, toPath(from), toPath(to), options ?? {})
-      : // Node.js keeps the `opendirSync` of its first copy, which may be the real one.
-        runOnHost(undefined, () => real(from, to, options)),
-  );
-  for (const name of ['opendir', 'cp']) replace(fs, name, bySyncTwin(fs, name));
+  replace(fs, 'cpSync', (host, [from, to, options], _, real) => {
+    // Node.js keeps the `opendirSync` of its first copy, which may be the real one.
+    if (!mounts.has(host)) runOnHost(undefined, () => real(from, to, options));
+    else copyTree(host, toPath(from), toPath(to), options ?? {});
+  });
+  for (const name of ['opendir', 'cp']) replace(fs, name, viaSyncVariant(fs, name));
   for (const name of ['opendir', 'cp'] as const)
     replace(fs.promises, name, (host, args) =>
       promiseCall(host, () => ({ result: Reflect.apply(fs[`${name}Sync`], fs, args) })),
@@ -100,53 +100,53 @@ function replaceFileHandles(binding: Binding): void {
 function replaceNative(binding: Binding, name: string): void {
   replace(binding, name, (host, args, self, real) => {
     const calls = mounts.get(host);
-    const index = args.findIndex(
+    const requestIndex = args.findIndex(
       (given) => given === binding.kUsePromises || given instanceof binding.FSReqCallback,
     );
-    if (index < 0) {
+    if (requestIndex < 0) {
       if (calls === undefined) return real.apply(self, args);
-      // `realpathSync` looks at the last real result.
+      // `realpathSync` reads this shared array, which still has the result of the last real `stat`.
       binding.statValues.fill(0);
       const { result, wait } = callSimulated(calls, name, args);
       if (wait !== undefined) calls.disk?.block();
       wait?.finish?.();
       return result;
     }
-    const request = args[index];
-    // A refusal can name the caller's line only now.
+    const request = args[requestIndex];
+    // An unsupported function is refused now, while the caller's line is still on the stack.
     if (calls !== undefined) findNative(host, name);
-    const work = (): Called =>
+    const work = (): CallOutcome =>
       calls === undefined
-        ? { result: callReal(real.bind(self), name, args, index) }
-        : callSimulated(calls, name, args.with(index, undefined));
+        ? { result: callReal(real.bind(self), name, args, requestIndex) }
+        : callSimulated(calls, name, args.with(requestIndex, undefined));
     if (!(request instanceof binding.FSReqCallback)) return promiseCall(host, work);
-    submitCall(host, work, (...outcome) => request.oncomplete(...outcome));
+    submitCall(host, work, (...results) => request.oncomplete(...results));
     return undefined;
   });
 }
 
-function promiseCall(host: Host, work: () => Called): Promise<unknown> {
+function promiseCall(host: Host, work: () => CallOutcome): Promise<unknown> {
   return new Promise((resolve, reject) => {
     submitCall(host, work, (error, result) => (error instanceof Error ? reject(error) : resolve(result)));
   });
 }
 
-function submitCall(host: Host, work: () => Called, done: AnyFunction): void {
+function submitCall(host: Host, work: () => CallOutcome, done: AnyFunction): void {
   const { threads, disk } = mounts.get(host) ?? {};
-  let called: Called = { result: undefined };
+  let outcome: CallOutcome = { result: undefined };
   let failure: unknown;
-  const perform = (step: () => unknown): void => {
+  const catchFailure = (step: () => unknown): void => {
     try {
       step();
     } catch (error) {
       failure = error;
     }
   };
-  const takeEffect = (): void => perform(() => (called = work()));
+  const takeEffect = (): void => catchFailure(() => (outcome = work()));
   const complete = (release?: () => void): void => {
-    const { result, wait } = called;
+    const { result, wait } = outcome;
     const finish = (): void => {
-      perform(() => wait?.finish?.());
+      catchFailure(() => wait?.finish?.());
       release?.();
       if (host.hasEnded) return;
       if (failure !== undefined || result === undefined) done(failure ?? null);
@@ -169,7 +169,7 @@ function findNative(host: Host, name: string): NativeFunction {
   return NATIVE_FUNCTIONS[name] ?? refuse(host, `${name}() of node:fs`, 'it is not simulated');
 }
 
-function callSimulated(calls: SystemCalls, name: string, given: unknown[]): Called {
+function callSimulated(calls: SystemCalls, name: string, given: unknown[]): CallOutcome {
   const native = findNative(calls.host, name);
   const args = given.map((value, index) =>
     index < native.paths && value instanceof Uint8Array ? asBytes(value).toString() : value,
@@ -189,9 +189,12 @@ function callSimulated(calls: SystemCalls, name: string, given: unknown[]): Call
   return { result, wait: wait && finish ? { ms: wait.ms, finish: () => asSystemCall(finish) } : wait };
 }
 
-/** Makes the synchronous form of a call whose request is at this index. The native code counts its arguments. */
-function callReal(real: AnyFunction, name: string, args: unknown[], index: number): unknown {
-  const before = args.slice(0, index);
+/**
+ * Makes an asynchronous call synchronously, on the real files. Native code tells the two forms apart by the number of
+ * arguments. Two of the functions report a failure in an object, and the `stat` functions need to be told to throw.
+ */
+function callReal(real: AnyFunction, name: string, args: unknown[], requestIndex: number): unknown {
+  const before = args.slice(0, requestIndex);
   if (name === 'writeBuffer' || name === 'writeString') {
     const failure: { code?: string } = {};
     const count = real(...before, undefined, failure);
@@ -199,9 +202,9 @@ function callReal(real: AnyFunction, name: string, args: unknown[], index: numbe
     return count;
   }
   const result = name.endsWith('stat')
-    ? real(...before, undefined, args[index + 1] ?? name !== 'fstat')
+    ? real(...before, undefined, args[requestIndex + 1] ?? name !== 'fstat')
     : real(...before);
-  // The next synchronous call would overwrite the figures.
+  // The array is shared, and the next synchronous call would overwrite it.
   return result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result;
 }
 

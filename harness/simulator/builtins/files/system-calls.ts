@@ -6,22 +6,10 @@ import type { Host } from '../../guard/host.ts';
 import { fillRandomly } from '../randomness.ts';
 import type { Disk, DiskWait, NameChange } from './disk.ts';
 import type { FileThreads } from './file-threads.ts';
-import {
-  fail,
-  Failure,
-  type Inode,
-  type NodeFiles,
-  type Place,
-  S_IFCHR,
-  S_IFDIR,
-  S_IFLNK,
-  S_IFREG,
-  systemError,
-} from './node-files.ts';
+import { fail, Failure, type Inode, type NodeFiles, type Place, systemError } from './node-files.ts';
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_DIRECTORY, O_NOFOLLOW } = constants;
-/** `O_SYNC` has this bit too. */
-const { O_DSYNC } = constants;
+const { S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } = constants;
 
 /** Far above all real descriptors, so that one that reaches the real kernel names no file. */
 const FIRST_DESCRIPTOR = 2 ** 24;
@@ -34,7 +22,7 @@ interface OpenFile {
   position: number;
 }
 
-/** Only the hosts of applications have files of their own. */
+/** The system calls of each host that has its own files. Only the hosts of applications do. */
 export const mounts = new WeakMap<Host, SystemCalls>();
 
 export class SystemCalls {
@@ -42,11 +30,11 @@ export class SystemCalls {
   readonly watchers = new Set<(event: 'rename' | 'change', path: string) => void>();
   cwd: string;
   readonly disk: Disk | undefined;
-  /** Without them, asynchronous calls take effect at once. */
+  /** If there are no threads, asynchronous calls take effect at once. */
   threads: FileThreads | undefined;
   readonly #files: NodeFiles;
   readonly #print: (text: string) => void;
-  readonly #open = new Map<number, OpenFile>();
+  readonly #openFiles = new Map<number, OpenFile>();
   #nextDescriptor = FIRST_DESCRIPTOR;
   #mask = 0o022;
   #wait: DiskWait | undefined;
@@ -58,10 +46,10 @@ export class SystemCalls {
     this.#files = files;
     this.#print = print;
     for (const [fd, target] of ['stdin', 'stdout', 'stderr'].entries())
-      this.#open.set(fd, { inode: files.createDevice(target), path: '', flags: O_RDWR, position: 0 });
+      this.#openFiles.set(fd, { inode: files.createDevice(target), path: '', flags: O_RDWR, position: 0 });
   }
 
-  /** What the latest call has left for the disk to do. */
+  /** Returns and clears the wait for the disk that the latest call has started, if any. */
   takeWait(): DiskWait | undefined {
     const wait = this.#wait;
     this.#wait = undefined;
@@ -97,7 +85,7 @@ export class SystemCalls {
   }
 
   file(fd: number): OpenFile {
-    return this.#open.get(fd) ?? fail('EBADF');
+    return this.#openFiles.get(fd) ?? fail('EBADF');
   }
 
   open(path: string, flags: number, mode = 0o666): number {
@@ -109,26 +97,27 @@ export class SystemCalls {
     if (inode.type === S_IFLNK) fail('ELOOP');
     if (inode.type === S_IFDIR && has(O_WRONLY | O_RDWR)) fail('EISDIR');
     if (inode.type !== S_IFDIR && has(O_DIRECTORY)) fail('ENOTDIR');
-    while (this.#open.has(this.#nextDescriptor)) this.#nextDescriptor++;
+    while (this.#openFiles.has(this.#nextDescriptor)) this.#nextDescriptor++;
     const fd = this.#nextDescriptor++;
-    this.#open.set(fd, { inode, path: place.path, flags, position: 0 });
+    this.#openFiles.set(fd, { inode, path: place.path, flags, position: 0 });
     if (has(O_TRUNC) && !creates) this.truncate(fd, 0);
     return fd;
   }
 
   close(fd: number): void {
-    if (!this.#open.delete(fd)) fail('EBADF');
+    if (!this.#openFiles.delete(fd)) fail('EBADF');
     // The lowest free number comes next, so a stale descriptor soon names another file.
     if (this.disk !== undefined && fd >= FIRST_DESCRIPTOR)
       this.#nextDescriptor = Math.min(this.#nextDescriptor, fd);
   }
 
-  /** Without a position, reads at that of the descriptor and advances it. So does `write`. */
+  /** Without a position, `read` and `write` use the descriptor's own position, and advance it. */
   read(fd: number, into: Buffer, position?: number): number {
     const file = this.file(fd);
     const { inode } = file;
     if ((file.flags & O_WRONLY) !== 0) fail('EBADF');
     if (inode.type === S_IFDIR) fail('EISDIR');
+    // An open file has a `target` only if it is a device.
     if (inode.target === 'zero') return into.fill(0).length;
     if (inode.target.endsWith('random')) return fillRandomly(this.host, into).length;
     this.#wait = this.#findDisk(file.path)?.read();
@@ -145,16 +134,17 @@ export class SystemCalls {
     if (inode.type === S_IFCHR || bytes.length === 0) return bytes.length;
     const start = (file.flags & O_APPEND) === 0 ? (position ?? file.position) : inode.size;
     const count = this.#findDisk(file.path)?.reserve(start, bytes.length) ?? bytes.length;
-    this.#change(file, start, bytes.subarray(0, count));
+    this.#changeContent(file, start, bytes.subarray(0, count));
     if (position === undefined) file.position = start + count;
-    if ((file.flags & O_DSYNC) !== 0) this.sync(fd);
+    // `O_SYNC` includes this bit.
+    if ((file.flags & constants.O_DSYNC) !== 0) this.sync(fd);
     return count;
   }
 
   truncate(fd: number, size: number): void {
     const file = this.file(fd);
     if (!isWritable(file)) fail('EINVAL');
-    this.#change(file, size);
+    this.#changeContent(file, size);
   }
 
   sync(fd: number): void {
@@ -169,11 +159,11 @@ export class SystemCalls {
   /** Returns the first directory that was missing. */
   mkdirAll(path: string, mode: number): string | undefined {
     if (this.tryFind(path)?.type === S_IFDIR) return undefined;
-    const above = dirname(path);
-    const first =
-      above !== path && this.tryFind(above) === undefined ? this.mkdirAll(above, mode) : undefined;
+    const parent = dirname(path);
+    const isParentMissing = parent !== path && this.tryFind(parent) === undefined;
+    const firstCreated = isParentMissing ? this.mkdirAll(parent, mode) : undefined;
     if (this.tryFind(path)?.type !== S_IFDIR) this.mkdir(path, mode);
-    return first ?? resolve(this.cwd, path);
+    return firstCreated ?? resolve(this.cwd, path);
   }
 
   symlink(target: string, path: string): void {
@@ -186,7 +176,7 @@ export class SystemCalls {
     const place = this.#locateNewFile(to);
     if (inode.type === S_IFDIR) fail('EPERM');
     inode.links++;
-    this.#put({ place, inode });
+    this.#changeNames({ place, inode });
   }
 
   remove(path: string, what: 'file' | 'directory' | 'tree'): void {
@@ -196,7 +186,7 @@ export class SystemCalls {
     if (what !== 'tree') assertRemovable(inode, what === 'directory');
     else if (inode.type === S_IFDIR && this.disk !== undefined)
       for (const [name] of inode.list()) this.remove(`${place.path}/${name}`, 'tree');
-    this.#put({ place, inode: undefined });
+    this.#changeNames({ place, inode: undefined });
   }
 
   rename(fromPath: string, toPath: string): void {
@@ -209,7 +199,7 @@ export class SystemCalls {
     if (from.path.startsWith(`${to.path}/`)) fail('ENOTEMPTY');
     if (to.inode !== undefined) assertRemovable(to.inode, inode.type === S_IFDIR);
     inode.links++;
-    this.#put({ place: from, inode: undefined }, { place: to, inode });
+    this.#changeNames({ place: from, inode: undefined }, { place: to, inode });
   }
 
   #locate(path: string, follows: boolean): Place {
@@ -229,7 +219,7 @@ export class SystemCalls {
   #create(place: Place, type: number, mode: number): Inode {
     if (place.inode !== undefined) fail('EEXIST');
     const inode = this.#files.createInode(type | (mode & 0o7777 & ~this.#mask), this.host.wall());
-    this.#put({ place, inode });
+    this.#changeNames({ place, inode });
     return inode;
   }
 
@@ -238,7 +228,7 @@ export class SystemCalls {
   }
 
   /** Writes the bytes at `start`. Without any, the file ends there. */
-  #change({ inode, path }: OpenFile, start: number, bytes?: Buffer): void {
+  #changeContent({ inode, path }: OpenFile, start: number, bytes?: Buffer): void {
     const apply = (): void => {
       inode.resize(bytes === undefined ? start : Math.max(inode.size, start + bytes.length));
       bytes?.copy(inode.bytes, start);
@@ -249,7 +239,7 @@ export class SystemCalls {
     else disk.write(inode, path, start, bytes, apply);
   }
 
-  #put(...changes: NameChange[]): void {
+  #changeNames(...changes: NameChange[]): void {
     const apply = (): void => {
       for (const { place, inode } of changes) {
         if (place.inode !== undefined) place.inode.links--;

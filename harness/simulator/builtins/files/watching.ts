@@ -1,4 +1,4 @@
-/** A watcher sees the changes that its own process makes. Nothing else changes a node's files. */
+/** Simulates `fs.watch` and `fs.watchFile`. Only a node's own process changes its files, so that is all they see. */
 import { EventEmitter, on } from 'node:events';
 import fs from 'node:fs';
 import { basename, dirname, relative, resolve } from 'node:path';
@@ -26,15 +26,15 @@ class Watcher extends EventEmitter {
     this.#host = host;
     const { watchers } =
       mounts.get(host) ?? refuse(host, 'fs.watch()', 'changes of real files are not simulated');
-    const notice = (event: string, path: string): void => {
+    const onChange = (event: string, path: string): void => {
       const details = describe(event, path);
       if (details !== undefined)
-        completeLater(host, () => watchers.has(notice) && this.emit('change', ...details));
+        completeLater(host, () => watchers.has(onChange) && this.emit('change', ...details));
     };
-    watchers.add(notice);
+    watchers.add(onChange);
     this.close = () => {
       this.unref();
-      if (watchers.delete(notice)) process.nextTick(() => this.emit('close'));
+      if (watchers.delete(onChange)) process.nextTick(() => this.emit('close'));
     };
     options.signal?.addEventListener('abort', this.close);
     if (options.persistent !== false) this.ref();
@@ -62,7 +62,7 @@ function watch(host: Host, args: unknown[]): Watcher {
   return typeof args.at(-1) === 'function' ? watcher.on('change', args.at(-1) as AnyFunction) : watcher;
 }
 
-/** A missing file has 0 for every figure. */
+/** Like Node.js, returns 0 in every field for a missing file. */
 function readStats(path: string): fs.Stats {
   if (fs.existsSync(path)) return fs.statSync(path);
   const stats = fs.statSync('/');
@@ -78,8 +78,8 @@ function watchFile(host: Host, args: unknown[]): Watcher {
     const isSame = (['ino', 'size', 'mtimeMs'] as const).every((name) => current[name] === previous[name]);
     return isSame ? undefined : [current, previous];
   };
-  const watcher = fileWatchers(host).get(path) ?? new Watcher(host, Object(args[1]) as Options, compare);
-  fileWatchers(host).set(path, watcher);
+  const create = (): Watcher => new Watcher(host, Object(args[1]) as Options, compare);
+  const watcher = fileWatchers(host).getOrInsertComputed(path, create);
   return watcher.on('change', args.at(-1) as AnyFunction);
 }
 
@@ -98,12 +98,10 @@ export function replaceWatching(): void {
   replace(fs, 'unwatchFile', (host, [given, listener]) => {
     const path = resolve(toPath(given));
     const watcher = fileWatchers(host).get(path);
-    if (
-      listener !== undefined &&
-      watcher?.off('change', listener as AnyFunction).listenerCount('change') !== 0
-    )
-      return;
-    watcher?.close();
+    if (watcher === undefined) return;
+    if (listener !== undefined) watcher.off('change', listener as AnyFunction);
+    if (listener !== undefined && watcher.listenerCount('change') > 0) return;
+    watcher.close();
     fileWatchers(host).delete(path);
   });
 }

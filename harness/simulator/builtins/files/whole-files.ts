@@ -1,6 +1,6 @@
 /**
- * `readFile` and `writeFile`, where Node's own code would go past the replaced native functions. Each consists of
- * several calls, between which other calls see an empty or a half-written file.
+ * Simulates `readFile` and `writeFile`, for which Node.js bypasses the replaced native functions. Each consists of
+ * several system calls, between which other calls can see an empty or a half-written file.
  */
 import fs from 'node:fs';
 import { callbackify, promisify } from 'node:util';
@@ -22,9 +22,9 @@ interface Options {
   readonly signal?: AbortSignal;
 }
 
-type Name = keyof typeof IN_STEPS;
+type Operation = keyof typeof STEPWISE;
 
-const IN_STEPS = { readFile, writeFile };
+const STEPWISE = { readFile, writeFile };
 
 export function replaceWholeFiles(binding: object): void {
   replaceWithCallback('readFile');
@@ -34,24 +34,25 @@ export function replaceWholeFiles(binding: object): void {
   replace(binding, 'WriteFileJob', (host, [path, flag, mode, data]) =>
     createJob(host, 'writeFile', [path, data, { flag, mode }]),
   );
-  // Unlike `fs.promises`, this one keeps the real class.
+  // Unlike `fs.promises.writeFile`, `fs.writeFile` has its own reference to the real class.
   replaceWithCallback('writeFile');
 }
 
-function replaceWithCallback(name: Name): void {
+function replaceWithCallback(name: Operation): void {
   replace(fs, name, (host, args, _, real) => {
-    const last = args.findLastIndex((given) => typeof given === 'function');
+    const callbackIndex = args.findLastIndex((given) => typeof given === 'function');
     const [file, data] = args;
     const isFile =
       ['string', 'number'].includes(typeof file) || file instanceof Uint8Array || file instanceof URL;
     const hasData = name === 'readFile' || typeof data === 'string' || ArrayBuffer.isView(data);
-    // Node.js reports these by itself, before it starts any work.
-    if (last < 0 || !isFile || !hasData || toOptions(args[last - 1]).signal?.aborted === true) real(...args);
-    else perform(host, name, args.slice(0, last), args[last] as AnyFunction);
+    // The real function reports invalid arguments and an aborted signal before it starts any work.
+    const isValid = callbackIndex >= 0 && isFile && hasData;
+    if (!isValid || toOptions(args[callbackIndex - 1]).signal?.aborted === true) real(...args);
+    else perform(host, name, args.slice(0, callbackIndex), args[callbackIndex] as AnyFunction);
   });
 }
 
-function createJob(host: Host, name: Name, args: unknown[]): object {
+function createJob(host: Host, name: Operation, args: unknown[]): object {
   return {
     run(this: { ondone: AnyFunction }): void {
       perform(host, name, args, (error, bytes) => this.ondone(error, bytes, NO_DESCRIPTOR));
@@ -59,10 +60,10 @@ function createJob(host: Host, name: Name, args: unknown[]): object {
   };
 }
 
-function perform(host: Host, name: Name, args: unknown[], done: AnyFunction): void {
+function perform(host: Host, name: Operation, args: unknown[], done: AnyFunction): void {
   if (mounts.get(host)?.threads === undefined)
     callBackLater(host, done, () => Reflect.apply(fs[`${name}Sync`], fs, args));
-  else callbackify(() => Reflect.apply(IN_STEPS[name], undefined, args) as Promise<unknown>)(done);
+  else callbackify(() => Reflect.apply(STEPWISE[name], undefined, args) as Promise<unknown>)(done);
 }
 
 function toOptions(given: unknown): Options {
@@ -88,7 +89,7 @@ function readFile(file: fs.PathOrFileDescriptor, given: unknown): Promise<Buffer
   return withFile(file, options, async (fd) => {
     const { size } = await promisify(fs.fstat)(fd);
     const chunks: Buffer[] = [];
-    // Like Node.js, this trusts any size but 0.
+    // Like Node.js, this reads until the end of the file only if the reported size is 0.
     do {
       const buffer = Buffer.alloc(size || READ_BYTES);
       const { bytesRead } = await promisify(fs.read)(fd, buffer, 0, buffer.length, null);

@@ -21,14 +21,19 @@ export interface CommonJsModule {
   _compile(text: string, file: string): void;
 }
 
+type ResolveArguments = [
+  specifier: string,
+  parent?: CommonJsModule | null | undefined,
+  isMain?: boolean,
+  options?: NodeJS.RequireResolveOptions | undefined,
+];
+
 interface ModuleClass {
   new (id: string): CommonJsModule;
   readonly _cache: object;
   readonly _extensions: object;
   _load(specifier: string, parent?: CommonJsModule | null, isMain?: boolean): unknown;
-  _resolveFilename(
-    ...given: [string, CommonJsModule, boolean, NodeJS.RequireResolveOptions | undefined]
-  ): string;
+  _resolveFilename(...given: ResolveArguments): string;
 }
 
 interface Loader {
@@ -48,8 +53,9 @@ export class CommonJs {
     this.Module = createModuleClass(loader, (main) => (this.main = main));
     const refuseHooks = (name: string) => (): never =>
       refuse(loader.host, `module.${name}()`, 'module hooks are not simulated');
-    const own = {
+    const overrides = {
       Module: this.Module,
+      // As in Node.js, a path that ends in a slash stands for a file in that directory.
       createRequire: (file: string | URL) =>
         this.createRequire(new this.Module(pathOf(String(file)).replace(/\/$/, '/noop.js'))),
       register: refuseHooks('register'),
@@ -59,8 +65,8 @@ export class CommonJs {
       setSourceMapsSupport: () => undefined,
       enableCompileCache: () => ({ status: RealModule.constants.compileCacheStatus.DISABLED }),
     };
-    const others = Object.entries(RealModule).filter(([name]) => !Object.hasOwn(this.Module, name));
-    Object.assign(this.Module, Object.fromEntries(others), own);
+    const inherited = Object.entries(RealModule).filter(([name]) => !Object.hasOwn(this.Module, name));
+    Object.assign(this.Module, Object.fromEntries(inherited), overrides);
   }
 
   createRequire(module: CommonJsModule): unknown {
@@ -78,14 +84,14 @@ export class CommonJs {
   }
 }
 
+function readSource(file: string): string {
+  return outsideHost(() => readFileSync(file, 'utf8'));
+}
+
 function createModuleClass(loader: Loader, setMain: (main: CommonJsModule) => void): ModuleClass {
   const run = (module: CommonJsModule, file: string): void => {
     // A package that transforms code has replaced this method.
-    if (Object.hasOwn(module, '_compile'))
-      module._compile(
-        outsideHost(() => readFileSync(file, 'utf8')),
-        file,
-      );
+    if (Object.hasOwn(module, '_compile')) module._compile(readSource(file), file);
     else loader.run(module, file);
   };
   return class Module implements CommonJsModule {
@@ -115,14 +121,7 @@ function createModuleClass(loader: Loader, setMain: (main: CommonJsModule) => vo
       this.#paths = paths;
     }
 
-    static _resolveFilename(
-      ...[specifier, parent, , options]: [
-        string,
-        (CommonJsModule | null)?,
-        boolean?,
-        NodeJS.RequireResolveOptions?,
-      ]
-    ): string {
+    static _resolveFilename(...[specifier, parent, , options]: ResolveArguments): string {
       return resolveRequire(specifier, parent?.filename ?? import.meta.filename, options);
     }
 

@@ -1,6 +1,7 @@
 /**
- * Links and evaluates the ES modules of one host. A module is linked as late as possible: just before it runs, or when
- * a cycle reads one of its exports earlier. By then most of its imports have their final values.
+ * Links and evaluates the ES modules of one host. Linking calls the module's compiled function (scripts.ts) with its
+ * imports. That happens as late as possible: just before the module runs, or when an import cycle reads one of its
+ * exports earlier. By then most imports have their final values, and can be fast constants instead of live getters.
  */
 import { TYPESCRIPT } from '../../../base/loading/compile.ts';
 import { type Exports, addImportLine } from '../../../base/loading/loader.ts';
@@ -8,20 +9,22 @@ import { outsideHost } from './resolve.ts';
 import { DEFAULT, type Imported } from './rewrite.ts';
 import type { EsScript, Link } from './scripts.ts';
 
+/** One export of a module. */
 interface Binding {
   readonly read: () => unknown;
+  /** Whether the value can no longer change. */
   readonly isFinal: () => boolean;
 }
 
 export type Importable = EsModule | ForeignModule;
 
-interface Surroundings extends Pick<Link, 'globals'> {
+interface ModuleEnvironment extends Pick<Link, 'globals'> {
   readonly meta: { readonly url: string };
   find(specifier: string): Importable;
 }
 
 /** TypeScript lets a file re-export a type, which does not exist at run time. */
-const TYPE: Binding = { read: () => undefined, isFinal: () => true };
+const TYPE_ONLY_BINDING: Binding = { read: () => undefined, isFinal: () => true };
 
 /** A CommonJS, JSON, built-in or shared module, as an ES module sees it. Any name can be imported from it. */
 export class ForeignModule {
@@ -47,16 +50,20 @@ export class ForeignModule {
 
   listExports(): string[] {
     this.evaluate();
-    const all = this.#exports ?? {};
-    return Object.hasOwn(all, '__esModule') ? ['__esModule', ...Object.keys(all)] : Object.keys(all);
+    const exports = this.#exports ?? {};
+    return Object.hasOwn(exports, '__esModule')
+      ? ['__esModule', ...Object.keys(exports)]
+      : Object.keys(exports);
   }
 
   findExport(name: string): Binding {
     const read = (): unknown => {
       this.evaluate();
-      const all = this.#exports;
-      if (name !== 'default') return all?.[name];
-      return this.#unwrapsDefault && all?.['__esModule'] === true && name in all ? all[name] : all;
+      const exports = this.#exports;
+      if (name !== 'default') return exports?.[name];
+      // The default export is `module.exports`, unless that is an ES module that was compiled to CommonJS.
+      const isUnwrapped = this.#unwrapsDefault && exports?.['__esModule'] === true && 'default' in exports;
+      return isUnwrapped ? exports['default'] : exports;
     };
     return { read, isFinal: () => this.hasRun };
   }
@@ -65,24 +72,25 @@ export class ForeignModule {
 export class EsModule {
   hasRun = false;
   readonly #script: EsScript;
-  readonly #surroundings: Surroundings;
+  readonly #environment: ModuleEnvironment;
   readonly #bindings = new Map<string, Binding>();
-  #requested: readonly Importable[] | undefined;
+  #resolvedDependencies: readonly Importable[] | undefined;
   #namespace: Exports | undefined;
-  #readers: readonly (() => unknown)[] | undefined;
+  #variableReaders: readonly (() => unknown)[] | undefined;
   /** Runs a module that a cycle has linked early. */
-  #resume: (() => Promise<void> | undefined) | undefined;
-  #hasBegun = false;
-  /** The number of importers above it, while `evaluate` runs. */
-  #depth = Infinity;
-  /** A module of the same cycle that has begun earlier, and so runs later. */
-  #cycle: EsModule | undefined;
-  #pending: Promise<void> | undefined;
+  #resumeTopLevel: (() => Promise<void> | undefined) | undefined;
+  #hasStarted = false;
+  /** The module's position in the chain of imports that is being evaluated. Undefined while it is not in that chain. */
+  #stackDepth: number | undefined;
+  /** If the module is part of an import cycle: a member that has started earlier, and so finishes later. */
+  #cycleAncestor: EsModule | undefined;
+  /** Present if the module or one of its imports has a top-level await. Resolves when the module has run. */
+  #completion: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(script: EsScript, surroundings: Surroundings) {
+  constructor(script: EsScript, environment: ModuleEnvironment) {
     this.#script = script;
-    this.#surroundings = surroundings;
+    this.#environment = environment;
   }
 
   get namespace(): Exports {
@@ -90,59 +98,76 @@ export class EsModule {
   }
 
   get #dependencies(): readonly Importable[] {
-    return (this.#requested ??= this.#script.outline.requests.map((specifier) => {
+    this.#resolvedDependencies ??= this.#script.outline.requests.map((specifier) => {
       try {
-        return this.#surroundings.find(specifier);
+        return this.#environment.find(specifier);
       } catch (error) {
-        throw error instanceof SyntaxError ? error : this.#blameImport(specifier, error);
+        // A SyntaxError names its own line, in the imported file.
+        throw error instanceof SyntaxError ? error : this.#withImportLine(specifier, error);
       }
-    }));
+    });
+    return this.#resolvedDependencies;
   }
 
   /** Whether this module, or one that it imports, has a top-level await. */
   isAsync(seen = new Set<EsModule>()): boolean {
     if (seen.has(this)) return false;
     seen.add(this);
-    return (
-      this.#script.outline.hasAwait ||
-      this.#dependencies.some((one) => one instanceof EsModule && one.isAsync(seen))
-    );
+    if (this.#script.outline.hasAwait) return true;
+    return this.#dependencies.some((module) => module instanceof EsModule && module.isAsync(seen));
   }
 
-  /** Returns a promise only if a top-level await is in the way. Modules that do not depend on it run meanwhile. */
+  /** Runs the imports depth first, and then the module. Returns a promise only if a top-level await delays it. */
   evaluate(depth = 0): Promise<void> | undefined {
     if (this.#failure !== undefined) throw this.#failure.error;
-    if (this.#hasBegun) return this.#waitForCycle();
-    this.#hasBegun = true;
-    this.#depth = depth;
+    if (this.#hasStarted) return this.#findPendingCompletion();
+    this.#hasStarted = true;
+    this.#stackDepth = depth;
     try {
-      const awaited = this.#dependencies.flatMap((one) => {
-        const pending = one.evaluate(depth + 1);
-        if (one instanceof EsModule && one.#findRoot().#depth < this.#findRoot().#depth)
-          this.#cycle = one.#findRoot();
-        return pending ?? [];
-      });
-      this.#pending = awaited.length === 0 ? this.#run() : Promise.all(awaited).then(() => this.#run());
-      // This promise is never awaited if a later import throws.
-      this.#pending?.catch(() => undefined);
-      return this.#pending;
+      const pendingImports = this.#evaluateImports(depth + 1);
+      if (pendingImports.length === 0) this.#completion = this.#run();
+      else this.#completion = Promise.all(pendingImports).then(() => this.#run());
+      // If the importer's next import throws, nothing awaits this promise.
+      this.#completion?.catch(() => undefined);
+      return this.#completion;
     } catch (error) {
       this.#failure = { error };
       throw error;
     } finally {
-      this.#depth = Infinity;
+      this.#stackDepth = undefined;
     }
   }
 
-  /** An importer outside a cycle waits for all of it. */
-  #waitForCycle(): Promise<void> | undefined {
-    const root = this.#findRoot();
-    const last = root.#depth === Infinity ? root : this;
-    return last.hasRun ? undefined : last.#pending;
+  /** An import with a top-level await does not hold up the imports after it. */
+  #evaluateImports(depth: number): Promise<void>[] {
+    return this.#dependencies.flatMap((dependency) => {
+      const completion = dependency.evaluate(depth);
+      if (dependency instanceof EsModule) this.#joinCycle(dependency.#cycleRoot);
+      return completion ?? [];
+    });
   }
 
-  #findRoot(): EsModule {
-    return this.#cycle === undefined ? this : this.#cycle.#findRoot();
+  /** An import that leads back to a module further up the chain puts this module into that module's cycle. */
+  #joinCycle(root: EsModule): void {
+    if (root.#stackDepth === undefined) return;
+    const knownDepth = this.#cycleRoot.#stackDepth;
+    if (knownDepth === undefined || root.#stackDepth < knownDepth) this.#cycleAncestor = root;
+  }
+
+  /**
+   * What an importer must wait for if this module has started already. An importer outside the module's cycle waits for
+   * the root, which finishes last. A member of the cycle must not, because the root waits for that member.
+   */
+  #findPendingCompletion(): Promise<void> | undefined {
+    const root = this.#cycleRoot;
+    const isImporterInCycle = root.#stackDepth !== undefined;
+    const awaited = isImporterInCycle ? this : root;
+    return awaited.hasRun ? undefined : awaited.#completion;
+  }
+
+  /** The member of the module's cycle that has started first. A module without a cycle is its own root. */
+  get #cycleRoot(): EsModule {
+    return this.#cycleAncestor === undefined ? this : this.#cycleAncestor.#cycleRoot;
   }
 
   listExports(seen = new Set<EsModule>()): string[] {
@@ -155,24 +180,25 @@ export class EsModule {
   }
 
   /** @param asking the modules whose `export *` has led here */
-  findExport(name: string, asking: readonly EsModule[] = []): Binding | undefined {
+  findExport(name: string, importChain: readonly EsModule[] = []): Binding | undefined {
     if (this.#bindings.has(name)) return this.#bindings.get(name);
-    const from = this.#script.exports.get(name);
+    const source = this.#script.exports.get(name);
     let binding: Binding | undefined;
-    if (from === undefined) binding = this.#searchStars(name, asking);
-    else binding = typeof from === 'number' ? this.#bindVariable(from) : this.#bindImport(from);
+    if (source === undefined) binding = this.#findStarExport(name, importChain);
+    else if (typeof source === 'number') binding = this.#bindVariable(source);
+    else binding = this.#bindImport(source);
     if (binding !== undefined) this.#bindings.set(name, binding);
     return binding;
   }
 
-  #searchStars(name: string, asking: readonly EsModule[]): Binding | undefined {
+  #findStarExport(name: string, importChain: readonly EsModule[]): Binding | undefined {
     const { stars } = this.#script.outline;
-    if (stars.length === 0 || name === 'default' || asking.includes(this)) return undefined;
-    const path = [...asking, this];
+    if (stars.length === 0 || name === 'default' || importChain.includes(this)) return undefined;
     for (const request of stars) {
-      const one = this.#dependencies[request];
-      const binding =
-        one instanceof EsModule || one.listExports().includes(name) ? one.findExport(name, path) : undefined;
+      const dependency = this.#dependencies[request];
+      // A foreign module would return a binding for any name.
+      if (dependency instanceof ForeignModule && !dependency.listExports().includes(name)) continue;
+      const binding = dependency.findExport(name, [...importChain, this]);
       if (binding !== undefined) return binding;
     }
     return undefined;
@@ -181,8 +207,9 @@ export class EsModule {
   #bindVariable(index: number): Binding {
     const { name, isMutable } = this.#script.outline.variables[index];
     const read = (): unknown => {
-      if (this.#readers === undefined) this.#linkEarly();
-      const value = this.#readers?.[index]();
+      if (this.#variableReaders === undefined) this.#linkEarly();
+      const value = this.#variableReaders?.[index]();
+      // An anonymous default export has got the name of its generated variable (rewrite.ts).
       if (name === DEFAULT && typeof value === 'function' && value.name === DEFAULT)
         Reflect.defineProperty(value, 'name', { value: 'default' });
       return value;
@@ -196,36 +223,41 @@ export class EsModule {
     const binding = from.findExport(name);
     if (binding !== undefined) return binding;
     const { file, outline } = this.#script;
-    const isExported = outline.exports.some(([, one]) => typeof one !== 'number' && one.name === name);
-    if (isExported && TYPESCRIPT.test(file)) return TYPE;
+    const isReexported = outline.exports.some(
+      ([, source]) => typeof source !== 'number' && source.name === name,
+    );
+    if (isReexported && TYPESCRIPT.test(file)) return TYPE_ONLY_BINDING;
     const specifier = outline.requests[request];
     const message = `The requested module '${specifier}' does not provide an export named '${name}'`;
-    throw this.#blameImport(specifier, new SyntaxError(message));
+    throw this.#withImportLine(specifier, new SyntaxError(message));
   }
 
-  #blameImport(specifier: string, error: unknown): unknown {
-    return outsideHost(() => addImportLine(error, specifier, this.#surroundings.meta.url));
+  #withImportLine(specifier: string, error: unknown): unknown {
+    return outsideHost(() => addImportLine(error, specifier, this.#environment.meta.url));
   }
 
   #run(): Promise<void> | undefined {
-    const running = this.#resume === undefined ? advance(this.#link(undefined)) : this.#resume();
-    this.hasRun = running === undefined;
-    return running?.then(() => {
+    const completion = this.#resumeTopLevel
+      ? this.#resumeTopLevel()
+      : continueTopLevel(this.#link(undefined));
+    this.hasRun = completion === undefined;
+    return completion?.then(() => {
       this.hasRun = true;
     });
   }
 
-  /** Makes the module's hoisted functions available. Its other variables throw until it has run. */
+  /** Starts the top level and pauses it before its first line. That makes hoisted functions available to a cycle. */
   #linkEarly(): void {
     const { promise, resolve } = Promise.withResolvers<undefined>();
     const topLevel = this.#link(promise);
-    void advance(topLevel);
-    this.#resume = () => {
+    void continueTopLevel(topLevel);
+    this.#resumeTopLevel = () => {
       resolve(undefined);
-      return advance(topLevel);
+      return continueTopLevel(topLevel);
     };
   }
 
+  /** Passes each final import by value, and each other one as a getter. With `pause`, the top level waits for it. */
   #link(pause: Promise<void> | undefined): Generator | Promise<void> {
     const live = Object.create(null) as object;
     const fixed = this.#script.outline.imports.map(([variable, from]) => {
@@ -235,15 +267,16 @@ export class EsModule {
       return undefined;
     });
     const begin: Link['begin'] = (readers) => {
-      this.#readers = readers;
+      this.#variableReaders = readers;
       return pause;
     };
-    const { globals, meta } = this.#surroundings;
+    const { globals, meta } = this.#environment;
     return this.#script.link({ globals, meta, fixed, live, begin })();
   }
 }
 
-function advance(topLevel: Generator | Promise<void>): Promise<void> | undefined {
+/** A top level is a generator, which must be advanced, or with a top-level await a promise, which runs by itself. */
+function continueTopLevel(topLevel: Generator | Promise<void>): Promise<void> | undefined {
   if ('then' in topLevel) return topLevel;
   topLevel.next();
   return undefined;

@@ -1,11 +1,10 @@
 /**
- * Keeps the outlines of modules on disk, because parsing an application's packages would be much of each process's
- * first run. Most modules are parsed faster than a file is written, so all those of one package share a file.
+ * Caches the outlines of modules (rewrite.ts) on disk, because parsing an application's packages would dominate the
+ * first run of each process. Most modules are parsed faster than a file is written, so each package has one cache file.
  */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { getOrInsert } from '../../../base/collections.ts';
 import { readCached, writeCached } from '../../../base/loading/cache.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { afterLastProgram } from './patches.ts';
@@ -17,28 +16,28 @@ type Outlines = Partial<Record<string, { readonly digest: string; readonly outli
 
 const PACKAGE = /^.*[\\/]node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/;
 
-/** By the name in the cache. */
+/** The outlines of each package or directory, by the name of its cache file. */
 const groups = new Map<string, Outlines>();
-const changed = new Map<string, Outlines>();
+const unsavedGroups = new Map<string, Outlines>();
 let rewriterDigest: string | undefined;
 
 export function readOutline(text: string, file: string, format: 'module' | 'commonjs'): Outline {
   rewriterDigest ??= hash('sha1', readFileSync(new URL(moduleBeside(import.meta.url, './rewrite'))));
   const name = `outlines-${hash('sha1', PACKAGE.exec(file)?.[0] ?? dirname(file))}`;
   const parse = (bytes: Buffer): Outlines => JSON.parse(String(bytes)) as Outlines;
-  const group = getOrInsert(groups, name, () => readCached(name, parse) ?? {});
+  const group = groups.getOrInsertComputed(name, () => readCached(name, parse) ?? {});
   const digest = hash('sha1', rewriterDigest + format + text);
   if (group[file]?.digest === digest) return group[file].outline;
   const outline = parseOutline(text, file, format);
   group[file] = { digest, outline };
-  if (changed.size === 0) afterLastProgram(() => outsideHost(writeChanged));
-  changed.set(name, group);
+  if (unsavedGroups.size === 0) afterLastProgram(() => outsideHost(writeChanged));
+  unsavedGroups.set(name, group);
   return outline;
 }
 
 function writeChanged(): void {
-  for (const [name, group] of changed) writeCached(name, JSON.stringify(group));
-  changed.clear();
+  for (const [name, group] of unsavedGroups) writeCached(name, JSON.stringify(group));
+  unsavedGroups.clear();
 }
 
 function parseOutline(text: string, file: string, format: 'module' | 'commonjs'): Outline {

@@ -1,20 +1,20 @@
 /**
- * Confines what programs change in the objects that all code of a realm must share, such as `BigInt.prototype.toJSON`
- * and `Error.prepareStackTrace`.
+ * Keeps hosts from seeing each other's *patches*: changes to objects that the whole realm shares, such as
+ * `BigInt.prototype.toJSON` or `Error.prepareStackTrace`.
  *
- * A node's changes are put in place for its events, and taken back after each. Comparing all built-in objects that
- * often would be too slow, so this covers the properties that its source assigns by name or that it defines. Any other
- * change lasts until the last program has ended.
+ * A node's patches are swapped in for each of its events, and swapped out afterwards. Comparing all built-in objects
+ * that often would be too slow. So only those properties are swapped that the node's source assigns by name, or passes
+ * to `defineProperty`. Any other patch lasts until the last program has ended, when snapshots restore everything.
  */
 import { EventEmitter } from 'node:events';
 import { isBuiltin } from 'node:module';
 import { runInNewContext } from 'node:vm';
-import { type Culprit, culpritNow, watchCulprit } from '../../guard/blame.ts';
+import { type EventOwner, currentOwner, onOwnerChange } from '../../guard/blame.ts';
 import { type Host, currentHost, perHost } from '../../guard/host.ts';
 
 export type Property = readonly [holder: object, key: PropertyKey];
 /** Undefined for an absent property. */
-type State = PropertyDescriptor | undefined;
+type Descriptor = PropertyDescriptor | undefined;
 
 const { defineProperty, getOwnPropertyDescriptor: describe } = Reflect;
 /** `Error.stackTraceLimit =`, `http.Server.prototype.emit =`, and the like. */
@@ -24,44 +24,42 @@ const ASSIGNMENT =
 /** `Promise = require('bluebird')`. */
 const BARE_ASSIGNMENT = /(?:^|[;)])[ \t]*(\w+) = /gm;
 
+const SHARED_NODE_CLASSES = ['Buffer', 'URL', 'EventTarget', 'AbortSignal'];
+
 /** In a snapshot, marks a property that is not restored. */
-const KEPT: State = {};
+const NOT_RESTORED: Descriptor = {};
 
 /** The watched objects, as they were before any program ran. */
-const snapshots = new Map<object, Map<PropertyKey, State>>();
-const living = new Set<Patches>();
-const byCulprit = new WeakMap<Culprit, Patches>();
-const undos: (() => void)[] = [];
-let active: Patches | undefined;
+const snapshots = new Map<object, Map<PropertyKey, Descriptor>>();
+const livePatches = new Set<Patches>();
+const patchesByOwner = new WeakMap<EventOwner, Patches>();
+const finalCleanups: (() => void)[] = [];
+let activePatches: Patches | undefined;
 let sharedGlobals: Map<string, unknown> | undefined;
 
 function listSharedGlobals(): ReadonlyMap<string, unknown> {
   if (sharedGlobals !== undefined) return sharedGlobals;
   const standard = runInNewContext('Object.getOwnPropertyNames(globalThis)') as string[];
-  const names = [
-    ...standard.filter((name) => /^[A-Z]/.test(name)),
-    'Buffer',
-    'URL',
-    'EventTarget',
-    'AbortSignal',
-  ];
+  const names = [...standard.filter((name) => /^[A-Z]/.test(name)), ...SHARED_NODE_CLASSES];
   sharedGlobals = new Map(names.map((name) => [name, Reflect.get(globalThis, name)]));
   return sharedGlobals.set('EventEmitter', EventEmitter);
 }
 
-/** The built-in properties that the code seems to assign. One too many only costs time. */
-export function findAssigned(text: string): Property[] {
+/** Guesses which built-in properties the code assigns. A false match only costs time. */
+export function findAssignedProperties(text: string): Property[] {
   const names = [...text.matchAll(BARE_ASSIGNMENT)].map((match) => match[1]);
   const globals = names
     .filter((name) => Object.hasOwn(globalThis, name))
     .map((name): Property => [globalThis, name]);
   const members = [...text.matchAll(ASSIGNMENT)].flatMap((match): Property[] => {
     const [module = '', name = '', prototype = '', key = match[5]]: (string | undefined)[] = match.slice(1);
+    // Loading `node:domain` would change every EventEmitter.
     const isOfModule = isBuiltin(module) && module !== 'domain';
     const owner = isOfModule
       ? readData(process.getBuiltinModule(module), name)
       : listSharedGlobals().get(name);
     const holder = prototype === '' ? owner : readData(owner, 'prototype');
+    // A file that declares a function of this name assigns to that function, and not to the built-in.
     return isObject(holder) && !text.includes(`function ${name}(`) ? [[holder, key]] : [];
   });
   return [...globals, ...members];
@@ -69,71 +67,72 @@ export function findAssigned(text: string): Property[] {
 
 /** The changes of one host. Create it in an event of that host. */
 export class Patches {
-  /** `other` is the state that is not in place. */
-  readonly #properties: { readonly holder: object; readonly key: PropertyKey; other: State }[] = [];
+  /** `swappedOut` is the original while the host's patch is in place, and the patch otherwise. */
+  readonly #properties: { readonly holder: object; readonly key: PropertyKey; swappedOut: Descriptor }[] = [];
 
   constructor(host: Host) {
-    if (living.size === 0) startWatching();
-    living.add(this);
-    const culprit = culpritNow();
-    if (culprit !== undefined) byCulprit.set(culprit, this);
+    if (livePatches.size === 0) startWatching();
+    livePatches.add(this);
+    const owner = currentOwner();
+    if (owner !== undefined) patchesByOwner.set(owner, this);
     activate(this);
     host.cleanups.add(() => {
-      if (active === this) activate(undefined);
-      if (culprit !== undefined && byCulprit.get(culprit) === this) byCulprit.delete(culprit);
-      if (living.delete(this) && living.size === 0) for (const undo of undos.splice(0).reverse()) undo();
+      if (activePatches === this) activate(undefined);
+      if (owner !== undefined && patchesByOwner.get(owner) === this) patchesByOwner.delete(owner);
+      const wasLast = livePatches.delete(this) && livePatches.size === 0;
+      if (wasLast) for (const cleanup of finalCleanups.splice(0).reverse()) cleanup();
     });
   }
 
   /** Call it before the host changes these properties. */
   expect(properties: readonly Property[]): void {
     for (const [holder, key] of properties)
-      if (!this.#properties.some((one) => one.holder === holder && one.key === key))
-        this.#properties.push({ holder, key, other: describe(holder, key) });
+      if (!this.#properties.some((known) => known.holder === holder && known.key === key))
+        this.#properties.push({ holder, key, swappedOut: describe(holder, key) });
   }
 
   swap(): void {
     for (const property of this.#properties) {
       const state = describe(property.holder, property.key);
-      if (isSame(state, property.other)) continue;
+      if (isSame(state, property.swappedOut)) continue;
       // An accessor of the global object tells the hosts apart by itself (globals.ts).
       if (property.holder !== globalThis || state?.get === undefined)
-        put(property.holder, property.key, property.other);
-      property.other = state;
+        setDescriptor(property.holder, property.key, property.swappedOut);
+      property.swappedOut = state;
     }
   }
 }
 
 export const getPatches = perHost((host) => new Patches(host));
 
-export function afterLastProgram(undo: () => void): void {
-  undos.push(undo);
+export function afterLastProgram(cleanup: () => void): void {
+  finalCleanups.push(cleanup);
 }
 
 /** Watches the classes of a built-in module. */
 export function watchMembers(module: unknown): void {
-  if (!isObject(module) || living.size === 0 || snapshots.has(module)) return;
+  if (!isObject(module) || livePatches.size === 0 || snapshots.has(module)) return;
   watch(module);
   for (const name of Object.keys(module)) if (/^[A-Z]/.test(name)) watch(readData(module, name));
 }
 
 function activate(patches: Patches | undefined): void {
-  if (patches === active) return;
-  active?.swap();
-  active = patches;
-  active?.swap();
+  if (patches === activePatches) return;
+  activePatches?.swap();
+  activePatches = patches;
+  activePatches?.swap();
 }
 
 function startWatching(): void {
   const { defaultMaxListeners } = EventEmitter;
   for (const value of listSharedGlobals().values()) watch(value);
-  watchCulprit((culprit) => activate(culprit && byCulprit.get(culprit)));
-  // The snapshots bring the real ones back.
-  Object.assign(Object, DEFINERS);
+  onOwnerChange((owner) => activate(owner && patchesByOwner.get(owner)));
+  // Restoring the snapshots also restores these three functions.
+  Object.assign(Object, REVERSIBLE_DEFINERS);
   Reflect.defineProperty = (holder, key, given) =>
     defineProperty(holder, key, makeReversible(holder, key, given));
   afterLastProgram(() => {
-    watchCulprit(undefined);
+    onOwnerChange(undefined);
     for (const [holder, snapshot] of snapshots) restore(holder, snapshot);
     snapshots.clear();
     EventEmitter.defaultMaxListeners = defaultMaxListeners;
@@ -141,27 +140,27 @@ function startWatching(): void {
 }
 
 const real = { defineProperty: Object.defineProperty, defineProperties: Object.defineProperties };
-const DEFINERS = {
+const REVERSIBLE_DEFINERS = {
   defineProperty: (holder: object, key: PropertyKey, given: PropertyDescriptor): object =>
     real.defineProperty(holder, key, makeReversible(holder, key, given)),
   defineProperties(holder: object, given: PropertyDescriptorMap): object {
     if (!snapshots.has(holder)) return real.defineProperties(holder, given);
-    for (const key of Reflect.ownKeys(given)) DEFINERS.defineProperty(holder, key, given[key]);
+    for (const key of Reflect.ownKeys(given)) REVERSIBLE_DEFINERS.defineProperty(holder, key, given[key]);
     return holder;
   },
 };
 
-/** A property is permanent by default, and the next start would fail to define it again. */
+/** Makes a patch configurable. Otherwise it could not be swapped out, and the next start could not define it again. */
 function makeReversible(holder: object, key: PropertyKey, given: PropertyDescriptor): PropertyDescriptor {
   const snapshot = snapshots.get(holder);
   if (snapshot === undefined) return given;
-  if (active === undefined || currentHost() === undefined) {
+  if (activePatches === undefined || currentHost() === undefined) {
     // The simulator's own replacements must outlast the programs.
-    snapshot.set(key, KEPT);
+    snapshot.set(key, NOT_RESTORED);
     return given;
   }
-  active.expect([[holder, key]]);
-  // The harness has loaded the same code, whose definition must then do.
+  activePatches.expect([[holder, key]]);
+  // If the harness has loaded the same package, the property is permanent already, and an empty change succeeds.
   return describe(holder, key)?.configurable === false ? {} : { ...given, configurable: true };
 }
 
@@ -171,22 +170,22 @@ function watch(value: unknown): void {
   watch(readData(value, 'prototype'));
 }
 
-function restore(holder: object, snapshot: ReadonlyMap<PropertyKey, State>): void {
-  const reset = (key: PropertyKey, before: State): void => {
-    // Node's lazy properties replace their getters.
-    if (before !== KEPT && before?.get === undefined && !isSame(before, describe(holder, key)))
-      put(holder, key, before);
+function restore(holder: object, snapshot: ReadonlyMap<PropertyKey, Descriptor>): void {
+  const reset = (key: PropertyKey, before: Descriptor): void => {
+    // A getter is not restored, because Node's lazy properties replace their own getters on first use.
+    if (before !== NOT_RESTORED && before?.get === undefined && !isSame(before, describe(holder, key)))
+      setDescriptor(holder, key, before);
   };
   for (const [key, before] of snapshot) reset(key, before);
   for (const key of Reflect.ownKeys(holder)) if (!snapshot.has(key)) reset(key, undefined);
 }
 
-function put(holder: object, key: PropertyKey, state: State): void {
+function setDescriptor(holder: object, key: PropertyKey, state: Descriptor): void {
   if (state === undefined) Reflect.deleteProperty(holder, key);
   else defineProperty(holder, key, state);
 }
 
-function isSame(a: State, b: State): boolean {
+function isSame(a: Descriptor, b: Descriptor): boolean {
   return a === undefined || b === undefined ? a === b : Object.is(a.value, b.value) && a.get === b.get;
 }
 

@@ -8,7 +8,6 @@
 import { isBuiltin } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Compiler } from '../../../base/loading/commonjs.ts';
 import { type Exports, unwrapCommonJs } from '../../../base/loading/loader.ts';
@@ -26,8 +25,8 @@ import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scri
 
 /** `fs.promises` is the same object as `node:fs/promises`. */
 const SUBMODULES = new Set<Key>(['promises', 'posix', 'types']);
-/** By URL. Each start would otherwise parse thousands of them. */
-const paths = new Map<string, string>();
+/** Each start of a node would otherwise parse thousands of URLs. */
+const pathsByUrl = new Map<string, string>();
 
 interface MainOptions {
   /** The arguments of `--require`. */
@@ -43,9 +42,9 @@ export class ModuleRegistry {
   readonly #patches: Patches;
   readonly #builtins = new Map<string, unknown>();
   readonly #overlays = new Map<object, object>();
-  /** By URL. */
-  readonly #imported = new Map<string, Importable>();
-  readonly #unwrapped = new Map<string, Importable>();
+  readonly #modulesByUrl = new Map<string, Importable>();
+  /** Second views of foreign modules, for importers that unwrap a default export (`EsScript.unwrapsDefault`). */
+  readonly #unwrappedByUrl = new Map<string, Importable>();
   #entry = import.meta.filename;
   #main: string | undefined;
   #param: string | undefined;
@@ -58,19 +57,19 @@ export class ModuleRegistry {
     this.#commonJs = new CommonJs({
       host,
       getBuiltin: this.#getBuiltin.bind(this),
-      run: this.#run.bind(this),
+      run: this.#runCommonJs.bind(this),
     });
     const getBuiltinModule = (name: string): unknown =>
       isBuiltin(name) ? this.#getBuiltin(name) : undefined;
-    this.#process = Object.defineProperties(globals.process ?? coverProcess(), {
+    this.#process = Object.defineProperties(globals.process ?? createProcessOverlay(), {
       getBuiltinModule: { configurable: true, writable: true, value: getBuiltinModule },
       mainModule: { configurable: true, get: () => this.#commonJs.main },
     });
-    const own = { process: this.#process, console: globals.console ?? createOverlay(console) };
-    for (const [name, value] of Object.entries({ ...own, module: this.#commonJs.Module }))
+    const overrides = { process: this.#process, console: globals.console ?? createOverlay(console) };
+    for (const [name, value] of Object.entries({ ...overrides, module: this.#commonJs.Module }))
       this.#builtins.set(name, value);
     const global = isolateGlobals(host, {
-      ...own,
+      ...overrides,
       [IMPORT]: (name: unknown) => this.#createImport(this.#entry)(name),
     });
     this.#globals = OWN_GLOBALS.map((name): unknown => Reflect.get(global, name));
@@ -85,7 +84,7 @@ export class ModuleRegistry {
   load(url: string): Exports | Promise<Exports> {
     this.#entry = fileURLToPath(url);
     this.#param = readParam(url);
-    const module = this.#find(resolveImport(this.#entry, this.#entry));
+    const module = this.#getModule(resolveImport(this.#entry, this.#entry));
     const finish = (): Exports => unwrapCommonJs(module.namespace);
     return module.evaluate()?.then(finish) ?? finish();
   }
@@ -103,40 +102,38 @@ export class ModuleRegistry {
     const { Module } = this.#commonJs;
     for (const preload of requires) Module._load(preload, new Module(importer));
     for (const preload of preloads) await this.#createImport(importer)(preload);
-    await this.#find(pathToFileURL(this.#main).href).evaluate();
+    await this.#getModule(pathToFileURL(this.#main).href).evaluate();
   }
 
   #createImport(importer: string, unwrapsDefault = false): (specifier: unknown) => Promise<Exports> {
     return async (specifier) => {
-      // The importer's own top level ends first.
+      // As in Node.js, the rest of the importer's top level runs before the imported module.
       await Promise.resolve();
-      const module = this.#find(resolveImport(String(specifier), importer), unwrapsDefault);
+      const module = this.#getModule(resolveImport(String(specifier), importer), unwrapsDefault);
       await module.evaluate();
       return module.namespace;
     };
   }
 
-  #find(url: string, unwrapsDefault = false): Importable {
-    const module = getOrInsert(this.#imported, url, () => this.#create(url, false));
+  #getModule(url: string, unwrapsDefault = false): Importable {
+    const module = this.#modulesByUrl.getOrInsertComputed(url, () => this.#createModule(url, false));
     if (!unwrapsDefault || module instanceof EsModule) return module;
-    return getOrInsert(this.#unwrapped, url, () => this.#create(url, true));
+    return this.#unwrappedByUrl.getOrInsertComputed(url, () => this.#createModule(url, true));
   }
 
-  #create(url: string, unwrapsDefault: boolean): Importable {
+  #createModule(url: string, unwrapsDefault: boolean): Importable {
     if (isBuiltin(url)) return new ForeignModule(() => this.#getBuiltin(url), false);
     if (url.startsWith('node:'))
       throw codedError('ERR_UNKNOWN_BUILTIN_MODULE', `No such built-in module: ${url}`);
     if (!url.startsWith('file:'))
       throw codedError('ERR_UNSUPPORTED_ESM_URL_SCHEME', `The simulator imports only files, and not ${url}`);
-    const file = getOrInsert(paths, url, () => fileURLToPath(url));
+    const file = pathsByUrl.getOrInsertComputed(url, () => fileURLToPath(url));
     const script = loadScript(file, this.#param, this.#compiler);
     if (script.format === 'module') return this.#createEsModule(url, script);
     if (script.format === 'shared') return new ForeignModule(() => script.exports, true);
     const isMain = file === this.#main;
-    return new ForeignModule(
-      () => this.#commonJs.Module._load(file, isMain ? null : undefined, isMain),
-      unwrapsDefault,
-    );
+    const parent = isMain ? null : undefined;
+    return new ForeignModule(() => this.#commonJs.Module._load(file, parent, isMain), unwrapsDefault);
   }
 
   #createEsModule(url: string, script: EsScript): EsModule {
@@ -152,34 +149,27 @@ export class ModuleRegistry {
     return new EsModule(script, {
       meta,
       globals: [this.#createImport(file, unwrapsDefault), ...this.#globals],
-      find: (specifier) => this.#find(resolveImport(specifier, file), unwrapsDefault),
+      find: (specifier) => this.#getModule(resolveImport(specifier, file), unwrapsDefault),
     });
   }
 
-  #run(module: CommonJsModule, file: string, text?: string): void {
+  #runCommonJs(module: CommonJsModule, file: string, text?: string): void {
     const script =
       text === undefined ? loadScript(file, this.#param, this.#compiler) : compileGenerated(text, file);
     if (script.format === 'commonjs') {
       this.#patches.expect(script.assigned);
       const { exports } = module;
       const require = this.#commonJs.createRequire(module);
-      script.run.call(
-        exports,
-        exports,
-        require,
-        module,
-        file,
-        module.path,
-        this.#createImport(file, script.unwrapsDefault),
-        ...this.#globals,
-      );
+      const dynamicImport = this.#createImport(file, script.unwrapsDefault);
+      script.run.call(exports, exports, require, module, file, module.path, dynamicImport, ...this.#globals);
     } else if (script.format === 'addon') this.#process.dlopen(module, file);
     else if (script.format === 'json') module.exports = parseJson(script.text, file);
-    else module.exports = script.format === 'shared' ? script.exports : this.#requireEsModule(file);
+    else if (script.format === 'shared') module.exports = script.exports;
+    else module.exports = this.#requireEsModule(file);
   }
 
   #requireEsModule(file: string): unknown {
-    const module = this.#find(pathToFileURL(file).href);
+    const module = this.#getModule(pathToFileURL(file).href);
     if (module instanceof EsModule && module.isAsync())
       throw codedError(
         'ERR_REQUIRE_ASYNC_MODULE',
@@ -194,35 +184,35 @@ export class ModuleRegistry {
   }
 
   #getBuiltin(name: string): unknown {
-    return getOrInsert(this.#builtins, name.replace(/^node:/, ''), () =>
-      this.#cover(outsideHost(() => process.getBuiltinModule(name))),
+    return this.#builtins.getOrInsertComputed(name.replace(/^node:/, ''), () =>
+      this.#getOverlay(outsideHost(() => process.getBuiltinModule(name))),
     );
   }
 
-  #cover(real: unknown): unknown {
+  #getOverlay(real: unknown): unknown {
     watchMembers(real);
     // A class, such as that of `node:events`, must keep its identity.
     if (typeof real !== 'object' || real === null) return real;
     const read = (key: Key): unknown =>
-      SUBMODULES.has(key) ? this.#cover(Reflect.get(real, key)) : Reflect.get(real, key);
+      SUBMODULES.has(key) ? this.#getOverlay(Reflect.get(real, key)) : Reflect.get(real, key);
     const onChange = (key: Key): void => {
-      // Node's own code reads it, and the simulated network keeps one for each host.
-      if (
-        key === 'globalAgent' &&
-        real === process.getBuiltinModule('node:http') &&
-        !isNodeProgram(this.#host)
-      )
-        Reflect.set(real, key, Reflect.get(overlay, key));
+      if (key !== 'globalAgent' || isNodeProgram(this.#host)) return;
+      // Node's own code reads the agent from the real module, which keeps one for each host (network/http.ts).
+      if (real === process.getBuiltinModule('node:http')) Reflect.set(real, key, Reflect.get(overlay, key));
     };
-    const overlay = getOrInsert(this.#overlays, real, () => createOverlay(real, { read, onChange }));
+    const overlay = this.#overlays.getOrInsertComputed(real, () => createOverlay(real, { read, onChange }));
     return overlay;
   }
 }
 
-/** For a host without a process of its own. Its listeners would otherwise pile up on the real one. */
-export function coverProcess(replaced: object = {}): NodeJS.Process {
-  const own = { env: createOverlay(process.env), _events: Object.create(null) as object, _eventsCount: 0 };
-  return Object.assign(createOverlay(process), own, replaced);
+/** A `process` for a host without a simulated one. It keeps the host's listeners off the real process. */
+export function createProcessOverlay(replaced: object = {}): NodeJS.Process {
+  const overrides = {
+    env: createOverlay(process.env),
+    _events: Object.create(null) as object,
+    _eventsCount: 0,
+  };
+  return Object.assign(createOverlay(process), overrides, replaced);
 }
 
 function parseJson(text: string, file: string): unknown {

@@ -1,12 +1,11 @@
 /**
- * Finds the file of an import, once in a process. Node's own resolvers do the work, after TypeScript's rules for a
- * user's file.
+ * Resolves the specifiers of imports, and caches the results for the whole process. A user's file follows TypeScript's
+ * rules first. Everything else is left to Node's own resolvers.
  */
 import { realpathSync, statSync } from 'node:fs';
 import module from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { ENTRY_POINTS } from '../../../base/loading/entry-points.ts';
 import { isUserFile, registerLoader } from '../../../base/loading/loader.ts';
@@ -15,18 +14,18 @@ import { runForNobody, runUnwatched } from '../../guard/blame.ts';
 import { findWritten } from './written.ts';
 
 /** Kept as data, because an error's stack would keep its host alive. */
-interface Failure {
+interface ResolveFailure {
   readonly message: string;
   readonly code: unknown;
 }
 
 /** By importer and specifier. */
-const imported = new Map<string, Map<string, string | Failure>>();
-const required = new Map<string, Map<string, string | Failure>>();
-/** What Node.js has found for the files of packages, by `share`'s key. */
-const shared = new Map<string, string>();
+const importCache = new Map<string, Map<string, string | ResolveFailure>>();
+const requireCache = new Map<string, Map<string, string | ResolveFailure>>();
+/** The results for files of packages, which importers in one directory share. */
+const packageCache = new Map<string, string>();
 
-/** Does work that only the first load in a process needs, so that it leaves no trace in the run. */
+/** Runs work outside the host. Only the first load in a process does such work, so it must not affect the run. */
 export function outsideHost<T>(work: () => T): T {
   return runForNobody(() => runUnwatched(work));
 }
@@ -37,10 +36,12 @@ export function codedError(code: unknown, message: string): Error {
 
 /** Returns a URL. Like `import.meta.resolve`, it does not need the file to exist. */
 export function resolveImport(specifier: string, importer: string): string {
-  return remember(imported, specifier, importer, () => {
+  return resolveCached(importCache, specifier, importer, () => {
     const source = findUserSource(specifier, importer);
     if (source !== undefined) return pathToFileURL(source).href;
-    const url = share('import', specifier, importer, () => askNode(specifier, importer));
+    const url = resolveOncePerDirectory('import', specifier, importer, () =>
+      resolveWithNode(specifier, importer),
+    );
     if (!url.startsWith('file:') || !isUserFile(importer) || isFile(fileURLToPath(url))) return url;
     // Node.js has found the package, but the path in it is incomplete: `lodash/debounce`.
     const file = findSource(fileURLToPath(url));
@@ -56,10 +57,12 @@ export function resolveRequire(
 ): string {
   const key = options?.paths === undefined ? specifier : [specifier, ...options.paths].join('\0');
   try {
-    return remember(required, key, importer, () => {
+    return resolveCached(requireCache, key, importer, () => {
       const find = (): string => module.createRequire(importer).resolve(specifier, options);
-      if (key !== specifier) return find();
-      return findUserSource(specifier, importer) ?? share('require', specifier, importer, find);
+      if (key !== specifier) return find(); // The caller has given its own search paths.
+      return (
+        findUserSource(specifier, importer) ?? resolveOncePerDirectory('require', specifier, importer, find)
+      );
     });
   } catch (error) {
     const written = findWritten(specifier, importer);
@@ -72,27 +75,39 @@ export function isFile(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
 }
 
-function remember(cache: typeof imported, specifier: string, importer: string, find: () => string): string {
-  const known = getOrInsert(cache, importer, () => new Map<string, string | Failure>());
-  const found = getOrInsert(known, specifier, () => {
+function resolveCached(
+  cache: typeof importCache,
+  specifier: string,
+  importer: string,
+  find: () => string,
+): string {
+  const known = cache.getOrInsertComputed(importer, () => new Map<string, string | ResolveFailure>());
+  const found = known.getOrInsertComputed(specifier, () => {
     try {
       return outsideHost(find);
     } catch (error) {
-      return { message: messageOf(error), code: (error as Partial<Failure>).code };
+      return { message: messageOf(error), code: (error as Partial<ResolveFailure>).code };
     }
   });
   if (typeof found === 'string') return found;
-  // The program may yet write the file.
+  // A missing path is not cached, because the program may still write the file.
   if (/^[./]/.test(specifier)) known.delete(specifier);
   throw codedError(found.code, found.message);
 }
 
 /** Asking Node.js is slow, and most files of a package import what others have imported before. */
-function share(kind: 'import' | 'require', specifier: string, importer: string, find: () => string): string {
+function resolveOncePerDirectory(
+  kind: 'import' | 'require',
+  specifier: string,
+  importer: string,
+  find: () => string,
+): string {
   if (isUserFile(importer)) return find();
-  const [path = ''] = /^(\.\.?\/)+/.exec(specifier) ?? [];
-  const key = [kind, path === '', resolve(importer, '..', path), specifier.slice(path.length)].join('\0');
-  return getOrInsert(shared, key, find);
+  // `./x` in one directory and `../x` in its subdirectory get the same key.
+  const [dots = ''] = /^(\.\.?\/)+/.exec(specifier) ?? [];
+  const isBare = dots === '';
+  const key = [kind, isBare, resolve(importer, '..', dots), specifier.slice(dots.length)].join('\0');
+  return packageCache.getOrInsertComputed(key, find);
 }
 
 function findUserSource(specifier: string, importer: string): string | undefined {
@@ -103,7 +118,7 @@ function findUserSource(specifier: string, importer: string): string | undefined
 }
 
 /** `import.meta.resolve` takes another parent only under a flag, but a hook may change the parent. */
-function askNode(specifier: string, importer: string): string {
+function resolveWithNode(specifier: string, importer: string): string {
   registerLoader();
   // With a query, the loader of users' modules does not take the parent for one of its own.
   const parentURL = `${pathToFileURL(importer).href}?`;

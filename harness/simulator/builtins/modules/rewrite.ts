@@ -6,7 +6,10 @@ import { createRequire } from 'node:module';
 import type * as Acorn from 'acorn';
 import { childrenOf } from '../../../base/loading/syntax-tree.ts';
 
-/** Variables of the rewritten code. None is longer than what it replaces. */
+/**
+ * Variables of the rewritten code. `IMPORT` replaces `import` in `import()`, and `LINK` in `import.meta`, so both have
+ * six characters. `DEFAULT` holds an anonymous default export.
+ */
 export const IMPORT = '$mport';
 export const LINK = '$link$';
 export const DEFAULT = '$dflt$';
@@ -21,7 +24,7 @@ export interface Imported {
 
 type Edit = readonly [start: number, end: number, text: string];
 
-/** Plain data, because it is cached on disk. */
+/** What the parser has learnt about a module. It is plain data, because it is cached on disk. */
 export interface Outline {
   readonly edits: Edit[];
   /** The specifiers of the static imports, in order. */
@@ -40,9 +43,10 @@ export interface Outline {
 export function outlineModule(text: string, sourceType: 'module' | 'commonjs'): Outline {
   // With a warm cache, nothing is parsed.
   const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;
-  return new Reader(text).read(acorn.parse(text, { ecmaVersion: 'latest', sourceType }));
+  return new OutlineBuilder(text).read(acorn.parse(text, { ecmaVersion: 'latest', sourceType }));
 }
 
+/** Pads each replacement with spaces to the length of what it replaces, and keeps line breaks. */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   let result = '';
   for (const [start, end, replacement] of edits.toSorted((a, b) => a[0] - b[0])) {
@@ -53,7 +57,7 @@ export function applyEdits(text: string, edits: readonly Edit[]): string {
   return result + text.slice(result.length);
 }
 
-class Reader {
+class OutlineBuilder {
   readonly #outline: Outline = {
     edits: [],
     requests: [],
@@ -66,7 +70,7 @@ class Reader {
   readonly #text: string;
   /** The variable behind each exported name. */
   readonly #exported = new Map<string, string>();
-  /** The names that functions assign to. Scopes are ignored, since a name too many only costs speed. */
+  /** The names that functions assign to. Scopes are ignored, because a wrongly mutable export is only slower. */
   readonly #assigned = new Set<string>();
 
   constructor(text: string) {
@@ -93,8 +97,8 @@ class Reader {
     else if (node.type === 'MetaProperty' && node.meta.name === 'import')
       this.#replaceKeyword(node.start, LINK);
     else if ('callee' in node) this.#readCall(node);
-    if (isInFunction) for (const name of assignedBy(node)) this.#assigned.add(name);
-    else this.#outline.hasAwait ||= awaits(node);
+    if (isInFunction) for (const name of listAssignedNames(node)) this.#assigned.add(name);
+    else this.#outline.hasAwait ||= isAwait(node);
     const isInside = isInFunction || 'params' in node || node.type === 'PropertyDefinition';
     for (const child of childrenOf(node)) this.#visit(child, isInside);
   }
@@ -109,15 +113,15 @@ class Reader {
   }
 
   #request(source: Acorn.Literal): number {
-    return this.#outline.requests.push(nameOf(source)) - 1;
+    return this.#outline.requests.push(readName(source)) - 1;
   }
 
   #readImport(node: Acorn.ImportDeclaration): void {
     const request = this.#request(node.source);
-    for (const one of node.specifiers) {
-      const name = one.type === 'ImportSpecifier' ? nameOf(one.imported) : 'default';
-      const from = one.type === 'ImportNamespaceSpecifier' ? { request } : { request, name };
-      this.#outline.imports.push([one.local.name, from]);
+    for (const part of node.specifiers) {
+      const name = part.type === 'ImportSpecifier' ? readName(part.imported) : 'default';
+      const from = part.type === 'ImportNamespaceSpecifier' ? { request } : { request, name };
+      this.#outline.imports.push([part.local.name, from]);
     }
     this.#remove(node.start, node.end);
   }
@@ -125,18 +129,18 @@ class Reader {
   #readExport({ start, end, source, specifiers, declaration }: Acorn.ExportNamedDeclaration): void {
     const request = source ? this.#request(source) : undefined;
     for (const { local, exported } of specifiers) {
-      if (request === undefined) this.#exported.set(nameOf(exported), nameOf(local));
-      else this.#outline.exports.push([nameOf(exported), { request, name: nameOf(local) }]);
+      if (request === undefined) this.#exported.set(readName(exported), readName(local));
+      else this.#outline.exports.push([readName(exported), { request, name: readName(local) }]);
     }
     const declared = declaration?.type === 'VariableDeclaration' ? declaration.declarations : [declaration];
-    for (const name of declared.flatMap((one) => (one ? boundBy(one.id) : [])))
+    for (const name of declared.flatMap((part) => (part ? listBoundNames(part.id) : [])))
       this.#exported.set(name, name);
     this.#remove(start, declaration?.start ?? end);
   }
 
   #readStar({ start, end, source, exported }: Acorn.ExportAllDeclaration): void {
     const request = this.#request(source);
-    if (exported) this.#outline.exports.push([nameOf(exported), { request }]);
+    if (exported) this.#outline.exports.push([readName(exported), { request }]);
     else this.#outline.stars.push(request);
     this.#remove(start, end);
   }
@@ -158,7 +162,8 @@ class Reader {
   #findEnd(token: string, start: number): number {
     const tokens = /\/\*[^]*?\*\/|\/\/.*|\w+|\S/g;
     tokens.lastIndex = start;
-    while ((tokens.exec(this.#text)?.[0] ?? token) !== token);
+    let match = tokens.exec(this.#text);
+    while (match !== null && match[0] !== token) match = tokens.exec(this.#text);
     return tokens.lastIndex;
   }
 
@@ -166,32 +171,31 @@ class Reader {
   #readCall({ callee, arguments: given }: Acorn.CallExpression | Acorn.NewExpression): void {
     if (callee.type !== 'Identifier' || (callee.name !== 'Function' && callee.name !== 'eval')) return;
     const code = given.at(-1);
-    const parts = code?.type === 'TemplateLiteral' ? code.quasis : code?.type === 'Literal' ? [code] : [];
-    for (const { start, end } of parts)
+    if (code?.type !== 'TemplateLiteral' && code?.type !== 'Literal') return;
+    for (const { start, end } of code.type === 'Literal' ? [code] : code.quasis)
       for (const { index } of this.#text.slice(start, end).matchAll(/(?<![\w$.])import\(/g))
         this.#replaceKeyword(start + index, IMPORT);
   }
 }
 
-function nameOf(node: Acorn.Identifier | Acorn.Literal): string {
+function readName(node: Acorn.Identifier | Acorn.Literal): string {
   return node.type === 'Identifier' ? node.name : String(node.value);
 }
 
-function awaits(node: Acorn.AnyNode): boolean {
+function isAwait(node: Acorn.AnyNode): boolean {
   if (node.type === 'VariableDeclaration') return node.kind === 'await using';
   return node.type === 'AwaitExpression' || (node.type === 'ForOfStatement' && node.await);
 }
 
-function assignedBy(node: Acorn.AnyNode): string[] {
-  if (node.type === 'UpdateExpression') return boundBy(node.argument);
+function listAssignedNames(node: Acorn.AnyNode): string[] {
+  if (node.type === 'UpdateExpression') return listBoundNames(node.argument);
   const isLoop = node.type === 'ForInStatement' || node.type === 'ForOfStatement';
-  return isLoop || node.type === 'AssignmentExpression' ? boundBy(node.left) : [];
+  return isLoop || node.type === 'AssignmentExpression' ? listBoundNames(node.left) : [];
 }
 
-/** The variables of a pattern. */
-function boundBy(node: Acorn.AnyNode): string[] {
+function listBoundNames(node: Acorn.AnyNode): string[] {
   if (node.type === 'Identifier') return [node.name];
-  if (node.type === 'Property') return boundBy(node.value);
-  if (node.type === 'AssignmentPattern') return boundBy(node.left);
-  return /Pattern$|^RestElement$/.test(node.type) ? childrenOf(node).flatMap(boundBy) : [];
+  if (node.type === 'Property') return listBoundNames(node.value);
+  if (node.type === 'AssignmentPattern') return listBoundNames(node.left);
+  return /Pattern$|^RestElement$/.test(node.type) ? childrenOf(node).flatMap(listBoundNames) : [];
 }

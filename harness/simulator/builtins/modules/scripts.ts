@@ -8,7 +8,6 @@ import { dirname, extname, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { attempt } from '../../../base/attempt.ts';
-import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { type Compiler, compileLike } from '../../../base/loading/commonjs.ts';
 import { compileAsModule } from '../../../base/loading/compile.ts';
@@ -19,7 +18,7 @@ import { withParam } from '../../../base/loading/parameters.ts';
 import { isDeclaredEsm } from '../../../base/loading/resolve.ts';
 import { isOfPackage } from '../../../base/stack.ts';
 import { readOutline } from './outlines.ts';
-import { type Property, findAssigned } from './patches.ts';
+import { type Property, findAssignedProperties } from './patches.ts';
 import { codedError, isFile, outsideHost } from './resolve.ts';
 import { IMPORT, type Imported, LINK, type Outline, applyEdits } from './rewrite.ts';
 import { readWritten } from './written.ts';
@@ -42,88 +41,86 @@ export interface CommonJsScript {
 
 /** The globals that every module gets as variables, because each host has its own. */
 export const OWN_GLOBALS = ['globalThis', 'global', 'process', 'console', 'Reflect'];
-const COMMONJS_VARIABLES = [
-  'exports',
-  'require',
-  'module',
-  '__filename',
-  '__dirname',
-  IMPORT,
-  ...OWN_GLOBALS,
-];
+const NODE_VARIABLES = ['exports', 'require', 'module', '__filename', '__dirname'];
+const COMMONJS_VARIABLES = [...NODE_VARIABLES, IMPORT, ...OWN_GLOBALS];
 
 /** Ends each script. V8 drops a variable that no closure uses, and a debugger's console would then lack it. */
 const KEEP_GLOBALS = `\n;()=>[${OWN_GLOBALS.join()}]`;
 
-/** Tells the script of a user's ES module from the one that the harness has imported, whose offsets differ. */
+/** Distinguishes the URL of a user's ES module from the harness's own copy, whose offsets differ. */
 const SIMULATED = '?simulated';
 
-/** Skips the lines of comments, where types are imported. */
+/** Finds `import(` outside lines that are comments, where JSDoc imports types. */
 const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m;
 
 /** By compiler and parameters, and then by file. */
 const scripts = new Map<string, Map<string, Script>>();
 /** The scripts of users' ES modules, by the URL of the harness's copy. */
-const twins = new Map<string, { readonly isUsed: boolean }>();
+const simulatedCopies = new Map<string, { readonly isUsed: boolean }>();
 const generated = new Map<string, CommonJsScript>();
 /** Whether the files of a package's directory that have one extension are ES modules. */
-const declarations = new Map<string, boolean>();
+const isEsmByDirectory = new Map<string, boolean>();
 /** Node.js keeps a source map for as long as its module lives. */
-const mapHolders: Module[] = [];
+const sourceMapHolders: Module[] = [];
 
 /**
  * @param param the values that the file gets from `parameters()`
  * @param compiler that of the program's command, if it has one
  */
 export function loadScript(file: string, param: string | undefined, compiler?: Compiler): Script {
-  const own = param === undefined || isOfPackage({ file }) ? undefined : param;
+  const ownParam = param === undefined || isOfPackage({ file }) ? undefined : param;
   const ownCompiler = compiler !== undefined && isUserFile(file) ? compiler : undefined;
-  const known = getOrInsert(scripts, `${ownCompiler}\0${own}`, () => new Map<string, Script>());
-  const text = known.has(file) || outsideHost(() => isFile(file)) ? undefined : readWritten(file);
+  const known = scripts.getOrInsertComputed(`${ownCompiler}\0${ownParam}`, () => new Map<string, Script>());
+  const isRealFile = known.has(file) || outsideHost(() => isFile(file));
+  const text = isRealFile ? undefined : readWritten(file);
   if (text === undefined)
-    return getOrInsert(known, file, () => outsideHost(() => readScript(file, own, ownCompiler)));
+    return known.getOrInsertComputed(file, () => outsideHost(() => readScript(file, ownParam, ownCompiler)));
   // Nodes may have different texts at one path.
-  return getOrInsert(known, `${file}\0${text}`, () => outsideHost(() => compileWritten(text, file)));
+  return known.getOrInsertComputed(`${file}\0${text}`, () => outsideHost(() => compileWritten(text, file)));
 }
 
 function compileWritten(given: string, file: string): Script {
-  const text = hideMarks(given);
+  const text = hideBomAndShebang(given);
   if (file.endsWith('.json')) return { format: 'json', text };
   const script = /\.m[jt]s$/.test(file) ? undefined : attempt(() => compileCommonJs(text, file));
   return script ?? new EsScript(compileAsModule(file, text), pathToFileURL(file).href, true);
 }
 
 /** Turns a byte order mark or a shebang into something of the same length that may begin a function. */
-function hideMarks(text: string): string {
+function hideBomAndShebang(text: string): string {
   return text.replace(/^\uFEFF/, ' ').replace(/^#!/, '//');
 }
 
 /** Whether this is the harness's own copy of a module that hosts run too. */
 export function hasSimulatedTwin(url: string): boolean {
-  return twins.get(url)?.isUsed === true;
+  return simulatedCopies.get(url)?.isUsed === true;
 }
 
 /** For code that a program passes to `module._compile`. */
 export function compileGenerated(text: string, file: string): CommonJsScript {
-  return getOrInsert(generated, `${file}\0${text}`, () => outsideHost(() => compileCommonJs(text, file)));
+  return generated.getOrInsertComputed(`${file}\0${text}`, () =>
+    outsideHost(() => compileCommonJs(text, file)),
+  );
 }
 
 function readScript(file: string, param: string | undefined, compiler: Compiler | undefined): Script {
   if (!isFile(file)) throw codedError('ERR_MODULE_NOT_FOUND', `Cannot find module '${file}'`);
-  // Classes must be those of the harness. Only workloads use fast-check, so it would slow down each start for nothing.
+  // splitbrain's own modules are shared with the harness, so that `instanceof` works. So is fast-check, which only
+  // workloads use, and which would slow down each start.
   if (isSplitbrainFile(file) || file.includes(`${sep}node_modules${sep}fast-check${sep}`))
     return { format: 'shared', exports: Module.createRequire(import.meta.url)(file) };
   recordLoadedFile(file);
   if (file.endsWith('.node')) return { format: 'addon' };
   const url = pathToFileURL(file).href;
-  const ofCommand = compiler && compileForCommand(compiler, file, url);
-  if (ofCommand !== undefined) return ofCommand;
+  const commandScript = compiler && compileForCommand(compiler, file, url);
+  if (commandScript !== undefined) return commandScript;
   const compiled = compileUserModule(url);
-  const text = hideMarks(compiled?.source ?? readFileSync(file, 'utf8'));
+  const text = hideBomAndShebang(compiled?.source ?? readFileSync(file, 'utf8'));
   if (file.endsWith('.json')) return { format: 'json', text };
   if (compiled?.format === 'module') return createUserScript(text, url, param);
   const mayBeModule = compiled === undefined && !file.endsWith('.cjs');
-  // A user's ES module without a line that begins with `import` or `export` has not been compiled yet.
+  // The loader recognises a user's ES module by a line that begins with `import` or `export`. Any other ES module has
+  // not been compiled yet.
   const asModule = (): EsScript =>
     isUserFile(file)
       ? createUserScript(compileAsModule(file, text), url, param)
@@ -135,6 +132,7 @@ function readScript(file: string, param: string | undefined, compiler: Compiler 
   try {
     return compileCommonJs(text, name);
   } catch (error) {
+    // As in Node.js, a file that does not parse as CommonJS may be an ES module.
     const script = mayBeModule ? attempt(asModule) : undefined;
     if (script === undefined) throw error;
     return script;
@@ -143,22 +141,24 @@ function readScript(file: string, param: string | undefined, compiler: Compiler 
 
 function isKnownAsEsm(file: string): boolean {
   if (!isOfPackage({ file })) return isDeclaredEsm(file);
-  return getOrInsert(declarations, `${dirname(file)}\0${extname(file)}`, () => isDeclaredEsm(file));
+  return isEsmByDirectory.getOrInsertComputed(`${dirname(file)}\0${extname(file)}`, () =>
+    isDeclaredEsm(file),
+  );
 }
 
 function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
   const script = new EsScript(compiled, withParam(url + SIMULATED, param), true);
-  twins.set(url, script).set(withParam(url, param), script);
+  simulatedCopies.set(url, script).set(withParam(url, param), script);
   return script;
 }
 
 function compileForCommand(compiler: Compiler, file: string, url: string): CommonJsScript | undefined {
   const source = compileLike(compiler, file);
   if (source === undefined) return undefined;
-  const text = hideMarks(source);
+  const text = hideBomAndShebang(source);
   const name = `${url}${SIMULATED}-${compiler}`;
   registerSource(name, text);
-  twins.set(url, { isUsed: true });
+  simulatedCopies.set(url, { isUsed: true });
   return { ...compileCommonJs(text, name), unwrapsDefault: true };
 }
 
@@ -170,12 +170,12 @@ function compileCommonJs(text: string, filename: string): CommonJsScript {
       return compileFunction(body + KEEP_GLOBALS, variables, { filename }) as CommonJsScript['run'];
     } catch (error) {
       // `const process = …` cannot shadow a parameter, and an outer function would move all offsets.
-      const taken = /^Identifier '(\w+)' has already been declared/.exec(messageOf(error))?.[1] ?? '';
-      if (!OWN_GLOBALS.includes(taken) || !variables.includes(taken)) throw error;
-      return compile(variables.with(variables.indexOf(taken), LINK + taken));
+      const redeclared = /^Identifier '(\w+)' has already been declared/.exec(messageOf(error))?.[1] ?? '';
+      if (!OWN_GLOBALS.includes(redeclared) || !variables.includes(redeclared)) throw error;
+      return compile(variables.with(variables.indexOf(redeclared), LINK + redeclared));
     }
   };
-  return { format: 'commonjs', assigned: findAssigned(text), run: compile(COMMONJS_VARIABLES) };
+  return { format: 'commonjs', assigned: findAssignedProperties(text), run: compile(COMMONJS_VARIABLES) };
 }
 
 /** What the function of an ES module gets from its host. */
@@ -208,11 +208,11 @@ export class EsScript {
   constructor(text: string, url: string, isCompiled: boolean) {
     this.file = fileURLToPath(url);
     this.outline = readOutline(text, this.file, 'module');
-    this.assigned = findAssigned(text);
+    this.assigned = findAssignedProperties(text);
     this.exports = new Map(this.outline.exports);
     this.unwrapsDefault = isCompiled && !isDeclaredEsm(this.file);
     this.#body = applyEdits(text, this.outline.edits);
-    const { length } = this.#writeHead([]);
+    const { length } = this.#writePrologue([]);
     // The first line of compiled code is not the user's.
     this.#options = { filename: url, columnOffset: isCompiled ? 0 : -length };
     if (isCompiled) registerSource(url, ' '.repeat(length) + text);
@@ -225,20 +225,19 @@ export class EsScript {
   /** Returns the module's top level. */
   link(link: Link): ReturnType<Linker> {
     const live = Object.getOwnPropertyNames(link.live);
-    const compile = (): Linker =>
-      compileFunction(
-        `${this.#writeHead(live)}${this.#body}${KEEP_GLOBALS}}}}`,
-        [LINK],
-        this.#options,
-      ) as Linker;
-    return getOrInsert(this.#linkers, live.join(), () => outsideHost(compile))(link);
+    const compile = (): Linker => {
+      const code = `${this.#writePrologue(live)}${this.#body}${KEEP_GLOBALS}}}}`;
+      return compileFunction(code, [LINK], this.#options) as Linker;
+    };
+    return this.#linkers.getOrInsertComputed(live.join(), () => outsideHost(compile))(link);
   }
 
   /**
-   * `with` makes an import live without a change to the code that reads it. It is slow, so all other imports are
-   * constants. The length does not depend on which are live.
+   * The code in front of the module's first line. It declares the host's globals and the final imports, and returns the
+   * top level as a function. The other imports are looked up through `with`, which is slow. Unused parts are blanked
+   * out, so the length never changes, and neither do the columns of stack traces.
    */
-  #writeHead(live: readonly string[]): string {
+  #writePrologue(live: readonly string[]): string {
     const { imports, variables, hasAwait } = this.outline;
     const blankIf = (isBlank: boolean, code: string): string => (isBlank ? ' '.repeat(code.length) : code);
     const declare = (names: string[]): string =>
@@ -261,5 +260,5 @@ function registerSource(url: string, source: string): void {
   const comment = source.slice(source.lastIndexOf('//# sourceMappingURL='));
   // V8 reports it under another name, or coverage would take it for a run of the whole file.
   holder._compile(`//# sourceURL=splitbrain:source-map\n${comment}`, url, 'commonjs');
-  mapHolders.push(holder);
+  sourceMapHolders.push(holder);
 }

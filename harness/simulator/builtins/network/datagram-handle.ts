@@ -3,6 +3,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { isIPv6 } from 'node:net';
 import { constants } from 'node:os';
 import { LOOPBACK } from '../../../cluster/ports.ts';
+import { asBytes } from '../randomness.ts';
 import { describeCaller, refuse } from '../replace.ts';
 import { type DatagramSocket, RECORD_BYTES } from './datagram-socket.ts';
 import { UNDECLARED } from './dns.ts';
@@ -31,16 +32,18 @@ export class DatagramHandle implements DatagramSocket {
   readonly #real: RealHandle;
   readonly #type: 'udp4' | 'udp6';
   readonly #context = new AsyncResource('Simulated');
-  /** Node.js sends only after a lookup, when the line that asked for it has left the stack. */
+  /**
+   * The line that created the socket, for refusals. Node.js sends after a lookup, when the caller has left the stack.
+   */
   readonly #creator = describeCaller();
   readonly #bufferBytes = { receive: BUFFER_BYTES, send: BUFFER_BYTES };
   #local: Omit<Endpoint, 'node'> | undefined;
   #peer: { readonly address: string; readonly port: number; readonly nodes: string[] } | undefined;
-  /** What waits for a host that is paused or busy. */
+  /** The bytes in the receive buffer, which fills while the host is paused or busy. */
   #queuedBytes = 0;
   #hasRef = true;
   #mayBroadcast = false;
-  #hearsItself = true;
+  #hasMulticastLoopback = true;
 
   constructor(host: NetworkHost, real: RealHandle, type: 'udp4' | 'udp6', isShared: boolean) {
     this.#host = host;
@@ -67,7 +70,7 @@ export class DatagramHandle implements DatagramSocket {
     });
   }
 
-  /** Linux tells only a connected socket. */
+  /** Linux reports an unreachable port only to a connected socket. */
   refused(by: Endpoint): void {
     if (this.#peer === undefined || !this.accepts(by)) return;
     this.#host.perform('io', this.#context, () => this.#local && this.onmessage?.(-ECONNREFUSED, this.#real));
@@ -106,15 +109,13 @@ export class DatagramHandle implements DatagramSocket {
   send(_request: object, chunks: NodeJS.ArrayBufferView[], _count: number, ...to: unknown[]): number {
     const host = this.#host;
     const { address, port } = this.#peer ?? { port: Number(to[0]), address: String(to[1]) };
-    const bytes = Buffer.concat(
-      chunks.map((one) => new Uint8Array(one.buffer, one.byteOffset, one.byteLength)),
-    );
+    const bytes = Buffer.concat(chunks.map(asBytes));
     if (bytes.length > PAYLOAD_BYTES_MAX[this.#type]) return -EMSGSIZE;
     if (isBroadcast(address) && !this.#mayBroadcast) return -EACCES;
-    const skipsItself = isMulticast(address) && !this.#hearsItself;
+    const skipsSender = isMulticast(address) && !this.#hasMulticastLoopback;
     for (const receiver of this.#resolve('send', address, port)) {
       // The host may end after any datagram.
-      if (this.#local === undefined || (skipsItself && receiver.node === host.id)) continue;
+      if (this.#local === undefined || (skipsSender && receiver.node === host.id)) continue;
       host.tcp.udp.send(host.id, this.#local.port, receiver, bytes);
       host.sent?.(receiver.node, bytes);
     }
@@ -141,7 +142,7 @@ export class DatagramHandle implements DatagramSocket {
     this.#host.handles.delete(this);
   }
 
-  /** Size 0 only reads. Linux doubles what it is asked for. */
+  /** Sets the size unless it is 0, and returns it. Linux doubles the requested size. */
   bufferSize(size: number, isForReceiving: boolean): number {
     const which = isForReceiving ? 'receive' : 'send';
     if (size > 0) this.#bufferBytes[which] = Math.max(2 * size, BUFFER_BYTES_MIN[which]);
@@ -154,7 +155,7 @@ export class DatagramHandle implements DatagramSocket {
   }
 
   setMulticastLoopback(flag: number): number {
-    this.#hearsItself = flag === 1;
+    this.#hasMulticastLoopback = flag === 1;
     return 0;
   }
 

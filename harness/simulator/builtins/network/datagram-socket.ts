@@ -9,7 +9,7 @@ export interface DatagramSocket {
   readonly isShared: boolean;
   /** The multicast addresses that it has joined. */
   readonly groups: ReadonlySet<string>;
-  /** What the receive buffer can take. Below 0, it is full. */
+  /** The free space in the receive buffer. It is negative if the buffer is full. */
   readonly roomBytes: number;
   accepts(from: Endpoint): boolean;
   receive(bytes: Buffer, from: Endpoint): void;
@@ -18,7 +18,7 @@ export interface DatagramSocket {
 }
 
 export interface DatagramNetwork {
-  /** Returns the port, which is a free one in place of 0. Undefined if the port is taken. */
+  /** Binds the port, or a free one if it is 0, and returns it. Undefined if the port is taken. */
   bind(node: string, port: number, socket: DatagramSocket): number | undefined;
   release(node: string, port: number, socket: DatagramSocket): void;
   /** The receivers. Undefined if the address lies outside the simulation. */

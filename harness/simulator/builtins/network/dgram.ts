@@ -9,25 +9,22 @@ import { type AnyFunction, refuse, replaceForApplications as replace } from '../
 import { DatagramHandle, type RealHandle } from './datagram-handle.ts';
 import { hasNetwork } from './handle.ts';
 
-interface State {
+interface SocketState {
   handle: RealHandle | null;
   readonly reuseAddr?: boolean;
   readonly reusePort?: boolean;
 }
 
-/** Each of these gives a real handle its descriptor. */
-// prettier-ignore
-const OPENING = [
-  'bind', 'bindSync', 'connect', 'connectSync', 'send', 'addMembership', 'dropMembership',
-];
+/** The methods that would open a real descriptor, on a socket that was created outside the simulation. */
+const OPENERS = ['bind', 'bindSync', 'connect', 'connectSync', 'send', 'addMembership', 'dropMembership'];
 
-export function readState(socket: unknown): State {
-  return readSymbol(socket as Socket, 'state symbol') as State;
+export function readState(socket: unknown): SocketState {
+  return readSymbol(socket as Socket, 'state symbol') as SocketState;
 }
 
 export function replaceDgram(): void {
   const { prototype } = dgram.Socket;
-  for (const name of OPENING)
+  for (const name of OPENERS)
     replace(prototype, name, (host, args, socket, real) => {
       const { handle } = readState(socket);
       if (handle === null || handle instanceof DatagramHandle) return Reflect.apply(real, socket, args);
@@ -43,20 +40,15 @@ export function replaceDgram(): void {
 function createSocket(host: Host, [given, listener]: unknown[], self: unknown, real: AnyFunction): Socket {
   if (!hasNetwork(host)) refuse(host, 'dgram.createSocket()', 'a node program has only context.network');
   // A signal that is aborted already would close the socket outside its host.
-  const { signal, ...options } = (
-    typeof given === 'string' ? { type: given } : { ...(given as object) }
-  ) as SocketOptions;
+  const allOptions = typeof given === 'string' ? { type: given } : { ...(given as object) };
+  const { signal, ...options } = allOptions as SocketOptions;
   // A subclass in the old style calls the constructor as a function.
   const socket = (runOnHost(undefined, () => real.call(self, options, listener)) ?? self) as Socket;
   const state = readState(socket);
-  const replaced = state.handle as RealHandle;
-  runOnHost(undefined, () => replaced.close());
-  state.handle = new DatagramHandle(
-    host,
-    replaced,
-    options.type,
-    Boolean(state.reuseAddr || state.reusePort),
-  );
+  const realHandle = state.handle as RealHandle;
+  runOnHost(undefined, () => realHandle.close());
+  const isShared = Boolean(state.reuseAddr || state.reusePort);
+  state.handle = new DatagramHandle(host, realHandle, options.type, isShared);
   const close = (): unknown => state.handle && socket.close();
   if (signal?.aborted === true) close();
   else signal?.addEventListener('abort', close, { once: true });

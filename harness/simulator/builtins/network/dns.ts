@@ -14,8 +14,8 @@ export function replaceDns(): void {
     const found = lookUp(host, args);
     const callback = args.at(-1) as () => void;
     if (found instanceof Error) process.nextTick(callback, found);
-    else
-      process.nextTick(callback, null, ...(Array.isArray(found) ? [found] : [found.address, found.family]));
+    else if (Array.isArray(found)) process.nextTick(callback, null, found);
+    else process.nextTick(callback, null, found.address, found.family);
     return {};
   });
   replace(dns.promises, 'lookup', (host, args) => {

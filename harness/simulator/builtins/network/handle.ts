@@ -9,7 +9,6 @@ import type { SocketEnd } from './stream-end.ts';
 
 /** A host of an application. Node programs have no sockets. */
 export interface NetworkHost extends Host {
-  /** See application/tcp.ts. */
   readonly tcp: {
     readonly udp: DatagramNetwork;
     readonly dialPeer?: unknown;
@@ -20,7 +19,7 @@ export interface NetworkHost extends Host {
     listen(node: string, port: number, accept: (end: SocketEnd) => void): number | undefined;
     stopListening(node: string, port: number): void;
   };
-  /** Gives the running event to this host. */
+  /** Runs the code on this host, as part of the current event. */
   perform(cause: 'io', context: AsyncResource, run: () => void): void;
   /** Called when the network has taken a write or a datagram of this host. It may end the host. */
   sent?(to: string, bytes: Buffer): void;
@@ -35,11 +34,8 @@ export function hasNetwork(host: Host): host is NetworkHost {
 const UV_EAI_NONAME = -3008;
 
 export function createSystemError(syscall: string, code: keyof typeof constants.errno, detail = ''): Error {
-  return Object.assign(new Error(`${syscall} ${code}${detail}`), {
-    errno: -constants.errno[code],
-    code,
-    syscall,
-  });
+  const fields = { errno: -constants.errno[code], code, syscall };
+  return Object.assign(new Error(`${syscall} ${code}${detail}`), fields);
 }
 
 export function createLookupError(hostname: string): Error {
@@ -47,7 +43,6 @@ export function createLookupError(hostname: string): Error {
   return Object.assign(new Error(`getaddrinfo ENOTFOUND ${hostname}`), fields);
 }
 
-/** What the handles of servers and of connections share. */
 export class Handle {
   readonly host: NetworkHost;
   readonly #local: Address;
@@ -77,6 +72,7 @@ export class Handle {
 
   close(closed?: () => void): void {
     if (this.host.cleanups.delete(this.#release)) this.#release();
+    // As in libuv, a closing handle keeps the process alive until its callback has run.
     const finish = (): void => {
       this.unref();
       closed?.();

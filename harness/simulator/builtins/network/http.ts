@@ -7,7 +7,7 @@ import type { Server, Socket } from 'node:net';
 import { compileFunction } from 'node:vm';
 import { perHost, runOnHost } from '../../guard/host.ts';
 import { loadBuiltin, readSymbol, setRealImmediate, withoutWarnings } from '../internals.ts';
-import { getGlobal } from '../modules/globals.ts';
+import { getHostGlobal } from '../modules/globals.ts';
 import { isNodeProgram, replaceForApplications as replace, replaceValue } from '../replace.ts';
 
 interface Parser {
@@ -31,14 +31,14 @@ const { parsers } = loadBuiltin('_http_common') as { parsers: { list: Parser[] }
 let lastDate = { second: NaN, text: '' };
 let runUndici: ((...given: unknown[]) => void) | undefined;
 
-/** `fetch` has one pool of connections and one wheel of timers, so each host runs Node's source of it anew. */
+/** `fetch` has one pool of connections and one set of timers, so each host evaluates its own copy of Node's source. */
 const getUndici = perHost((host): Exports => {
   runUndici ??= compileFunction(readUndici() ?? '', ['module', 'exports', 'require', 'globalThis'], {
     filename: `node:${UNDICI}`,
   }) as () => void;
   const module = { exports: {} };
   const require = (name: string): unknown => runOnHost(undefined, () => process.getBuiltinModule(name));
-  runUndici(module, module.exports, require, getGlobal(host));
+  runUndici(module, module.exports, require, getHostGlobal(host));
   return module.exports;
 });
 
@@ -78,8 +78,9 @@ function formatDate(ms: number): string {
 }
 
 /**
- * An HTTP server lists its connections in C++, and sweeps them by the real clock for `requestTimeout`. This stops the
- * sweep, and sorts the lists by which `close` ends the connections.
+ * An HTTP server keeps its connections in C++, and checks their `requestTimeout` by the real clock. This stops that
+ * check. It also sorts the connections, because `close` would otherwise end them in the order of their addresses in
+ * memory.
  */
 export function prepareHttpServer(server: Server): void {
   const setUp = server.listeners('listening').find(({ name }) => name === 'setupConnectionsTracking');
@@ -100,7 +101,7 @@ function sortByPort(listParsers: () => Parser[]): () => Parser[] {
   };
 }
 
-/** C++ holds a parser until it is closed, and the parser holds its whole run. It may be on the stack right now. */
+/** Closes the socket's parser, which would keep the whole run in memory. It may be in use, so that happens later. */
 export function releaseParser(socket: (Socket & { parser?: Parser | null }) | undefined): void {
   if (!socket?.parser) return;
   setRealImmediate(() => {

@@ -23,7 +23,7 @@ type ConnectArguments = [
 ];
 type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
 
-type InnerSocket = Socket & {
+type SocketInternals = Socket & {
   _handle: unknown;
   _pendingData: unknown;
   _pendingEncoding: string;
@@ -31,7 +31,7 @@ type InnerSocket = Socket & {
   _reset(): void;
   _onTimeout(): void;
 };
-type InnerServer = Server & {
+type ServerInternals = Server & {
   _handle: unknown;
   _connections: number;
   blockList?: BlockList;
@@ -51,26 +51,25 @@ const idleTimers = new WeakMap<object, IdleTimer>();
 
 export function replaceNet(): void {
   const { prototype } = net.Socket;
-  replace(prototype, 'connect', (host, args, socket) => connect(host, args, socket as InnerSocket));
+  replace(prototype, 'connect', (host, args, socket) => connect(host, args, socket as SocketInternals));
   replace(net.Server.prototype, '_listen2', (host, args, server) =>
-    listen(host, args, server as InnerServer),
+    listen(host, args, server as ServerInternals),
   );
   // The harness also writes to real sockets from its host, such as its standard output.
-  replace(prototype, '_writeGeneric', (_host, args, socket, real) => {
-    const { _handle: handle, connecting } = socket as InnerSocket;
-    if (connecting || !(handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
+  replace(prototype, '_writeGeneric', (_host, args, self, real) => {
+    const socket = self as SocketInternals;
+    const handle = socket._handle;
+    if (socket.connecting || !(handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
     const [isList, chunk, encoding, done] = args;
-    (socket as InnerSocket)._pendingData = null;
-    (socket as InnerSocket)._pendingEncoding = '';
-    idleTimers.get(socket as Socket)?.refresh();
-    handle.write(
-      ((isList === true ? chunk : [{ chunk, encoding }]) as Chunk[]).map(toBytes),
-      done as () => void,
-    );
+    const chunks = (isList === true ? chunk : [{ chunk, encoding }]) as Chunk[];
+    socket._pendingData = null;
+    socket._pendingEncoding = '';
+    idleTimers.get(socket)?.refresh();
+    handle.write(chunks.map(toBytes), done as () => void);
     return undefined;
   });
   replace(prototype, 'resetAndDestroy', (_host, args, self, real) => {
-    const socket = self as InnerSocket;
+    const socket = self as SocketInternals;
     if (!(socket._handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
     if (socket.connecting) socket.once('connect', () => socket._reset());
     else socket._reset();
@@ -78,7 +77,7 @@ export function replaceNet(): void {
   });
   replace(prototype, '_unrefTimer', (_host, _args, socket) => idleTimers.get(socket as Socket)?.refresh());
   replace(prototype, 'setTimeout', (host, [ms, listener], socket) =>
-    setIdleTimeout(host, socket as InnerSocket, Number(ms), listener as (() => void) | undefined),
+    setIdleTimeout(host, socket as SocketInternals, Number(ms), listener as (() => void) | undefined),
   );
 }
 
@@ -86,7 +85,7 @@ function assertNetwork(host: Host, call: string): asserts host is NetworkHost {
   if (!hasNetwork(host)) refuse(host, call, 'a node program has only context.network');
 }
 
-function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
+function connect(host: Host, args: unknown[], socket: SocketInternals): Socket {
   const [options, connected] = Array.isArray(args[0]) ? (args[0] as ConnectArguments) : normalize(args);
   const name = options.host || 'localhost';
   const port = Number(options.port);
@@ -96,7 +95,7 @@ function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
   if (options.path) refuse(host, call, NO_PIPES);
   clientSockets.publish({ socket });
   if (connected !== null) socket.once('connect', connected);
-  // A socket may be used again, and then has a `write` of its own that fails.
+  // A socket may connect again after it has ended. Node.js has then given it a `write` that always fails.
   Reflect.deleteProperty(socket, 'write');
   socket._undestroy();
   Object.assign(socket, { _peername: null, _sockname: null, connecting: true });
@@ -123,7 +122,7 @@ function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
   return socket;
 }
 
-function listen(host: Host, [address, wanted]: unknown[], server: InnerServer): void {
+function listen(host: Host, [address, wanted]: unknown[], server: ServerInternals): void {
   assertNetwork(host, 'listen()');
   if (host.hasEnded) return;
   if (server instanceof tls.Server) refuse(host, 'listen()', NO_TLS);
@@ -147,7 +146,7 @@ function listen(host: Host, [address, wanted]: unknown[], server: InnerServer): 
   process.nextTick(() => server.listening && server.emit('listening'));
 }
 
-function accept(server: InnerServer, handle: SocketHandle): void {
+function accept(server: ServerInternals, handle: SocketHandle): void {
   const local = { address: '', port: 0, family: '' };
   const remote = { ...local };
   handle.getsockname(local);
@@ -168,10 +167,7 @@ function accept(server: InnerServer, handle: SocketHandle): void {
   }
   const { allowHalfOpen, pauseOnConnect: pauseOnCreate, highWaterMark } = server;
   const options = { handle, allowHalfOpen, pauseOnCreate, highWaterMark };
-  const socket = Object.assign(new net.Socket(options as object), {
-    server,
-    _server: server,
-  });
+  const socket = Object.assign(new net.Socket(options as object), { server, _server: server });
   handle.attach(socket);
   if (server.keepAlive) handle.setKeepAlive(true, server.keepAliveInitialDelay);
   server._connections++;
@@ -182,28 +178,28 @@ function toBytes({ chunk, encoding }: Chunk): Uint8Array {
   return typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
 }
 
-function setIdleTimeout(host: Host, socket: InnerSocket, ms: number, listener?: () => void): Socket {
+function setIdleTimeout(host: Host, socket: SocketInternals, ms: number, listener?: () => void): Socket {
   if (socket.destroyed) return socket;
-  const timer = idleTimers.get(socket) ?? new IdleTimer(host, socket);
-  idleTimers.set(Object.assign(socket, { timeout: ms }), timer);
-  timer.refresh();
+  Object.assign(socket, { timeout: ms });
+  idleTimers.getOrInsertComputed(socket, () => new IdleTimer(host, socket)).refresh();
   if (listener === undefined) return socket;
   return ms > 0 ? socket.once('timeout', listener) : socket.off('timeout', listener);
 }
 
-/** Every read and write moves the deadline. That schedules nothing: an event that comes too early waits again. */
+/** The timer of `socket.setTimeout`. Reads and writes only move the deadline, and an early event schedules the next. */
 class IdleTimer {
   readonly #host: Host;
-  readonly #socket: InnerSocket;
+  readonly #socket: SocketInternals;
   #dueMs = Infinity;
   #event: { readonly dueMs: number; readonly cancel: () => void } | undefined;
 
-  constructor(host: Host, socket: InnerSocket) {
+  constructor(host: Host, socket: SocketInternals) {
     this.#host = host;
     this.#socket = socket;
   }
 
   refresh(): void {
+    // A timeout of 0 turns the timer off.
     this.#dueMs = this.#host.monotonic() + (this.#socket.timeout || Infinity);
     this.#schedule();
   }

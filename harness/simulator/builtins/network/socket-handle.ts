@@ -13,7 +13,7 @@ import type { KeepAliveOptions, Segment, SocketEnd } from './stream-end.ts';
 import { UserBuffer } from './user-buffer.ts';
 
 /** The defaults of Linux, which libuv leaves alone if the program gives no delay. */
-const KEEP_ALIVE: KeepAliveOptions = { idleMs: 7_200_000, intervalMs: 75_000, count: 9 };
+const DEFAULT_KEEP_ALIVE: KeepAliveOptions = { idleMs: 7_200_000, intervalMs: 75_000, count: 9 };
 const RECEIVE_BUFFER_BYTES = 131_072;
 const READ_BYTES = 65_536;
 
@@ -25,8 +25,8 @@ export class SocketHandle extends Handle {
   dialled = '';
   readonly #end: SocketEnd;
   #context = new AsyncResource('Simulated');
-  /** The receive buffer: what has arrived while the host was paused, or the socket was not reading. */
-  readonly #inbox: Segment[] = [];
+  /** The segments that have arrived while the host was paused, or the socket was not reading. */
+  readonly #receiveBuffer: Segment[] = [];
   #unreadBytes = 0;
   #fin: 'received' | 'read' | undefined;
   /** Why the connection is broken. A socket that is not reading learns it only when it writes. */
@@ -34,22 +34,22 @@ export class SocketHandle extends Handle {
   #socket: Socket | undefined;
   #userBuffer: UserBuffer | undefined;
   /** The number of reads that wait for `readStart`. */
-  #heldReads = 0;
-  /** The program's own buffers that the send buffer has not taken. They die with the handle. */
+  #deferredReads = 0;
+  /** The rest of the current write, which did not fit into the send buffer. It is lost if the handle closes. */
   #unsent: Uint8Array[] = [];
-  /** Ends the write that waits for the peer to read. */
-  #written: ((error?: Error) => void) | undefined;
+  /** The callback of the current write. */
+  #onWritten: ((error?: Error) => void) | undefined;
 
   constructor(host: NetworkHost, end: SocketEnd) {
     super(host, end.local, () => {
       // The kernel resets a connection that is closed with unread bytes.
-      if (this.#inbox.some((segment) => typeof segment !== 'string')) end.send('reset');
+      if (this.#receiveBuffer.some((segment) => typeof segment !== 'string')) end.send('reset');
       end.close();
       if (host.hasEnded) releaseParser(this.#socket);
     });
     this.#end = end;
     end.receive = (segment) => {
-      this.#inbox.push(segment);
+      this.#receiveBuffer.push(segment);
       this.#noteArrival(segment);
       host.perform('io', this.#context, this.#read);
     };
@@ -68,8 +68,9 @@ export class SocketHandle extends Handle {
   /** The interval and the count have the defaults of libuv. */
   setKeepAlive(isOn: boolean, seconds = 0, intervalSeconds = 1, count = 10): number {
     const isValid = Math.min(seconds, intervalSeconds, count) > 0;
-    const options = { idleMs: 1000 * seconds, intervalMs: 1000 * intervalSeconds, count };
-    this.#end.setKeepAlive(isOn ? (isValid ? options : KEEP_ALIVE) : undefined);
+    const given = { idleMs: 1000 * seconds, intervalMs: 1000 * intervalSeconds, count };
+    const options = isValid ? given : DEFAULT_KEEP_ALIVE;
+    this.#end.setKeepAlive(isOn ? options : undefined);
     return 0;
   }
 
@@ -91,7 +92,7 @@ export class SocketHandle extends Handle {
   }
 
   readStart(): number {
-    for (; this.#heldReads > 0; this.#heldReads--) this.#readSoon();
+    for (; this.#deferredReads > 0; this.#deferredReads--) this.#readSoon();
     return 0;
   }
 
@@ -104,7 +105,7 @@ export class SocketHandle extends Handle {
     if (this.host.hasEnded) return;
     for (const { length } of chunks) this.bytesWritten += length;
     this.#unsent = chunks;
-    this.#written = done;
+    this.#onWritten = done;
     this.#flush();
   }
 
@@ -125,7 +126,7 @@ export class SocketHandle extends Handle {
 
   override close(closed?: () => void): void {
     super.close(() => {
-      if (this.#written !== undefined) this.#finishWrite(createSystemError('write', 'ECANCELED'));
+      if (this.#onWritten !== undefined) this.#finishWrite(createSystemError('write', 'ECANCELED'));
       closed?.();
     });
     // The socket may connect again, with another handle.
@@ -154,8 +155,8 @@ export class SocketHandle extends Handle {
   #noteArrival(segment: Segment): void {
     if (typeof segment !== 'string') this.#countUnread(segment.length);
     else if (segment === 'end') this.#fin = 'received';
-    else if (segment === 'reset')
-      this.#failure ??= this.#end.hasTimedOut ? 'ETIMEDOUT' : this.#fin ? 'EPIPE' : 'ECONNRESET';
+    else if (segment === 'reset' && this.#end.hasTimedOut) this.#failure ??= 'ETIMEDOUT';
+    else if (segment === 'reset') this.#failure ??= this.#fin === undefined ? 'ECONNRESET' : 'EPIPE';
   }
 
   #countUnread(change: number): void {
@@ -167,21 +168,21 @@ export class SocketHandle extends Handle {
 
   /** One read takes all bytes that have waited, whichever writes they came from. */
   #takeSegment(): Segment | undefined {
-    const inbox = this.#inbox;
+    const buffered = this.#receiveBuffer;
     let count = 0;
     let length = 0;
-    for (const segment of inbox) {
+    for (const segment of buffered) {
       if (typeof segment === 'string' || length >= READ_BYTES) break;
       count++;
       length += segment.length;
     }
-    return count > 1 ? Buffer.concat(inbox.splice(0, count) as Buffer[]) : inbox.shift();
+    return count > 1 ? Buffer.concat(buffered.splice(0, count) as Buffer[]) : buffered.shift();
   }
 
   #finishWrite(error?: Error): void {
-    const written = this.#written;
-    this.#written = undefined;
-    written?.(error);
+    const onWritten = this.#onWritten;
+    this.#onWritten = undefined;
+    onWritten?.(error);
   }
 
   #createConnectError(): Error {
@@ -189,12 +190,9 @@ export class SocketHandle extends Handle {
     const { address, port } = peer.local;
     if (isUnreachable && isIP(this.dialled) === 0 && !isLoopback(this.dialled))
       return createLookupError(this.dialled);
-    const error = createSystemError(
-      'connect',
-      isUnreachable ? 'EHOSTUNREACH' : hasTimedOut ? 'ETIMEDOUT' : 'ECONNREFUSED',
-      ` ${address}:${port}`,
-    );
-    return Object.assign(error, { address, port });
+    const reachableCode = hasTimedOut ? 'ETIMEDOUT' : 'ECONNREFUSED';
+    const code = isUnreachable ? 'EHOSTUNREACH' : reachableCode;
+    return Object.assign(createSystemError('connect', code, ` ${address}:${port}`), { address, port });
   }
 
   #readSoon(): void {
@@ -203,25 +201,17 @@ export class SocketHandle extends Handle {
 
   readonly #read = (): void => {
     const socket = this.#socket;
-    if ((!this.reading || this.#fin === 'read') && socket?.connecting === false) {
-      this.#heldReads++;
+    const wantsData = this.reading && this.#fin !== 'read';
+    if (!wantsData && socket?.connecting === false) {
+      this.#deferredReads++;
       if (this.#failure !== undefined) this.#flush();
       return;
     }
     const segment = this.#takeSegment();
     if (socket === undefined || segment === undefined || socket.destroyed) return;
     (socket as unknown as { _unrefTimer(): void })._unrefTimer();
-    if (typeof segment !== 'string') {
-      const readBytes = this.#userBuffer?.size ?? READ_BYTES;
-      const bytes = segment.length > readBytes ? segment.subarray(0, readBytes) : segment;
-      if (bytes.length < segment.length) {
-        this.#inbox.unshift(segment.subarray(bytes.length));
-        this.#readSoon();
-      }
-      this.bytesRead += bytes.length;
-      this.#countUnread(-bytes.length);
-      if (!(this.#userBuffer ?? socket).push(bytes)) this.readStop();
-    } else if (segment === 'open') {
+    if (typeof segment !== 'string') this.#pushBytes(socket, segment);
+    else if (segment === 'open') {
       Object.assign(socket, { connecting: false });
       socket.emit('connect');
       socket.emit('ready');
@@ -233,6 +223,20 @@ export class SocketHandle extends Handle {
     } else if (socket.connecting) socket.destroy(this.#createConnectError());
     else socket.destroy(createSystemError('read', this.#failure ?? 'ECONNRESET'));
   };
+
+  /** Gives the socket as many bytes as one read takes, and leaves the rest for the next. */
+  #pushBytes(socket: Socket, available: Buffer): void {
+    const readBytes = this.#userBuffer?.size ?? READ_BYTES;
+    const bytes = available.length > readBytes ? available.subarray(0, readBytes) : available;
+    if (bytes.length < available.length) {
+      this.#receiveBuffer.unshift(available.subarray(bytes.length));
+      this.#readSoon();
+    }
+    this.bytesRead += bytes.length;
+    this.#countUnread(-bytes.length);
+    const wantsMore = (this.#userBuffer ?? socket).push(bytes);
+    if (!wantsMore) this.readStop();
+  }
 }
 
 /** Removes up to this many bytes from the front of the chunks. They are a copy, as a driver may reuse its buffer. */

@@ -20,13 +20,13 @@ export interface KeepAliveOptions {
   readonly count: number;
 }
 
-/** An end with what Node's sockets need besides: addresses and back-pressure. */
+/** An end with the addresses and the back-pressure that Node's sockets need. */
 export interface SocketEnd extends StreamEnd {
   readonly local: Endpoint;
   readonly peer: { readonly local: Endpoint };
   /** Whether the dial fails because a fault hides the peer's name. */
   readonly isUnreachable: boolean;
-  /** Whether the `reset` that it has received stands for a peer that stayed silent. */
+  /** Whether the received `reset` stands for a timeout. */
   readonly hasTimedOut: boolean;
   /** How much the send buffer can take. */
   readonly roomBytes: number;

@@ -1,4 +1,4 @@
-/** The socket option `onread`, with which a driver reads into its own buffer, past the stream. */
+/** The socket option `onread`, with which a driver reads into its own buffer and bypasses the stream. */
 import type { Socket } from 'node:net';
 import { readSymbol } from '../internals.ts';
 

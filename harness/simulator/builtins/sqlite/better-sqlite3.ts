@@ -4,7 +4,6 @@
  */
 import { basename, join } from 'node:path';
 import { tryParseJson, tryReadFile } from '../../../base/attempt.ts';
-import { getOrInsert } from '../../../base/collections.ts';
 import { isJsonObject } from '../../../base/json.ts';
 import { currentHost, type Host, runOnHost } from '../../guard/host.ts';
 import { type AnyFunction, replaceForApplications as replace } from '../replace.ts';
@@ -33,7 +32,7 @@ interface Database {
 
 type ErrorClass = new (...args: unknown[]) => object;
 /** Version 13 has added two descriptors at the end. */
-type Opening = [
+type OpenArguments = [
   file: string,
   given: string,
   isInMemory: boolean,
@@ -46,7 +45,7 @@ type Opening = [
 ];
 
 interface Addon {
-  readonly Database: new (...args: Opening) => Database;
+  readonly Database: new (...args: OpenArguments) => Database;
   readonly Statement: { readonly prototype: Statement };
   readonly initialize?: AnyFunction;
   /** The name of `initialize` before version 13. */
@@ -55,7 +54,7 @@ interface Addon {
 
 /** By the add-on's file. Each creates the exports for a host. */
 const addons = new Map<string, (host: Host) => object>();
-/** For each statement, the latest iterators of its connection. An unfinished one keeps that from closing. */
+/** Leads from a statement to the unfinished iterators of its connection, which cannot close until they have ended. */
 const iterators = new WeakMap<Statement, Map<Statement, Iterator<unknown>>>();
 
 /** Call after refusals.ts has refused all add-ons. */
@@ -63,7 +62,7 @@ export function replaceBetterSqlite(): void {
   replace(process, 'dlopen', (host, args, self, real) => {
     const [module, file] = args as [{ exports: unknown }, string];
     if (!addons.has(file) && !runOnHost(undefined, () => isBetterSqlite(file))) return real.apply(self, args);
-    module.exports = getOrInsert(addons, file, () => runOnHost(undefined, () => load(file)))(host);
+    module.exports = addons.getOrInsertComputed(file, () => runOnHost(undefined, () => load(file)))(host);
     return undefined;
   });
 }
@@ -83,79 +82,71 @@ function load(file: string): (host: Host) => object {
   const addon = module.exports;
   const evaluate = createEvaluator(addon);
   const errorClasses = new WeakMap<object, ErrorClass>();
-  function OwnError(...args: unknown[]): object {
+  // The add-on has room for only one error class, but each host has its own `SqliteError`.
+  function HostSqliteError(...args: unknown[]): object {
     return Reflect.construct(errorClasses.get(currentHost() ?? {}) ?? Error, args) as object;
   }
   replace(addon.Statement.prototype, 'iterate', (_, args, self, real) => {
     const iterator = real.apply(self, args) as Iterator<unknown>;
-    const latest = iterators.get(self as Statement)?.set(self as Statement, iterator);
-    for (const statement of latest?.keys() ?? []) if (!statement.busy) latest?.delete(statement);
+    const activeIterators = iterators.get(self as Statement)?.set(self as Statement, iterator);
+    for (const statement of activeIterators?.keys() ?? [])
+      if (!statement.busy) activeIterators?.delete(statement);
     return iterator;
   });
   const initializer = addon.initialize === undefined ? 'setErrorConstructor' : 'initialize';
   return (host) => ({
     ...addon,
-    Database: function Database(...args: Opening) {
+    Database: function Database(...args: OpenArguments) {
       return openDatabase(host, addon, evaluate, args);
     },
     [initializer](SqliteError: ErrorClass, ...factories: unknown[]) {
       errorClasses.set(host, SqliteError);
-      addon[initializer]?.(OwnError, ...factories);
+      addon[initializer]?.(HostSqliteError, ...factories);
     },
   });
 }
 
-function openDatabase(host: Host, addon: Addon, evaluate: Evaluate, args: Opening): Database {
-  const [file, given, isInMemory, isReadOnly, mustExist, busyTimeoutMs, logger, buffer, ...descriptors] =
-    args;
+function openDatabase(host: Host, addon: Addon, evaluate: Evaluate, args: OpenArguments): Database {
+  const [file, given, isInMemory, isReadOnly, mustExist, busyTimeoutMs, ...rest] = args;
+  const [, , descriptor] = rest;
   // The add-on reads SQLITE_USE_URI only once, so a node cannot choose whether it has URIs.
   const connection = new Connection(host, { hasUris: false, isReadOnly, busyTimeoutMs });
-  if (typeof descriptors[0] === 'number')
+  if (typeof descriptor === 'number')
     connection.refuse('better-sqlite3 with a file descriptor', 'only paths are simulated');
   const location = connection.locate(file);
-  const latest = new Map<Statement, Iterator<unknown>>();
+  const activeIterators = new Map<Statement, Iterator<unknown>>();
   const real = addon.Database.prototype as Database;
+  // The real busy timeout is always 0 (connection.ts).
+  const realArgs: OpenArguments = [location.real, given, isInMemory, isReadOnly, mustExist, 0, ...rest];
   const { database } = connection.open(location, () => {
-    const opened = new addon.Database(
-      location.real,
-      given,
-      isInMemory,
-      isReadOnly,
-      mustExist,
-      0,
-      logger,
-      buffer,
-      ...descriptors,
-    );
+    const opened = new addon.Database(...realArgs);
     return {
       database: opened,
       evaluate,
       define: ({ name, run, varargs = false, deterministic = false }) =>
         opened.function(run, name, varargs ? -1 : run.length, SAFE_INTEGERS, deterministic, false),
       close() {
-        for (const iterator of latest.values()) iterator.return?.();
+        for (const iterator of activeIterators.values()) iterator.return?.();
         opened.close();
       },
     };
   });
-  const own: Omit<Database, 'function' | 'close'> = {
-    prepare(sql, ...rest) {
-      const statement = real.prepare.call(database, connection.rewrite(sql), ...rest);
-      iterators.set(statement, latest);
+  const overrides: Omit<Database, 'function' | 'close'> = {
+    prepare(sql, ...others) {
+      const statement = real.prepare.call(database, connection.rewrite(sql), ...others);
+      iterators.set(statement, activeIterators);
       return statement;
     },
     exec: (sql) => real.exec.call(database, connection.rewrite(sql)),
-    backup(owner, attached, name, ...rest) {
+    backup(owner, attached, name, ...others) {
       const destination = connection.locate(name, false);
       const release = connection.hold(destination);
-      return releaseAfterClose(
-        real.backup.call(database, owner, attached, destination.real, ...rest),
-        release,
-      );
+      const backup = real.backup.call(database, owner, attached, destination.real, ...others);
+      return releaseAfterClose(backup, release);
     },
     loadExtension: () => connection.refuseExtension(),
   };
-  return releaseAfterClose(Object.assign(database, own), () => connection.release());
+  return releaseAfterClose(Object.assign(database, overrides), () => connection.release());
 }
 
 function releaseAfterClose<T extends { close(): unknown }>(resource: T, release: () => void): T {
@@ -169,10 +160,23 @@ function releaseAfterClose<T extends { close(): unknown }>(resource: T, release:
 
 function createEvaluator(addon: Addon): Evaluate {
   const statements = new Map<string, Statement>();
-  let plain: Database | undefined;
+  let evaluatorDatabase: Database | undefined;
   return (expression, args) =>
-    getOrInsert(statements, expression, () => {
-      plain ??= new addon.Database(':memory:', ':memory:', true, false, false, 0, null, null, null, null);
-      return plain.prepare(`SELECT ${expression}`, {}, false, false).pluck().safeIntegers();
-    }).get(args);
+    statements
+      .getOrInsertComputed(expression, () => {
+        evaluatorDatabase ??= new addon.Database(
+          ':memory:',
+          ':memory:',
+          true,
+          false,
+          false,
+          0,
+          null,
+          null,
+          null,
+          null,
+        );
+        return evaluatorDatabase.prepare(`SELECT ${expression}`, {}, false, false).pluck().safeIntegers();
+      })
+      .get(args);
 }

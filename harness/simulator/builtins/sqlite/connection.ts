@@ -14,9 +14,9 @@ import { type DatabaseUse, type WorkingCopies, workingCopies } from './working-c
 
 const URI = /^file:(?:\/\/(?:localhost)?(?=\/))?([^?#]*)\??([^#]*)/;
 
-let hosts = 0;
-/** All connections of a real process can share a database in memory by its name. */
-const getMemorySuffix = perHost(() => `-of-host-${hosts++}`);
+let hostCount = 0;
+/** The connections of a real process share named in-memory databases, so each host needs its own names. */
+const getMemorySuffix = perHost(() => `-of-host-${hostCount++}`);
 
 interface ConnectionOptions {
   readonly hasUris: boolean;
@@ -49,6 +49,7 @@ export class Connection implements StatementEffects {
     this.#busyTimeoutMs = options.busyTimeoutMs;
   }
 
+  /** Translates the name or URI that the program has given into the one that the real SQLite gets. */
   locate(name: string, isReadOnly = this.#options.isReadOnly): Location {
     const uri = URI.exec(name);
     if (uri !== null && !this.#options.hasUris)
@@ -84,7 +85,8 @@ export class Connection implements StatementEffects {
       if (this.#host.hasEnded) cleanup();
       this.#host.cleanups.add(cleanup);
       this.#releases.push(() => this.#host.cleanups.delete(cleanup));
-      for (const one of [...listFunctions(this.#host, evaluate), ...this.#listHelpers()]) define(one);
+      for (const sqlFunction of [...listFunctions(this.#host, evaluate), ...this.#listHelpers()])
+        define(sqlFunction);
       return opened;
     } catch (error) {
       this.release();

@@ -25,7 +25,7 @@ const KEYWORDS = { current_date: 'date', current_time: 'time', current_timestamp
 export function listFunctions(host: Host, evaluate: Evaluate): SqlFunction[] {
   const call = (name: string, args: readonly unknown[]): unknown =>
     evaluate(`${name}(${args.map(() => '?').join()})`, args);
-  const fixTime = (time: unknown = 'now'): unknown[] => {
+  const replaceNow = (time: unknown = 'now'): unknown[] => {
     const text = toText(time);
     if (!/^(now|subsec(ond)?)$/i.test(text)) return [time];
     const now = new Date(host.wall()).toISOString();
@@ -36,16 +36,23 @@ export function listFunctions(host: Host, evaluate: Evaluate): SqlFunction[] {
     return fillRandomly(host, Buffer.alloc(Math.max(1, Number(length))));
   };
   return [
-    ...Object.entries(TIME_POSITIONS).map(([name, at]): SqlFunction => ({
+    ...Object.entries(TIME_POSITIONS).map(([name, timeIndex]): SqlFunction => ({
       name,
-      run: (...args) => call(name, args.length < at ? args : args.toSpliced(at, 1, ...fixTime(args[at]))),
+      run: (...args) =>
+        call(
+          name,
+          args.length < timeIndex ? args : args.toSpliced(timeIndex, 1, ...replaceNow(args[timeIndex])),
+        ),
       varargs: true,
       deterministic: true,
     })),
-    ...Object.entries(KEYWORDS).map(([name, same]) => ({ name, run: () => call(same, fixTime()) })),
+    ...Object.entries(KEYWORDS).map(([name, equivalent]) => ({
+      name,
+      run: () => call(equivalent, replaceNow()),
+    })),
     {
       name: 'timediff',
-      run: (a, b) => call('timediff', [fixTime(a)[0], fixTime(b)[0]]),
+      run: (a, b) => call('timediff', [replaceNow(a)[0], replaceNow(b)[0]]),
       deterministic: true,
     },
     { name: 'random', run: () => fillRandomly(host, Buffer.alloc(8)).readBigInt64LE() },

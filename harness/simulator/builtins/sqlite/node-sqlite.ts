@@ -1,6 +1,5 @@
-/** Puts `node:sqlite` on the simulator. A program gets Node's own objects, each with a connection.ts beside it. */
+/** Simulates `node:sqlite`. A program gets Node's own objects, and a `Connection` (connection.ts) accompanies each. */
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
-import { getOrInsert } from '../../../base/collections.ts';
 import { type Host, perHost, runOnHost } from '../../guard/host.ts';
 import { loadBuiltin } from '../internals.ts';
 import {
@@ -15,30 +14,35 @@ import { Connection } from './connection.ts';
 import { type Evaluate, toText } from './functions.ts';
 import { workingCopies } from './working-copies.ts';
 
-interface Known {
+interface SimulatedDatabase {
   readonly database: DatabaseSync;
   readonly connection: Connection;
   readonly open: () => void;
 }
 
-type Method = (known: Known, args: unknown[], real: (...args: unknown[]) => unknown) => unknown;
+type Method = (
+  simulatedDatabases: SimulatedDatabase,
+  args: unknown[],
+  real: (...args: unknown[]) => unknown,
+) => unknown;
 
-const known = new WeakMap<object, Known>();
+const simulatedDatabases = new WeakMap<object, SimulatedDatabase>();
 const getOpenDatabases = perHost(() => new Set<DatabaseSync>());
 
-const rewriting: Method = ({ connection }, [sql, ...rest], real) => real(connection.rewrite(sql), ...rest);
+const withRewrittenSql: Method = ({ connection }, [sql, ...rest], real) =>
+  real(connection.rewrite(sql), ...rest);
 
-const closing: Method = ({ database, connection }, _, real) => {
+const withRelease: Method = ({ database, connection }, _, real) => {
   real();
   if (!database.isOpen) connection.release();
 };
 
 const METHODS: Readonly<Record<string | symbol, Method>> = {
   open: ({ database, open }, _, real) => (database.isOpen ? real() : open()),
-  close: closing,
-  [Symbol.dispose]: closing,
-  exec: rewriting,
-  prepare: rewriting,
+  close: withRelease,
+  [Symbol.dispose]: withRelease,
+  exec: withRewrittenSql,
+  prepare: withRewrittenSql,
   location: ({ connection }, args, real) => connection.toSimulated(real(...args)),
   loadExtension: ({ connection }) => connection.refuseExtension(),
   createTagStore: ({ connection }, args, real) => rewriteTemplates(connection, real(...args) as object),
@@ -52,15 +56,17 @@ export function replaceNodeSqlite(): void {
   for (const name of ['Database', 'DatabaseSync']) replace(sqlite, name, construct);
   for (const name of Reflect.ownKeys(METHODS))
     replace(Real.prototype, name, (_, args, self, real) => {
-      const found = known.get(self as object);
-      return found === undefined ? real.apply(self, args) : METHODS[name](found, args, real.bind(self));
+      const simulated = simulatedDatabases.get(self as object);
+      return simulated === undefined
+        ? real.apply(self, args)
+        : METHODS[name](simulated, args, real.bind(self));
     });
   replace(sqlite, 'backup', (host, [source, path, ...rest], _, real) => {
-    const found = known.get(source as object);
+    const simulated = simulatedDatabases.get(source as object);
     const name = readPath(path);
-    // Node.js words the error.
-    if (found === undefined || name === undefined) return real(source, undefined);
-    return backUp(host, found, name, Object(rest[0]) as object, real);
+    // The real function throws Node's own error.
+    if (simulated === undefined || name === undefined) return real(source, undefined);
+    return backUp(host, simulated, name, Object(rest[0]) as object, real);
   });
 }
 
@@ -78,9 +84,9 @@ function createConstructor(Real: typeof DatabaseSync): Simulated {
   return (host, [path, ...rest], _, real) => {
     const name = readPath(path);
     // Node.js checks the arguments, on a database without a file.
-    const trial = real(name === undefined ? undefined : ':memory:', ...rest) as DatabaseSync;
-    const opensNow = trial.isOpen;
-    if (opensNow) close.call(trial);
+    const argumentCheck = real(name === undefined ? undefined : ':memory:', ...rest) as DatabaseSync;
+    const opensNow = argumentCheck.isOpen;
+    if (opensNow) close.call(argumentCheck);
     const options = Object(rest[0]) as { readOnly?: boolean; timeout?: number };
     const { readOnly: isReadOnly = false, timeout: busyTimeoutMs = 0 } = options;
     const connection = new Connection(host, { hasUris: true, isReadOnly, busyTimeoutMs });
@@ -98,7 +104,7 @@ function createConstructor(Real: typeof DatabaseSync): Simulated {
           close: () => close.call(database),
         };
       });
-    known.set(database, { database, connection, open: openSimulated });
+    simulatedDatabases.set(database, { database, connection, open: openSimulated });
     if (opensNow) openSimulated();
     return database;
   };
@@ -106,10 +112,12 @@ function createConstructor(Real: typeof DatabaseSync): Simulated {
 
 function createEvaluator(Real: typeof DatabaseSync): Evaluate {
   const statements = new Map<string, StatementSync>();
-  let plain: DatabaseSync | undefined;
+  let evaluatorDatabase: DatabaseSync | undefined;
   return (expression, args) => {
-    const statement = getOrInsert(statements, expression, () =>
-      runOnHost(undefined, () => (plain ??= new Real(':memory:')).prepare(`SELECT ${expression} AS value`)),
+    const statement = statements.getOrInsertComputed(expression, () =>
+      runOnHost(undefined, () =>
+        (evaluatorDatabase ??= new Real(':memory:')).prepare(`SELECT ${expression} AS value`),
+      ),
     );
     statement.setReadBigInts(true);
     return statement.get(...(args as never[]))?.['value'];
@@ -130,7 +138,7 @@ function rewriteTemplates(connection: Connection, store: object): object {
 /** The real backup runs in another thread while time stands still, so it must never have to wait for a lock. */
 async function backUp(
   host: Host,
-  { database, connection }: Known,
+  { database, connection }: SimulatedDatabase,
   name: string,
   options: { progress?: AnyFunction },
   real: AnyFunction,
@@ -138,18 +146,18 @@ async function backUp(
   const location = connection.locate(name, false);
   const reports: unknown[] = [];
   const caller = describeCaller();
-  // The rest of the caller's event would race with that thread.
+  // Waits for the caller's event to end, because the rest of it would race with the backup's thread.
   await settleLater(host, () => undefined);
   const isIntoOpen =
     location.use !== undefined && workingCopies.get(host)?.isOpen(location.use.path) === true;
-  if (isIntoOpen || [...getOpenDatabases(host)].some((one) => one.isOpen && one.isTransaction)) {
+  if (isIntoOpen || [...getOpenDatabases(host)].some((other) => other.isOpen && other.isTransaction)) {
     const when = isIntoOpen ? 'into an open database' : 'during a transaction';
     refuse(host, 'sqlite.backup()', `a backup ${when} is not simulated`, caller);
   }
   const release = connection.hold(location);
-  const own = { ...options, progress: (report: unknown) => reports.push(report) };
+  const recordingOptions = { ...options, progress: (report: unknown) => reports.push(report) };
   const pages = await host
-    .awaitReal(() => real(database, location.real, own) as Promise<unknown>)
+    .awaitReal(() => real(database, location.real, recordingOptions) as Promise<unknown>)
     .finally(release);
   for (const report of reports) options.progress?.(report);
   return pages;

@@ -1,6 +1,6 @@
 /**
- * The real directories in which SQLite works. They are in memory where the machine allows it, because SQLite syncs
- * each commit. Their names have their owner's mark, so that the next process can remove those of a killed one.
+ * The real directories in which SQLite works. They are in memory if possible, because SQLite syncs each commit. Their
+ * names include the mark of their process (platform/owner.ts), so that a later process can remove a killed one's.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,23 +16,23 @@ const FREE_BYTES_MIN = 2 ** 30;
 let ownPrefix: string | undefined;
 
 /** Call it without a host. */
-export function makeScratch(): string {
-  return fs.mkdtempSync((ownPrefix ??= prepare()));
+export function createScratchDirectory(): string {
+  return fs.mkdtempSync((ownPrefix ??= preparePrefix()));
 }
 
-function prepare(): string {
+function preparePrefix(): string {
   const root = attempt(hasRoomInMemory) === true ? IN_MEMORY : tmpdir();
   // Containers may share the directory, and a mark is valid only in its PID namespace.
   const prefix = `splitbrain-sqlite-${ownNamespace()?.replaceAll(/\D/g, '') ?? ''}_`;
-  const own = ownMark();
+  const currentMark = ownMark();
   const remove = (isLeftOver: (mark: string) => boolean): void => {
     for (const name of attempt(() => fs.readdirSync(root)) ?? [])
       if (name.startsWith(prefix) && isLeftOver(name.slice(prefix.length, name.lastIndexOf('_'))))
         attempt(() => fs.rmSync(join(root, name), { recursive: true }));
   };
   remove((mark) => !isAlive(mark));
-  process.once('exit', () => remove((mark) => mark === own));
-  return join(fs.realpathSync(root), `${prefix}${own}_`);
+  process.once('exit', () => remove((mark) => mark === currentMark));
+  return join(fs.realpathSync(root), `${prefix}${currentMark}_`);
 }
 
 function hasRoomInMemory(): boolean {

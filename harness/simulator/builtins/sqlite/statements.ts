@@ -8,7 +8,7 @@ const MAY_NEED_REWRITING = /\b(attach\b|vacuum\b|pragma)/i;
 const TOKEN =
   /--.*|\/\*[^]*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|(?=\S)[:@]?[\w$\P{ASCII}]+|\S/gu;
 const DATABASE_LIST = 'SELECT seq, name, splitbrain_path(file) AS file FROM pragma_database_list';
-const OF_PROCESS = /^((temp|data)_store_directory|(soft|hard)_heap_limit)$/;
+const PROCESS_WIDE_PRAGMA = /^((temp|data)_store_directory|(soft|hard)_heap_limit)$/;
 
 interface Token {
   /** In lower case. */
@@ -40,19 +40,24 @@ function splitStatements(sql: string): Token[][] {
   return statements.filter((tokens) => tokens.length > 0);
 }
 
-/** An edit is a token that replaces its range. */
+/** The edits for one statement. An edit has the form of a token: its text replaces its range. */
 function listEdits(tokens: readonly Token[], effects: StatementEffects): Token[] {
   const words = tokens.map(({ text }) => text);
   if (words[0] === 'attach')
-    return wrap('splitbrain_attach', tokens.slice(words[1] === 'database' ? 2 : 1, words.lastIndexOf('as')));
+    return wrapInCall(
+      'splitbrain_attach',
+      tokens.slice(words[1] === 'database' ? 2 : 1, words.lastIndexOf('as')),
+    );
   if (words[0] === 'vacuum' && words.includes('into'))
-    return wrap('splitbrain_output', tokens.slice(words.indexOf('into') + 1));
+    return wrapInCall('splitbrain_output', tokens.slice(words.indexOf('into') + 1));
   if (words[0] === 'pragma') {
+    // The forms are `PRAGMA [schema.]name = value` and `PRAGMA [schema.]name(value)`.
     const [name = '', , ...value] = words.slice(words[2] === '.' ? 3 : 1);
-    const strip = (text: string): string => text.replaceAll(/['"`[\])]/g, '');
-    const text = rewritePragma(strip(name), strip(value.join('')), effects);
+    const unquote = (text: string): string => text.replaceAll(/['"`[\])]/g, '');
+    const text = rewritePragma(unquote(name), unquote(value.join('')), effects);
     return text === undefined ? [] : [{ text, start: tokens[0].start, end: tokens[tokens.length - 1].end }];
   }
+  // The table-valued function `pragma_database_list` shows real paths too.
   return tokens.flatMap(({ text, start }, at) => {
     if (text !== 'pragma_database_list' || !['from', 'join'].includes(words[at - 1])) return [];
     const hasParentheses = words[at + 1] === '(' && words[at + 2] === ')';
@@ -60,11 +65,11 @@ function listEdits(tokens: readonly Token[], effects: StatementEffects): Token[]
   });
 }
 
-function wrap(name: string, expression: readonly Token[]): Token[] {
+function wrapInCall(name: string, expression: readonly Token[]): Token[] {
   if (expression.length === 0) return [];
   const { start } = expression[0];
   const { end } = expression[expression.length - 1];
-  // ATTACH takes a lone name in double quotes for a text, but a function does not.
+  // ATTACH reads a double-quoted name as a string. A function would read it as a column, so it gets single quotes.
   if (name === 'splitbrain_attach' && expression.length === 1 && /^"[^'"]*"$/.test(expression[0].text))
     return [
       { text: ` ${name}('`, start, end: start + 1 },
@@ -83,7 +88,7 @@ function rewritePragma(name: string, value: string, effects: StatementEffects): 
     return 'SELECT splitbrain_timeout() AS timeout';
   }
   if (value === '') return undefined;
-  if (OF_PROCESS.test(name))
+  if (PROCESS_WIDE_PRAGMA.test(name))
     effects.refuse(`PRAGMA ${name}`, 'it would act on the process that runs all nodes');
   if (name === 'trusted_schema' && !/^(1|on|yes|true)$/.test(value))
     effects.refuse(

@@ -9,12 +9,11 @@
 import fs from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { attempt } from '../../../base/attempt.ts';
-import { getOrInsert } from '../../../base/collections.ts';
 import { type Host, runOnHost } from '../../guard/host.ts';
 import { type Inode, type NodeFiles, type Place, S_IFREG } from '../files/node-files.ts';
 import { mounts } from '../files/system-calls.ts';
 import { createRefusal, refuse } from '../replace.ts';
-import { makeScratch } from './scratch.ts';
+import { createScratchDirectory } from './scratch.ts';
 
 /** The endings of the files that make up a database. */
 export const SUFFIXES = ['', '-journal', '-wal', '-shm'];
@@ -30,23 +29,23 @@ interface Copy {
   users: number;
 }
 
-/** Only the hosts of nodes have them. */
+/** The working copies of each host that runs an application's instance. */
 export const workingCopies = new WeakMap<Host, WorkingCopies>();
 
 export class WorkingCopies {
   readonly #host: Host;
   readonly #files: NodeFiles;
-  readonly #opened: (use: DatabaseUse) => void;
+  readonly #onOpen: (use: DatabaseUse) => void;
   /** Both are by the path on the node. */
   readonly #realPaths = new Map<string, string>();
   readonly #copies = new Map<string, Copy>();
   #scratch: string | undefined;
 
   /** @param opened may throw a refusal */
-  constructor(host: Host, files: NodeFiles, opened: (use: DatabaseUse) => void) {
+  constructor(host: Host, files: NodeFiles, onOpen: (use: DatabaseUse) => void) {
     this.#host = host;
     this.#files = files;
-    this.#opened = opened;
+    this.#onOpen = onOpen;
   }
 
   resolve(given: string): string {
@@ -54,15 +53,19 @@ export class WorkingCopies {
     return this.#locate(path)?.path ?? path;
   }
 
-  /** Its directory exists only while there is a copy. Otherwise SQLite fails as for any path that it cannot open. */
+  /**
+   * The real path for a path on the node. Its directory exists only while there is a copy, so SQLite fails otherwise.
+   */
   toReal(path: string): string {
     if (this.#host.hasEnded) throw new Error('the process has exited');
-    const scratch = (this.#scratch ??= this.#begin());
-    return getOrInsert(this.#realPaths, path, () => join(scratch, String(this.#realPaths.size), 'database'));
+    const scratch = (this.#scratch ??= this.#createScratch());
+    return this.#realPaths.getOrInsertComputed(path, () =>
+      join(scratch, String(this.#realPaths.size), 'database'),
+    );
   }
 
   toSimulated(real: unknown): unknown {
-    return [...this.#realPaths].find(([, one]) => one === real)?.[0] ?? real;
+    return [...this.#realPaths].find(([, realPath]) => realPath === real)?.[0] ?? real;
   }
 
   isOpen(path: string): boolean {
@@ -73,10 +76,14 @@ export class WorkingCopies {
   provide(use: DatabaseUse): void {
     const { path } = use;
     const real = this.toReal(path);
-    const place = this.isOpen(path) ? null : this.#locate(path);
-    if (place === undefined || (place?.inode?.type ?? S_IFREG) !== S_IFREG) return;
-    this.#opened(use);
-    if (place === null) return;
+    if (this.isOpen(path)) {
+      this.#onOpen(use);
+      return;
+    }
+    // If the path cannot be a database, there is no copy, and SQLite reports its usual error.
+    const place = this.#locate(path);
+    if (place === undefined || (place.inode !== undefined && place.inode.type !== S_IFREG)) return;
+    this.#onOpen(use);
     if (place.inode?.refresh !== undefined)
       refuse(this.#host, `SQLite for ${path}`, 'a database that is open under two names is not simulated');
     runOnHost(undefined, () => fs.mkdirSync(dirname(real)));
@@ -84,7 +91,7 @@ export class WorkingCopies {
     this.#copies.set(path, copy);
     for (const [at, { inode }] of copy.files.entries())
       inode.refresh = () =>
-        copy.users > 0 ? this.#copyIn(inode, real + SUFFIXES[at]) : this.#takeBack(path);
+        copy.users > 0 ? this.#copyIn(inode, real + SUFFIXES[at]) : this.#removeCopy(path);
   }
 
   /** Keeps a copy until the returned function is called. */
@@ -93,7 +100,7 @@ export class WorkingCopies {
     let copy = this.#copies.get(use.path);
     if (copy !== undefined) copy.users++;
     return () => {
-      if (copy !== undefined && --copy.users === 0) this.#takeBack(use.path);
+      if (copy !== undefined && --copy.users === 0) this.#removeCopy(use.path);
       copy = undefined;
     };
   }
@@ -102,11 +109,11 @@ export class WorkingCopies {
     return attempt(() => this.#files.locate(path, true));
   }
 
-  #begin(): string {
-    const scratch = runOnHost(undefined, makeScratch);
+  #createScratch(): string {
+    const scratch = runOnHost(undefined, createScratchDirectory);
     mounts.get(this.#host)?.watchers.add((_, path) => this.#refuseChange(path));
     this.#host.cleanups.add(() => {
-      for (const path of this.#copies.keys()) this.#takeBack(path);
+      for (const path of this.#copies.keys()) this.#removeCopy(path);
       runOnHost(undefined, () => fs.rmSync(scratch, { recursive: true }));
     });
     return scratch;
@@ -116,7 +123,7 @@ export class WorkingCopies {
     for (const [path, { files, users }] of this.#copies) {
       if (!files.some((file) => `${file.path}/`.startsWith(`${changed}/`))) continue;
       const why = `SQLite has ${path} open, and would not see the change`;
-      if (users === 0) this.#takeBack(path);
+      if (users === 0) this.#removeCopy(path);
       else this.#host.refuse(createRefusal(this.#host, `node:fs to change ${changed}`, why));
     }
   }
@@ -135,7 +142,7 @@ export class WorkingCopies {
     if (bytes !== undefined) inode.adopt(bytes, this.#host.wall());
   }
 
-  #takeBack(path: string): void {
+  #removeCopy(path: string): void {
     const copy = this.#copies.get(path);
     const real = this.#realPaths.get(path);
     if (copy === undefined || real === undefined) return;

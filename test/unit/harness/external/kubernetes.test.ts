@@ -119,12 +119,12 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
       .catch(() => 'nobody');
 
   it('should refuse a description that could strike the wrong pods', () => {
-    const mistakeIn = (options) =>
+    const findProgramBug = (options) =>
       SYSTEM.safeParse(kubernetes({ ...OPTIONS, ...options })).error?.issues[0].path[0];
-    assert.equal(mistakeIn({}), undefined);
+    assert.equal(findProgramBug({}), undefined);
     for (const field of ['context', 'namespace', 'selector', 'ready'])
-      for (const value of [undefined, '', ' ']) assert.equal(mistakeIn({ [field]: value }), field);
-    assert.equal(mistakeIn({ namespace: '../other' }), 'namespace');
+      for (const value of [undefined, '', ' ']) assert.equal(findProgramBug({ [field]: value }), field);
+    assert.equal(findProgramBug({ namespace: '../other' }), 'namespace');
   });
 
   it('should name the nodes, and offer only the faults that their pods can suffer', async () => {

@@ -1,6 +1,6 @@
 /** The store on the hash ring: members join, leave, die and return, and no value is lost. */
 import assert from 'node:assert/strict';
-import { hostAssertions, NodeAssertions } from '../../../../harness/node/assertions.ts';
+import { setAssertionsFinder, NodeAssertions } from '../../../../harness/node/assertions.ts';
 import { Replica } from '../../../../targets/abd-register/replica.ts';
 import { Store } from '../../../../targets/hash-ring/store.ts';
 import { PIECE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
@@ -37,13 +37,13 @@ describe('store on a hash ring', () => {
     const write = [first, 'write', { key: 0, value: 1 }];
     const assertions = new NodeAssertions({ log() {}, wall: () => 0 });
     assertions.isRare = (name) => name === 'leave out an owner';
-    hostAssertions(() => assertions);
+    setAssertionsFinder(() => assertions);
     try {
       fabric.crash(second);
       await Promise.all([assert.rejects(fabric.call(...write), /too few owners/), fabric.run(4000)]);
       assert.deepEqual(await fabric.ask(...write), {});
     } finally {
-      hostAssertions(() => undefined);
+      setAssertionsFinder(() => undefined);
     }
   });
 

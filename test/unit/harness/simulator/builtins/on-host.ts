@@ -3,7 +3,7 @@ import { SimHost } from '../../../../../harness/simulator/application/host.ts';
 import { NodeFiles } from '../../../../../harness/simulator/builtins/files/node-files.ts';
 import { installBuiltins } from '../../../../../harness/simulator/builtins/install.ts';
 import { SimProcess } from '../../../../../harness/simulator/builtins/process.ts';
-import { type Culprit, runFor } from '../../../../../harness/simulator/guard/blame.ts';
+import { type EventOwner, runFor } from '../../../../../harness/simulator/guard/blame.ts';
 import { World } from '../../../../../harness/simulator/world.ts';
 
 export type Own = SimProcess;
@@ -29,7 +29,7 @@ export async function runProcess(main: (own: Own) => unknown, options: Options =
   installBuiltins();
   const world = new World(seed);
   const outcome: Outcome = { output: '' };
-  const culprit: Culprit = {
+  const culprit: EventOwner = {
     id: 'n1',
     now: 0,
     crash: (error) => own.uncaught(error),

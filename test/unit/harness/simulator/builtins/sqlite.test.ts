@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt } from '../../../../../harness/base/attempt.ts';
 import { ownMark } from '../../../../../harness/platform/owner.ts';
-import { makeScratch } from '../../../../../harness/simulator/builtins/sqlite/scratch.ts';
+import { createScratchDirectory } from '../../../../../harness/simulator/builtins/sqlite/scratch.ts';
 import { PACKAGES, requireLibraries } from '../../../../support/libraries.ts';
 import { skip } from '../../../../support/skip.ts';
 import { runForReal, runNodes, runSimulated } from './network/scripts.ts';
@@ -102,7 +102,7 @@ const REFUSED_BY_DRIVER = {
 
 /** The working copies of this process: its directories, and the files that it has open. */
 function listHeldFiles() {
-  const scratch = makeScratch();
+  const scratch = createScratchDirectory();
   fs.rmdirSync(scratch);
   const open = fs
     .readdirSync('/proc/self/fd')

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
-  culpritNow,
+  currentOwner,
   pulse,
   runFor,
   runForNobody,
-  type Culprit,
+  type EventOwner,
 } from '../../../../../harness/simulator/guard/blame.ts';
 import { EVENT, World } from '../../../../../harness/simulator/world.ts';
 
@@ -29,7 +29,7 @@ async function overheard(run: () => Promise<void>): Promise<string[]> {
   return heard;
 }
 
-const culpritOf = (fail: (error: unknown) => void): Culprit => ({
+const culpritOf = (fail: (error: unknown) => void): EventOwner => ({
   id: 'n1',
   now: 0,
   crash: fail,
@@ -66,7 +66,7 @@ describe('simulator: blame', () => {
       const world = new World('1');
       for (let ms = 1; ms <= 20; ms++) {
         world.after(ms, EVENT.timer, () => runFor(culprit, tick));
-        world.after(ms + 0.5, EVENT.timer, () => seen.push(culpritNow()?.id ?? 'nobody'));
+        world.after(ms + 0.5, EVENT.timer, () => seen.push(currentOwner()?.id ?? 'nobody'));
       }
       await world.time.sleep(21);
     });
@@ -108,7 +108,7 @@ describe('simulator: blame', () => {
     const world = new World('1');
     const culprit = culpritOf(() => assert.fail('nothing fails'));
     const seen: unknown[] = [];
-    const look = (): void => void seen.push(culpritNow()?.id);
+    const look = (): void => void seen.push(currentOwner()?.id);
     world.after(1, EVENT.timer, () => {
       runFor(culprit, () => {
         look();
