@@ -1,7 +1,4 @@
-/**
- * Tells which client's operation the running code belongs to. The bytes of an application's request reveal neither
- * that, nor whether the request is only a probe of the harness.
- */
+/** Tells which client's operation the running code belongs to, which the bytes of a request do not reveal. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Invocation } from './client.ts';
 

@@ -17,7 +17,6 @@ export const GAVE_UP = 'the client gave up waiting';
 const GIVEN_UP: Reply = { kind: 'lost', error: GAVE_UP };
 /** A client gives up within this time, so that its next attempt can overtake the first. */
 const GIVE_UP_MS_MAX = 10;
-/** The largest share of a request's timeout that a slow link takes each way. */
 const SLOW_SHARE = 0.25;
 /** One thread in this many has the habit `patienceMs`. */
 const PATIENT_EVERY = 4;
@@ -34,20 +33,15 @@ export class Impatience {
   readonly #time: Time;
   readonly #random: Random;
   readonly #ended = new Bell();
-  /** How often each operation was begun, by its name, key and value. */
   readonly #beginCounts = new Map<string, number>();
 
-  /** @param time the test's clock */
   constructor(habits: Habits, time: Time, random: Random) {
     this.#habits = habits;
     this.#time = time;
     this.#random = random;
   }
 
-  /**
-   * The disturbance of one operation's requests. Its random numbers depend on the operation and not on its position, so
-   * they stay the same when shrinking removes other operations.
-   */
+  /** The random numbers depend on the operation and not its position, so they survive the removal of others. */
   of({ f, key = null, value }: Invocation): Disturbance {
     const { impatience, crowd } = this.#habits;
     // Most habits leave requests alone, and naming every operation costs time.

@@ -13,7 +13,6 @@ import { NANOS_PER_MS, type Time } from '../base/time.ts';
 export const LEAST_MS = 2000;
 export const LEAST_TIMES = 3;
 
-/** Operations of one kind whose outcome looked like a bug while no fault was active. */
 interface Suspicion {
   readonly sinceNs: number;
   times: number;
@@ -27,7 +26,6 @@ export interface TargetBugWatch {
   readonly found: (bug: UsageError) => void;
 }
 
-/** Tracks the outcomes of the target's operations, by their `f`. */
 export class TargetBugDetector {
   readonly #watch: TargetBugWatch;
   readonly #succeeded = new Set<string>();

@@ -25,7 +25,6 @@ export interface NodeChoiceOptions {
   readonly reaches?: ((beside: NodeId, node: NodeId) => boolean) | undefined;
   /** The current members of the cluster. Default: the nodes that it started with. */
   readonly nodes?: () => readonly NodeId[];
-  /** The node that is the home of most threads. */
   readonly crowded?: NodeId | undefined;
   /** Whether a thread may stay at its home again, and not only visit it. Without it, threads never return. */
   readonly mayReturn?: (() => boolean) | undefined;
@@ -68,7 +67,6 @@ export class NodeChooser {
     return cluster.system?.entries ?? nodes?.() ?? cluster.nodes;
   }
 
-  /** The members that the thread reaches and does not avoid, or all members if there are none. */
   listReachable(): readonly NodeId[] {
     const { location } = this;
     const reachable = this.listMembers().filter(
@@ -90,7 +88,6 @@ export class NodeChooser {
     return this.#visit === undefined && this.#avoided.includes(node);
   }
 
-  /** The node for a new client. */
   pickNode(): NodeId {
     const node = this.#pickAmong(this.listReachable());
     this.#wasDiverted = this.avoids(this.#pickAmong(this.listMembers()));

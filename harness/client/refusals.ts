@@ -5,11 +5,9 @@
  */
 import { NANOS_PER_MS } from '../base/time.ts';
 
-/** A client leaves a node that has refused this many operations in a row. */
 const REFUSALS_PER_NODE = 3;
 /** A client stays this long at a node that has served it, because a lock or a session may end with the connection. */
 const PATIENCE_MS = 1000;
-/** After this many refusals in a row, each is followed by a pause that doubles. */
 const REFUSALS_WITHOUT_PAUSE = 6;
 /** Short, because the contenders for a lock must still notice when it is free. */
 const PAUSE_MS_MAX = 100;
@@ -21,7 +19,6 @@ export class Refusals {
   #firstAtNodeNs = 0;
   #wasServed = false;
 
-  /** Call when the client goes to another node, for any reason. */
   moved(): void {
     this.#atNode = 0;
     this.#wasServed = false;
@@ -33,7 +30,6 @@ export class Refusals {
     this.#wasServed = true;
   }
 
-  /** Counts a refusal, and returns what the client does before its next operation. */
   refused(nowNs: number): { readonly leaves: boolean; readonly pauseMs: number } {
     if (this.#atNode === 0) this.#firstAtNodeNs = nowNs;
     this.#atNode++;

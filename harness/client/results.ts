@@ -20,7 +20,6 @@ import { LEAST_MS, LEAST_TIMES, type TargetBugWatch } from './mistakes.ts';
 import type { Shape, Signatures } from './signature.ts';
 import { attempt } from '../base/attempt.ts';
 
-/** Fewer ambiguous results are not reported, unless a violation has ended the run. */
 const AMBIGUOUS_RESULTS_MIN = 10;
 
 /** Matches the fields whose value `false` means success, as in `{ conflict: false }`. */
@@ -49,7 +48,6 @@ export class ResultValidator {
     this.#watch = watch;
   }
 
-  /** Records what the client's function `code` has returned. */
   returned({ f, value }: Invocation, result: unknown, code: unknown): void {
     const expected = this.#findShapeToCheck(f);
     if (expected === undefined) return;

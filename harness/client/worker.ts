@@ -47,7 +47,6 @@ export interface WorkerOptions extends NodeChoiceOptions {
   /** Sends a request from a client that may be located beside a node. Default: `cluster.call`. */
   readonly call?: (...request: [...Parameters<Cluster['call']>, beside?: NodeId]) => Promise<Reply>;
   readonly impatience?: Impatience | undefined;
-  /** Receives every outcome, to find bugs in the target. */
   readonly mistakes?: Pick<TargetBugDetector, 'clear' | 'suspect'>;
 }
 
@@ -70,7 +69,6 @@ export class ClientWorker {
   #opened: OpenClient | undefined;
   /** Present during an operation. Ends it with an unknown outcome. */
   #giveUp: (() => void) | undefined;
-  /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
   readonly #refusals: Refusals | undefined;
   readonly #caller: Caller['thread'] = {};
@@ -88,7 +86,6 @@ export class ClientWorker {
     return this.#process;
   }
 
-  /** Undefined until the next operation opens a client. */
   get node(): NodeId | undefined {
     return this.#opened?.node;
   }
@@ -149,7 +146,6 @@ export class ClientWorker {
     if (timeoutsLeft > 0) this.#chooser.visitHome(timeoutsLeft - 1);
   }
 
-  /** From now on, this thread's clients talk only to this node. */
   pin(node: NodeId): void {
     this.#chooser.pinned = node;
     if (this.#opened?.node !== node) this.#dropClient();
@@ -169,7 +165,6 @@ export class ClientWorker {
     return this.#chooser.requested === undefined && node !== undefined && this.#chooser.avoids(node);
   }
 
-  /** Lets the client release its connections. */
   close(): void {
     for (const close of this.#onClose.splice(0)) close();
   }
@@ -246,7 +241,6 @@ export class ClientWorker {
     return Object.assign(state, { client });
   }
 
-  /** The client's result, or `info` after the timeout. */
   async #invokeWithTimeout(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
     const { cluster } = this.#options;
     const finished = new Bell();
@@ -282,7 +276,6 @@ export class ClientWorker {
   }
 }
 
-/** The message about a client that threw. Unless the error is a plain bug, it says what to return instead. */
 function describeClientError(error: unknown, called: unknown): string {
   const message = `the client threw: ${describeThrown(error, called)}`;
   return isProgrammingError(error)

@@ -26,7 +26,6 @@ const FAULT_TEXT_LENGTH_MAX = 100;
 const COLUMN_WIDTH = 9;
 const MS_PER_SECOND = 1000;
 
-/** The actor for each sort of unusual setting that a search may have picked for a run (history/variety.ts). */
 const ACTOR_BY_SUBJECT = {
   habit: 'clients',
   options: 'options',
@@ -78,7 +77,6 @@ function formatHeading({ target, variant, param, workload, nodes, concurrency, s
   return `${name}${variantText}${paramText}: workload ${workload}, ${size}, seed ${seed}`;
 }
 
-/** What the clients do in a scenario that does not list its operations. */
 function describeGeneratedLoad({ rate, timeLimitMs, steps }: Scenario): string {
   if (steps !== undefined) return 'a run in steps, which chooses the times and the nodes of these faults';
   const rateText = rate === undefined ? 'with no rate limit' : `${rate} per second`;

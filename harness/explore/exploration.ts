@@ -18,17 +18,14 @@ export interface FailureGroup {
   readonly names?: readonly string[];
   /** The number of runs that had ended when the example run did, including that run. */
   readonly after: number;
-  /** The number of runs with this kind of failure. */
   readonly count: number;
   /** Whether the expected checker (`FailurePolicy.caughtBy`) failed in the example run. */
   readonly isCaught?: boolean;
 }
 
-/** Sums over all counted runs. */
 interface Totals {
   runs: number;
   operations: number;
-  /** Undefined if no node was seen to lead. */
   leaderChanges?: number;
   simulatedMs: number;
   /** Whether a run took more than its share of the budget, and was cut short. */
@@ -39,7 +36,6 @@ interface Totals {
   readonly known: Map<string, number>;
 }
 
-/** The progress of a search, and in the end its result. */
 export interface Exploration extends Readonly<Totals> {
   /** The lowest seed whose run has not been counted. A later search can continue there. */
   readonly next: number;
@@ -48,19 +44,13 @@ export interface Exploration extends Readonly<Totals> {
   readonly behaviours: number;
   /** One entry for each kind of failure, in the order of discovery. Entries with `isCaught` come first. */
   readonly found: readonly FailureGroup[];
-  /** The runs whose verdict is unknown. */
   readonly unjudged: UnknownRunSummary;
   readonly interrupted: boolean;
 }
 
-/** What a search is looking for. */
 export interface FailurePolicy {
-  /** Whether the search continues after a failure. */
   readonly keepGoing: boolean;
-  /**
-   * For a variant with a deliberate bug: the checker that is expected to catch the bug. Failures of other checkers are
-   * counted, but do not end the search.
-   */
+  /** The checker that should catch a variant's deliberate bug. Failures of other checkers do not end the search. */
   readonly caughtBy?: string | undefined;
 }
 
@@ -77,7 +67,6 @@ export class ExplorationTally {
     this.#policy = policy;
   }
 
-  /** The groups in the order of their discovery. */
   get failureGroups(): FailureGroup[] {
     return [...this.#groupsByKind.values()];
   }
@@ -148,7 +137,6 @@ export class ExplorationTally {
   }
 }
 
-/** Whether the scenario lists the failure of its run as known. */
 function hasKnownFailure(scenario: Scenario, outcome: Outcome): boolean {
   if (outcome.isKnown === true) return true;
   // A run that ended its process was never checked, so nothing has set `isKnown`.

@@ -16,7 +16,6 @@ import type { Rerun, Triage } from '../findings/search/triage.ts';
 export interface ExploreRequest extends FailurePolicy {
   readonly draw: (seed: string) => Scenario;
   readonly evaluator: Evaluator;
-  /** The seed of the first run. Each further run has the next integer. */
   readonly firstSeed: number;
   /** The most runs to make. Default: no limit. */
   readonly runs?: number;
@@ -30,10 +29,8 @@ export interface ExploreRequest extends FailurePolicy {
   readonly fitsBudget?: ((scenario: Scenario) => boolean) | undefined;
   /** The search gives up if the harness itself fails in this many runs from the start. Default: 10. */
   readonly harnessFailuresMax?: number;
-  /** The program whose code coverage is measured in each run, if any. */
   readonly counted?: EvaluateOptions['counted'];
   readonly signal: AbortSignal;
-  /** Called for each run that is counted, with the real time that it took. */
   readonly ended?: (scenario: Scenario, outcome: Outcome, durationMs: number) => void;
 }
 
@@ -42,7 +39,6 @@ const OBSERVE_EVERY_RUNS = 16;
 const HARNESS_FAILURES_TO_GIVE_UP = 10;
 /** A simulated run may take this share of the budget, but at least `minMs`, so that others get time too. */
 const SHARE_OF_RUN = { ofBudget: 1 / 3, minMs: 30_000 };
-/** How long a simulated run may outlast the budget. */
 const GRACE_MS = 5000;
 /** The first runs get at least this long, however small the budget is, because they also load the target. */
 const FIRST_RUN_MS_MIN = 15_000;
@@ -50,10 +46,7 @@ const FIRST_RUN_MS_MIN = 15_000;
 /** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
 export const HARNESS_FAILURE_OUTCOME = { ...NO_MEASUREMENTS, valid: 'unknown', harnessFailed: true } as const;
 
-/**
- * A run in which the harness fails gets no verdict, so that the other runs go on. Rejects only with an error that would
- * hit every other run as well, or after an interruption.
- */
+/** A failure of the harness makes only its own run unknown. A UsageError would hit every run, and is rethrown. */
 export function unknownIfHarnessFails(outcome: Promise<Outcome>, signal?: AbortSignal): Promise<Outcome> {
   return outcome.catch((error: unknown) => {
     if (error instanceof UsageError || signal?.aborted === true) throw error;
@@ -65,7 +58,6 @@ export class Explorer {
   readonly #request: ExploreRequest;
   readonly #tally: ExplorationTally;
   readonly #startedAtMs = performance.now();
-  /** The scenarios of the runs that have begun and are not yet counted, by seed. */
   readonly #inProgress = new Map<number, Scenario>();
   /** Resolves when the search need not wait for the runs in progress. */
   readonly #earlyEnd = Promise.withResolvers<undefined>();
@@ -129,7 +121,6 @@ export class Explorer {
     return this.#startedRuns === 0 || fitsBudget(draw(String(this.#nextSeed)));
   }
 
-  /** Makes the run of the next seed, and returns whether it was counted. */
   async #makeRun(): Promise<boolean> {
     const { draw, triage, ended, hasSlowRuns = false } = this.#request;
     const seed = this.#nextSeed;
@@ -157,10 +148,7 @@ export class Explorer {
     return true;
   }
 
-  /**
-   * The two limits of a simulated run that begins now: its share of the budget, and the time until the budget ends.
-   * Both are infinite without a budget.
-   */
+  /** The limits of a simulated run that begins now. Both are infinite without a budget. */
   #findLimits(): { shareMs: number; untilEndMs: number } {
     const { budgetMs = Infinity, hasSlowRuns = false } = this.#request;
     const leastMs = this.#tally.totals.runs === 0 ? FIRST_RUN_MS_MIN : 0;
@@ -193,10 +181,7 @@ export class Explorer {
     return tally.totals.runs === harnessFailuresMax && hasHarnessAlwaysFailed;
   }
 
-  /**
-   * Whether the search is stopped, and every run in progress is longer than some run that has failed. Those runs could
-   * not give a shorter example of the failure, so the search abandons them.
-   */
+  /** A run in progress that is longer than a failed run cannot give a shorter example, and is not awaited. */
   #canEndEarly(): boolean {
     if (!this.#isStopped) return false;
     const isLongerThanAFailedRun = ({ timeLimitMs }: Scenario): boolean =>

@@ -58,7 +58,6 @@ export type Side = 'majority' | 'minority';
 export interface MeasurementResult {
   /** The verdicts of the claims that apply to the run's workload and fault. */
   readonly claims: readonly ClaimResult[];
-  /** The number of client operations that succeeded. */
   readonly succeeded: number;
   /** How well each client was served. `side` is absent unless the fault has divided the nodes. */
   readonly clients: readonly (ClientAvailability & { readonly side?: Side })[];
@@ -68,11 +67,9 @@ export interface MeasurementResult {
   readonly skipped?: string;
 }
 
-/** The parts of a finished run that `measure` reads. */
 export interface FinishedRun {
   readonly scenario: Pick<Scenario, 'nodes' | 'concurrency' | 'faults'>;
   readonly history: History;
-  /** The faults that were injected. */
   readonly faults: readonly FaultRecord[];
   readonly claims: readonly ClaimResult[];
 }
@@ -101,10 +98,7 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
   };
 }
 
-/**
- * The phases as they happened, in nanoseconds. A fault may begin or end late, since the nemesis also probes it. A
- * control run, which has no fault, keeps the planned times.
- */
+/** A fault may begin or end late, since the nemesis also probes it. A control run keeps the planned times. */
 function findActualPhases(span: FaultSpan | undefined): Phases {
   const injectedNs = span?.start ?? INJECT_AT_MS * NANOS_PER_MS;
   const healedNs = span === undefined || span.stop === Infinity ? HEAL_AT_MS * NANOS_PER_MS : span.stop;
@@ -115,7 +109,6 @@ function findActualPhases(span: FaultSpan | undefined): Phases {
   };
 }
 
-/** Undefined if the fault does not divide the nodes, or if this node is on none of its sides. */
 function findSide(node: NodeId, record: FaultRecord | undefined): Side | undefined {
   const sides = record?.sides ?? [];
   const nodeSide = sides.find((side) => side.includes(node));
@@ -123,10 +116,7 @@ function findSide(node: NodeId, record: FaultRecord | undefined): Side | undefin
   return nodeSide.length > sides.flat().length / 2 ? 'majority' : 'minority';
 }
 
-/**
- * Why the fault had no effect: it could not begin, or it found nothing to disturb, such as a file on an empty disk.
- * The record calls the second case `masked`. Undefined for any other injected fault, even if no probe confirmed it.
- */
+/** Why the fault could not begin, or was `masked`: it found nothing to disturb, such as a file on an empty disk. */
 function explainSkippedFault(
   span: FaultSpan | undefined,
   record: FaultRecord | undefined,

@@ -19,18 +19,16 @@ export interface PairCoverage {
 }
 
 /** Whether the run has passed, or would have passed without the failures that the user has listed as known. */
-export function countsAsPassed({ valid, isKnown, shown }: Outcome): boolean {
+function countsAsPassed({ valid, isKnown, shown }: Outcome): boolean {
   const wasFullyChecked = shown?.met.includes(COMPLETE_RUN) === true;
   return valid === true || (isKnown === true && wasFullyChecked);
 }
 
 export class PairTally {
-  /** The names of the fault types to test, by workload. */
   readonly #planned: ReadonlyMap<string, ReadonlySet<string>>;
   /** The workloads of the passing runs in which a fault type was confirmed, by the name of that type. */
   readonly confirmed = new Map<string, Set<string>>();
 
-  /** Each workload is paired with the search's regular fault types, and with any that the strategy plans for it. */
   constructor({ workloads, parts }: SearchSpace, { listPlanned }: Strategy) {
     const listFaultTypes = (workload: string): string[] =>
       [...parts, ...(listPlanned?.(workload) ?? [])].map(({ family }) => family.name);

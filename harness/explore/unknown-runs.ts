@@ -11,13 +11,11 @@ import type { Scenario } from '../repro/run/scenario.ts';
 
 interface SomeRuns {
   readonly runs: number;
-  /** The lowest few seeds of these runs. */
   readonly seeds: readonly string[];
 }
 
 /** The runs that are unknown for the same reason, apart from the numbers in that reason. */
 export interface UnknownReason extends SomeRuns {
-  /** The reason as the run with the lowest seed gave it. */
   readonly reason: string;
 }
 
@@ -31,11 +29,9 @@ export interface UnknownRunSummary {
   readonly runs: number;
   /** The number of runs that are unknown only because too little happened, or because no probe confirmed a fault. */
   readonly thin: number;
-  /** The number of runs that the harness could not perform, or not as planned. */
   readonly harnessFailures: number;
   /** The first run in which the target's client reported wrong outcomes, if any. Such a run ends a search. */
   readonly clientBug?: UnknownReason | undefined;
-  /** The most common reason comes first. */
   readonly reasons: readonly UnknownReason[];
   readonly untested: readonly UntestedPart[];
 }
@@ -46,7 +42,6 @@ type RunPlan = Pick<Scenario, 'seed' | 'workload'> & {
 };
 type RunVerdict = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed' | 'hasClientBug'>;
 
-/** A pass needs a verdict in at least half of the runs. */
 const UNKNOWN_SHARE_MAX = 1 / 2;
 /** A report needs only a few seeds with which the user can repeat an unknown run. */
 const SEEDS_KEPT = 5;
@@ -57,7 +52,6 @@ const NUMBER_OR_DURATION = /\d[\d.]*( (ms|s|m|h)\b)?/g;
 /** A list that repeats one word: `n#, n#, n#`. */
 const REPEATED_WORD = /(\S+)(, \1)+/g;
 
-/** Whether a search with this number of runs may pass although some of them are unknown. */
 export function hasEnoughVerdicts(runs: number, summary: UnknownRunSummary): boolean {
   // The history that exhausts a checker's memory is often the history with the violation.
   if (summary.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
@@ -67,9 +61,7 @@ export function hasEnoughVerdicts(runs: number, summary: UnknownRunSummary): boo
 
 /** Must be given every run of a search, including the runs that have a verdict. */
 export class UnknownRunTally {
-  /** The key is the result of `generalizeReason`. */
   readonly #reasons = new Map<string, UnknownReason>();
-  /** The unknown runs of each workload and fault type, by its words as in `UntestedPart.part`. */
   readonly #parts = new Map<string, SomeRuns>();
   readonly #partsWithVerdict = new Set<string>();
   readonly #counts = { runs: 0, thin: 0, harnessFailures: 0 };
@@ -113,7 +105,6 @@ function addRun(earlier: SomeRuns | undefined, seed: string): SomeRuns {
   return { runs: (earlier?.runs ?? 0) + 1, seeds: seeds.slice(0, SEEDS_KEPT) };
 }
 
-/** The workload and the fault types of a run, in the words of a report. */
 function describeParts({ workload, faults }: RunPlan): Set<string> {
   const faultTypes = faults.map(({ plan }) => `faults of type ${plan.family}`);
   return new Set([`the workload ${workload}`, ...faultTypes]);

@@ -1,7 +1,4 @@
-/**
- * The types of findings, and the ways to match them. Known failures, regressions, `--finding` and the comparison with a
- * base commit all match here. Stored files have names in place of keys, and are decoded where they are read.
- */
+/** The types of findings, and the ways to match them. Stored files have names, which are decoded into keys. */
 import { type FindingKey, type Triggers, covers, formatFailure, parseName, withoutPlace } from './key.ts';
 
 export interface Finding {
@@ -68,16 +65,11 @@ export function decodeFinding(name: string, cause?: string): Finding {
   return { key: parseName(name), cause: cause === undefined ? undefined : parseName(cause) };
 }
 
-/**
- * Whether a name that a user has written matches this finding.
- *
- * @param faults the run's confirmed faults, as `family:kind`
- */
+/** Whether a user's name matches this finding. `faults` are the run's confirmed faults, as `family:kind`. */
 export function isNamed(finding: Finding, name: string, faults?: readonly string[]): boolean {
   return covers(parseName(name, 'user'), finding.key, faults);
 }
 
-/** Whether one of the known failures matches a run's failure of this name. */
 export function isKnownFailure(known: readonly string[], name: string, faults?: readonly string[]): boolean {
   const finding = decodeFinding(name);
   return known.some((knownName) => isNamed(finding, knownName, faults));

@@ -43,7 +43,6 @@ export function formatName(key: FindingKey): string {
   return `${formatFailure(key)} under ${triggers.map((faults) => faults.join(' and ')).join(' or ')}`;
 }
 
-/** The name without the faults. */
 export function formatFailure(key: FindingKey): string {
   const origin = formatOrigin(key);
   const kind = key.kind === undefined ? '' : `: ${key.kind}`;
@@ -59,11 +58,7 @@ function formatOrigin({ origin = '', thrownIn }: FindingKey): string {
   return thrownIn === undefined ? origin : origin + THROWN_IN + thrownIn;
 }
 
-/**
- * The reverse of `formatName`.
- *
- * @param source Only a user's name can end in faults. A run's name may just look so: `invariants: fast under load`.
- */
+/** The reverse of `formatName`. Only a user's name can end in faults: `fast under load` may be a run's invariant. */
 export function parseName(given: string, source: 'run' | 'user' = 'run'): FindingKey {
   const name = toOneLine(given);
   const faults = source === 'user' ? FAULTS.exec(name) : null;

@@ -10,7 +10,6 @@ import type { Generator, GeneratorContext, OperationStep, PlannedOperation, Step
 import { isOperation } from './step.ts';
 import { Wrapper, fromSteps, OnNextOperation, intercept } from './wrapper.ts';
 
-/** After this many rejections in a row, a filter is assumed to reject everything. */
 const REJECTIONS_MAX = 10_000;
 
 /** A generator that produces no operations. */
@@ -25,7 +24,6 @@ export type ValueSource = Json | ((random: Random, context: GeneratorContext) =>
 /** What a `fromFunction` callback returns: the next operation, `pending` for "not now", or undefined for "no more". */
 export type FunctionAnswer = Invocation | 'pending' | undefined;
 
-/** A step that invokes the operation now on one of the idle threads. `pending` if none is idle. */
 function invokeNow(
   context: GeneratorContext,
   { f, value, key }: Invocation,

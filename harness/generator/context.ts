@@ -147,7 +147,6 @@ export function selectingAll(group: readonly Thread[]): Selection {
   return selecting((thread) => members.has(thread));
 }
 
-/** A context with only some of the threads of another one. A caller that has the list of threads may pass it too. */
 export class RestrictedContext implements GeneratorContext {
   readonly time: number;
   readonly #parent: GeneratorContext;

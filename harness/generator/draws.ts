@@ -9,7 +9,6 @@ export function randomAt(seed: string, position: number): Random {
   return createRandom(`${seed}#${position}`);
 }
 
-/** The random numbers at one position of a stream. */
 interface Tape {
   readonly seed: string;
   /** The hash of the text that precedes the position. */
@@ -30,7 +29,6 @@ export class Draws {
     this.#deriveSeed = deriveSeed;
   }
 
-  /** The stream's seed in a context with this seed. */
   seedIn(contextSeed: string): string {
     if (contextSeed !== this.#contextSeed) {
       this.#contextSeed = contextSeed;
@@ -50,7 +48,6 @@ export class Draws {
   }
 }
 
-/** The draws of a stream whose seed is that of its context with this label. */
 export function labelled(label: string | number): Draws {
   return new Draws((contextSeed) => `${contextSeed}/${label}`);
 }

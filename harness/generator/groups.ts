@@ -14,7 +14,6 @@ import { stream } from './stream.ts';
 /** Supplies the next generator for a group that has no more operations, and the refill to use after that. */
 export type Refill = () => { readonly generator: Generator; readonly rest: Refill } | undefined;
 
-/** How the threads are divided. All lists are indexed by the number of the group. */
 interface Division {
   readonly groups: readonly (readonly Thread[])[];
   readonly selections: readonly Selection[];
@@ -87,7 +86,6 @@ class Groups implements Generator {
   }
 }
 
-/** Runs each group with its own generator, and refills groups that have no more operations. */
 export function onGroups(
   members: readonly { readonly threads: readonly Thread[]; readonly generator: Generator | undefined }[],
   refill: Refill = () => undefined,

@@ -10,7 +10,6 @@ import type { Generator } from './generator.ts';
 import { isOperation } from './step.ts';
 import { intercept } from './wrapper.ts';
 
-/** The probability that an operation of a neglected function is taken all the same. */
 const NEGLECTED_CHANCE = 0.05;
 /** A generator may have no other functions, so after this many tries its operation is taken in any case. */
 const REDRAWS_MAX = 8;
@@ -39,7 +38,6 @@ function withUnevenMix(generator: Generator, everyMs: number, untilMs: number): 
   });
 }
 
-/** Begins no operation during a rest. */
 function withBursts(generator: Generator, bursts: NonNullable<Habits['bursts']>, untilMs: number): Generator {
   return intercept(generator, (inner, context) => {
     const step = inner.next(context);

@@ -142,7 +142,6 @@ export function flipFlop(...generators: readonly Generator[]): Generator {
 }
 
 class UntilOk extends Wrapper {
-  /** Processes that are running an operation of this generator. */
   readonly #running: readonly ProcessId[];
 
   constructor(inner: Generator, running: readonly ProcessId[]) {

@@ -12,7 +12,6 @@ import type {
   WaitStep,
 } from './generator.ts';
 
-/** After this many changes in a row, a generator is assumed to change for ever. */
 const CHANGES_MAX = 10_000;
 
 /** Returns whether the step invokes an operation. */

@@ -53,7 +53,6 @@ export function seeded(seed: string | number, generator: Generator): Generator {
   return new Stream(generator, new Draws(() => String(seed)), 0);
 }
 
-/** Puts each generator into its own stream, labelled with its position. */
 export function streams(generators: readonly Generator[]): readonly Generator[] {
   return generators.map((generator, index) => stream(index, generator));
 }

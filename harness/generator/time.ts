@@ -21,7 +21,6 @@ function noEarlierThan(operation: PlannedOperation, time: number): PlannedOperat
 
 class Stagger extends Wrapper {
   readonly #meanNs: () => number;
-  /** When the next operation is due. */
   readonly #due: number;
 
   constructor(inner: Generator, meanNs: () => number, due: number) {

@@ -29,7 +29,6 @@ export interface CapOptions extends RunOptions {
   readonly json?: boolean;
 }
 
-/** One target under one family of faults. */
 export interface PlannedCell {
   /** The name of the family, or `none` for the runs without a fault. */
   readonly family: string;

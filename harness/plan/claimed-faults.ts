@@ -25,10 +25,8 @@ import type { Workload } from '../run/target/workload.ts';
 import { DEFAULT_NEMESIS } from './options.ts';
 import type { Plan } from './plan.ts';
 
-/** Claims that can share their runs. */
 export interface ClaimGroup {
   readonly claims: readonly Claim[];
-  /** The families that a test injects for them. */
   readonly families: readonly string[];
   /** Whether the claims list these families. A search gives other claims every fault that they cover. */
   readonly isListed: boolean;
@@ -74,7 +72,6 @@ function whyImpossible(plan: Plan, family: string): string | undefined {
   return explainImpossible(findFamily('under', family, environment), environment);
 }
 
-/** The default families, whatever the claims are. */
 export function listDefaultFamilies({ defaultNemesis = DEFAULT_NEMESIS }: Plan): string[] {
   return listFamilyNames(defaultNemesis);
 }
@@ -151,7 +148,6 @@ export function chooseTestFaults(plan: Plan): string[] {
   return [...new Set(runs.map((families) => formatNemesis(plan, families)))];
 }
 
-/** Divides the families evenly among as few runs as possible. */
 function divideAmongRuns(families: readonly string[]): string[][] {
   const count = Math.ceil(families.length / FAMILIES_PER_RUN_MAX);
   return Array.from({ length: count }, (_, run) => families.filter((_, index) => index % count === run));

@@ -17,7 +17,6 @@ export interface RunOption {
   readonly help: string;
   /** The option's group in the help. Default: the common options, which are all that the short help describes. */
   readonly group?: 'Target' | 'Fault' | 'Client' | 'Checking' | 'Simulator';
-  /** Replaces `help` in these commands. */
   readonly helpIn?: Readonly<Partial<Record<RunCommand, string>>>;
   /** The commands that have the flag. Default: `test` and `explore`. A suite accepts every option. */
   readonly commands?: readonly RunCommand[];
@@ -25,7 +24,6 @@ export interface RunOption {
   readonly defaultIn?: Readonly<Partial<Record<Mode, string>>>;
   /** How the help of these commands states the default, where it depends on the target. */
   readonly defaultHelpIn?: Readonly<Partial<Record<RunCommand, string>>>;
-  /** The options that this one replaces. */
   readonly conflicts?: readonly string[];
   /** A search picks its own faults, so an entry of a suite with this option runs like `test`. */
   readonly fixesFaults?: true;
@@ -252,7 +250,6 @@ export function toFlag(name: string): string {
   return `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-/** Drops the fields that are not in the table. */
 export function withDefaults(options: RunOptions, mode: Mode): RunOptions {
   return Object.fromEntries(
     OPTION_ROWS.map(([name, row]) => [name, options[name] ?? row.defaultIn?.[mode] ?? row.default]),

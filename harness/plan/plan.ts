@@ -39,7 +39,6 @@ import {
 import { wholeNumber } from './values.ts';
 import type { Invocation } from '../store/results.ts';
 
-/** What is tested, and where. */
 export interface Subject {
   /** The target's name or path, as the user gave it. */
   readonly reference: string;
@@ -59,7 +58,6 @@ export interface Plan extends Subject {
   readonly hasDevices: boolean;
   /** The default faults of the target, or else of its system. */
   readonly defaultNemesis: string | undefined;
-  /** The settings of the simulator that the user gave. */
   readonly settings: JsonObject;
   readonly fixed: FixedFields;
   readonly invocation: Invocation;
@@ -68,7 +66,6 @@ export interface Plan extends Subject {
 /** A plan with a run for each seed. */
 export interface Runs extends Plan {
   readonly createScenario: (seed: string) => Scenario;
-  /** What the runs must show together for a pass. */
   readonly requirements: readonly Requirement[];
   /** How many consecutive seeds it takes to give each claim a run. Default: 1. */
   readonly runsMin?: number;
@@ -88,11 +85,7 @@ export async function loadSubject(
   return { reference, testbed: withSimulator(testbed, runtime.name), runtime };
 }
 
-/**
- * Throws a UsageError that names the flag.
- *
- * @param options.variables the environment variables that the runs depend on, besides those of the target
- */
+/** Throws a UsageError that names the flag. `variables` adds to the environment variables of the target. */
 export function createPlan<In extends Mode>(
   subject: Subject,
   given: RunOptions,
@@ -136,7 +129,6 @@ export function createPlan<In extends Mode>(
 
 type PartialPlan = Omit<Plan, 'fixed' | 'settings' | 'invocation'>;
 
-/** The fields that all scenarios of the plan share. */
 function planFixedFields(
   plan: PartialPlan,
   context: { mode: Mode; hasClients: boolean; variables: readonly string[]; devices: readonly Devices[] },

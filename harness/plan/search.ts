@@ -1,7 +1,4 @@
-/**
- * Plans a search, simulated or on real clusters. What the options leave open is the search space, from which a strategy
- * picks each run (harness/explore/strategies).
- */
+/** Plans a search. What the options leave open is the search space, from which a strategy picks each run. */
 import { withVariables } from '../base/environment.ts';
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
@@ -51,7 +48,6 @@ export interface PlannedSearch extends Runs {
 
 type Families = Pick<SearchSpace, 'parts' | 'rareParts' | 'attacks'>;
 
-/** The abilities whose faults lose data, each with its name in messages. */
 const DATA_LOSS = [
   ['power', 'power loss'],
   ['bit-flip', 'damaged disks'],
@@ -109,7 +105,6 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   };
 }
 
-/** The space of the faults that these claims cover. */
 function createClaimedSpace(
   plan: Plan,
   claims: readonly Claim[],
@@ -210,7 +205,6 @@ export function listLeftOut({ space, values, kind }: PlannedSearch): (typeof DAT
   return DATA_LOSS.filter(([ability]) => !searched.includes(ability));
 }
 
-/** A clause for each reason why faults are in `listLeftOut`. */
 export function explainLeftOut(search: PlannedSearch): string[] {
   const { runtime } = search;
   const explain = ([ability]: (typeof DATA_LOSS)[number]): string =>
@@ -222,10 +216,7 @@ export function explainLeftOut(search: PlannedSearch): string[] {
   );
 }
 
-/**
- * The families that the user names, or else all that the runtime supports and that all of these claims cover. Families
- * that only some of them cover are rare.
- */
+/** The user's families, or else all that these claims cover. Families that only some claims cover are rare. */
 function chooseFamilies(
   plan: Plan,
   claims: readonly Claim[],

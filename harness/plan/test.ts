@@ -51,12 +51,10 @@ import { countSeed } from '../base/seeds.ts';
 
 interface PlannedFaults {
   readonly nemesis: readonly NemesisPart[];
-  /** The faults of the schedule file, if one is given. */
   readonly faults?: readonly GivenFault[];
   readonly requested: RequestedFaults;
 }
 
-/** What the runs with the same families of faults share. */
 interface FaultSet {
   readonly requested: RequestedFaults;
   readonly spares: number;
@@ -66,7 +64,6 @@ interface FaultSet {
 }
 
 export interface PlannedTest extends Runs {
-  /** The faults and the requirements of the run with this seed. */
   readonly requestFaults: (seed: string) => RequestedFaults;
   /** The command that repeats the run with this seed. */
   readonly command: (seed?: string) => string;
@@ -186,7 +183,6 @@ function planFaultSet(
   };
 }
 
-/** The attack on the leader with which the default faults begin. Undefined if the run has none. */
 function planAttacks(plan: Plan, { requested }: PlannedFaults): Attacks | undefined {
   const { values, kind, runtime, nodes, fixed } = plan;
   const { target } = plan.testbed;
@@ -214,7 +210,6 @@ export function withRequiredFaults(test: PlannedTest, requires?: readonly string
   return { ...test, requestFaults };
 }
 
-/** The faults of each run that the test needs. */
 function planFaults(plan: Plan): PlannedFaults[] {
   const { values } = plan;
   const environment = toFaultEnvironment(plan);

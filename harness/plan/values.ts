@@ -55,7 +55,6 @@ export function prepareOutDirectory(path: string): string {
   return path;
 }
 
-/** `count` consecutive seeds. They start at `first`, or at a random seed. */
 export function listSeeds(first: string | undefined, count: number): string[] {
   const seed = first ?? String(randomInt(1_000_000));
   return Array.from({ length: count }, (_, index) => seedAfter(seed, index));

@@ -37,9 +37,7 @@ const MACHINE_VARIABLE = new RegExp(
 
 interface Reads {
   readonly names: readonly string[];
-  /** The variables that the code sets itself. */
   readonly assigned: readonly string[];
-  /** Whether the code also uses the environment as a whole. */
   readonly isWhole: boolean;
 }
 

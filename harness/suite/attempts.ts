@@ -5,7 +5,6 @@
 import { listFew, plural } from '../base/words.ts';
 import type { Header, Journal, RunLine } from './journal.ts';
 
-/** What the shards must have been run with. */
 export interface Expected {
   readonly commit?: string | undefined;
   /** The expected digest of the plan. If it matches, a journal may lack its commit, because an image has no git. */
@@ -22,7 +21,6 @@ export interface JournalRun {
 export interface Joined {
   /** The journals of the suite that is judged, the oldest first. */
   readonly own: readonly Journal[];
-  /** The journals of other suites, grouped by suite. */
   readonly foreign: readonly (readonly Journal[])[];
   readonly runs: readonly JournalRun[];
   /** For each shard, its last attempt that was not cut off. */

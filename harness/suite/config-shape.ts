@@ -1,7 +1,4 @@
-/**
- * Loads and checks a suite's configuration. A misspelt field is refused, because a suite that ignored it would test
- * something other than its author thinks.
- */
+/** Loads and checks a suite's configuration. Misspelt fields are refused, or the suite would test something else. */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';

@@ -8,7 +8,6 @@ import { type EntryOptions, type SuiteTest, describeKindField } from './config.t
 
 type Single<T> = { readonly [Field in keyof T]: Exclude<T[Field], readonly unknown[]> };
 
-/** One combination of a test's lists. */
 export interface Entry
   extends Single<Omit<EntryOptions, 'requireSometimes'>>, Pick<EntryOptions, 'requireSometimes'> {
   readonly name: string;

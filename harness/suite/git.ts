@@ -27,7 +27,6 @@ export function commitOf(directory: string, ref: string): string | undefined {
 }
 
 export interface Base {
-  /** The top of the repository. */
   readonly root: string;
   readonly commit: string;
 }
@@ -50,7 +49,6 @@ export function isUnchanged({ root, commit }: Base): boolean {
   return commitOf(root, 'HEAD') === commit && git(root, ['diff', '--quiet', commit]) !== undefined;
 }
 
-/** Writes the files of the base into `<scratch>/base`, and returns that path. */
 export function checkOut({ root, commit }: Base, scratch: string): string {
   const path = join(scratch, 'base');
   // A separate index leaves the repository's own index untouched.
@@ -63,7 +61,6 @@ export function checkOut({ root, commit }: Base, scratch: string): string {
   throw new HarnessError(`git cannot check out ${commit.slice(0, 10)}`);
 }
 
-/** The files of these names, in any directory, that differ from the base. */
 export function changedSince({ root, commit }: Base, names: readonly string[]): string[] {
   const patterns = names.map((name) => `:(glob)**/${name}`);
   const changed = git(root, ['diff', '--name-only', commit, '--', ...patterns]);
@@ -72,7 +69,6 @@ export function changedSince({ root, commit }: Base, names: readonly string[]): 
   return changed.split('\n').filter((line) => line !== '');
 }
 
-/** The absolute paths of the working tree's files of this name, in any directory, unless git ignores them. */
 export function findFiles({ root }: Base, name: string): string[] {
   const pattern = `:(glob)**/${name}`;
   const found = git(root, ['ls-files', '-z', '--cached', '--others', '--exclude-standard', pattern]);

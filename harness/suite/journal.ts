@@ -37,7 +37,6 @@ const directory = z.string().regex(/^\w[\w.-]*\/\w[\w.-]*$/);
 const entryShape = z.object({
   name: z.string(),
   kind: z.enum(['test', 'caught', 'regression']),
-  /** The target as on the command line. */
   target: z.string(),
   targetName: z.string(),
   variant: z.string().optional(),
@@ -55,13 +54,10 @@ const entryShape = z.object({
   isOutdated: z.boolean().optional(),
   /** How many runs this shard makes. Absent: as many as there is time for. */
   share: count.optional(),
-  /** How many runs of all shards must have a verdict. */
   minRuns: count.optional(),
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
   command: z.string().optional(),
-  /** The environment variables that the target reads. */
   environment: environmentShape.optional(),
-  /** The calls of `sometimes` and `always` in the node program. */
   assertions: assertions.optional(),
   /** The names of the `sometimes` that a pass needs. */
   required: texts.optional(),
@@ -102,7 +98,6 @@ const headerShape = z.object({
       maxShare: z.number().optional(),
     }),
   ),
-  /** Remarks on the configuration that change no verdict. */
   warnings: texts.optional(),
   entries: z.array(entryShape),
 });
@@ -128,12 +123,9 @@ const runShape = z.object({
   asserted: z.object({ sometimes: texts, always: texts, unreached: assertions.optional() }).optional(),
   /** One bit for each of the entry's `points`: whether the run has reached it. */
   covered: z.base64().optional(),
-  /** Absent if no node was seen to lead. */
   leaderChanges: count.optional(),
-  /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
   shown: shownShape.optional(),
-  /** Remarks that change no verdict. */
   notes: texts.optional(),
   /** The names of the run's failures, the deciding one first. */
   failures: texts.min(1).optional(),
@@ -203,7 +195,6 @@ const baseShape = z.object({
 
 const endShape = z.object({
   line: z.literal('end'),
-  /** Number of lines between the header and this one. */
   lines: count,
   elapsedMs: z.number(),
   /** For each entry, the runs for which there was no time. */
@@ -223,11 +214,9 @@ export type FindingLine = z.infer<typeof findingShape>;
 export type BaseLine = z.infer<typeof baseShape>;
 export type Line = RunLine | KeptLine | FindingLine | BaseLine;
 
-/** The part of a header that is known before the shard begins. */
 export type ShardPlan = Omit<Header, 'splitbrainGate' | 'id' | 'started' | 'version'>;
 
 export interface Journal {
-  /** The store that has its runs. */
   readonly store: string;
   readonly header: Header;
   readonly lines: readonly Line[];
@@ -273,7 +262,6 @@ export class JournalWriter implements Journal {
   }
 }
 
-/** Writes a journal into its store, and returns its path. */
 export function writeJournal({ store, header, lines, end }: Journal): string {
   const home = join(store, DIRECTORY);
   const name = `shard-${header.shard.index}-of-${header.shard.count}-${header.id}.jsonl`;

@@ -33,7 +33,6 @@ export interface EntryEvidence {
   readonly areShardsComplete: boolean;
   /** False if only one shard of several is judged. */
   readonly hasAllShards: boolean;
-  /** The entry's known failures that have expired. */
   readonly expired: Header['known'];
   /** The assertions of its program in the whole suite. Empty if only one shard of several is judged. */
   readonly assertions: readonly AssertionCount[];
@@ -125,7 +124,6 @@ function judgeTest(evidence: EntryEvidence): Ruling {
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };
 }
 
-/** For an entry whose deliberate bug must be caught. */
 function judgeVariant(evidence: EntryEvidence): Ruling {
   const { entry, runs, failures, noTime, areShardsComplete } = evidence;
   const runError = findRunError(evidence);

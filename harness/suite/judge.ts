@@ -20,7 +20,6 @@ import { countAssertionsByEntry, listNeverTested, describeUnreachedAssertions } 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 const FAULTS_NAMED_MAX = 5;
 
-/** A gate, with the evidence that its pages list. */
 export interface Judgement {
   readonly gate: Gate;
   readonly joined: Joined;
@@ -28,7 +27,6 @@ export interface Judgement {
   readonly runsOfFindings: readonly (readonly RunLine[])[];
 }
 
-/** @param store the results directory that has the runs of the journals */
 export function judgeSuite(joined: Joined, store: string, expected: Expected = {}): Gate {
   return judgeJournals(joined, store, expected).gate;
 }

@@ -1,7 +1,4 @@
-/**
- * Turns an entry into runs. It goes through the same planner as `test` and `explore`, so its runs are those that these
- * commands would make with the same options and seed.
- */
+/** Turns an entry into runs, with the planner of `test` and `explore`, so that these commands can repeat them. */
 import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { sum } from '../base/collections.ts';
@@ -55,7 +52,6 @@ export interface PlannedEntry {
   /** The number of runs in all shards together. */
   readonly runs: number;
   readonly seedAt: (run: number) => string;
-  /** Estimated real time of one run. */
   readonly runMs: number;
   /** Present for simulated runs, regressions and races. Other runs are made by the command in `words`. */
   readonly createScenario?: ((seed: string) => Scenario) | undefined;
@@ -208,10 +204,7 @@ function planRuns(
   return { ...search, command: hasFlags ? `${search.command()} --seeds` : undefined };
 }
 
-/**
- * Picks a first seed from which on the runs plan every required fault. A run of a search leaves out many faults, so an
- * entry with few runs would otherwise lack one by chance.
- */
+/** Picks a first seed whose runs plan every required fault. An entry with few runs could miss one by chance. */
 function chooseFirstSeed(
   suiteSeed: string,
   { name, runs }: Entry,

@@ -11,7 +11,6 @@ export interface Queued {
   readonly name: string;
   readonly kind: EntryKind;
   readonly share: Share;
-  /** Expected real time of one run. */
   readonly runMs: number;
   /** The entry uses a cluster that exists only once, so no two such runs overlap. */
   readonly isExclusive: boolean;
@@ -28,7 +27,6 @@ interface EntryProgress extends Queued {
   begunRuns: number;
   endedRuns: number;
   spentMs: number;
-  /** Whether the entry needs no more runs, although its share is not used up. */
   isClosed: boolean;
 }
 
@@ -38,7 +36,6 @@ const LATER_RUN_PRIORITY = { regression: 2, caught: 3, test: 4 };
 
 export class RunQueue {
   readonly #entries: readonly EntryProgress[];
-  /** The same entries, in an order that depends on the seed. */
   readonly #shuffled: readonly EntryProgress[];
 
   constructor(entries: readonly Queued[], seed: string) {
@@ -65,7 +62,6 @@ export class RunQueue {
     return { entry: best.entry, run };
   }
 
-  /** @param isLast whether the entry needs no more runs */
   end({ entry }: QueuedRun, ms: number, isLast: boolean): void {
     const progress = this.#entries[entry];
     progress.endedRuns++;
@@ -73,7 +69,6 @@ export class RunQueue {
     progress.isClosed ||= isLast;
   }
 
-  /** For each entry, the runs that it still needs. */
   get left(): number[] {
     return this.#entries.map(countRunsLeft);
   }

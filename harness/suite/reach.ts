@@ -23,7 +23,6 @@ function identifyProgram({ target, variant }: JournalEntry): string {
   return JSON.stringify([target, variant]);
 }
 
-/** The claims that have a verdict in no run. */
 export function listUntestedClaims(claims: readonly string[], runs: readonly RunLine[]): string[] {
   const judged = runs.filter(({ valid }) => valid !== 'unknown');
   if (judged.length === 0) return [];
@@ -79,7 +78,6 @@ export function formatAssertionNames(assertions: readonly AssertionCount[]): str
   return [...assertions.slice(0, NAMED_MAX).map(formatAssertionName), ...more].join(', ');
 }
 
-/** The code coverage of all entries that ask for it, added up. Empty if there are none. */
 export function coverageOf({ entries }: Header, runs: readonly RunLine[]): FileCoverage[] {
   const runsByEntry = Map.groupBy(runs, ({ entry }) => entry);
   return joinCoverage(

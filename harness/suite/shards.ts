@@ -33,7 +33,6 @@ export interface Work {
   readonly together?: string | undefined;
 }
 
-/** The runs `first`, `first + 1`, … of an entry. */
 export interface Share {
   readonly first: number;
   readonly count: number;

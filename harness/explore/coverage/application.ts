@@ -24,7 +24,6 @@ import { type ProbedPoint, findScriptPoints } from './find-points.ts';
 
 /** Building a node's command needs addresses. The script in that command does not depend on them, so any will do. */
 const PLACEHOLDER_ADDRESS = '127.0.0.1:1';
-/** A relative or absolute path, as opposed to the name of a package. */
 const FILE_PATH = /^[./]/;
 
 /** The files at which the nodes start, without duplicates. Throws a UsageError if a command does not start Node. */

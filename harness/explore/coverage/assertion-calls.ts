@@ -1,14 +1,10 @@
-/**
- * Finds the calls of splitbrain's assertions in the bundle of a node program. An assertion that no run reaches leaves
- * no trace in the logs, so only the source can tell that it exists.
- */
+/** Finds the calls of assertions in a node program. Logs cannot list an assertion that no run has reached. */
 import type { AnyNode, CallExpression, Program } from 'acorn';
 import { fromHere } from '../../base/shell.ts';
 import type { ParsedScript } from './syntax.ts';
 import { ASSERTION_KINDS, type Assertion } from './tally.ts';
 
 export interface AssertionCalls {
-  /** The calls whose name is a plain string. */
   readonly assertions: Assertion[];
   /** The `file:line` of each call of `sometimes` whose name is computed, and so is unknown before it runs. */
   readonly unnamed: readonly string[];
@@ -16,14 +12,11 @@ export interface AssertionCalls {
 
 /** Matches a call such as `sometimes(`, also as esbuild renames it (`sometimes2(`), or an import `sometimes as …`. */
 const ASSERTION_MENTION = /\b(sometimes|always)(\d*\(| as )/;
-/** The modules of splitbrain that export the assertions: harness/index.ts and harness/node/assertions.ts. */
 const ASSERTION_MODULE = /\/harness\/(index|node\/assertions)\.[jt]s$/;
 
-/** The names under which the bundle imports assertions from splitbrain. */
 interface AssertionImports {
   /** By the local name of a function: `import { always as check }` maps `check` to `always`. */
   readonly kindsByName: ReadonlyMap<string, Assertion['kind']>;
-  /** The local names of whole modules, such as `splitbrain` in `import * as splitbrain`. */
   readonly moduleNames: ReadonlySet<string>;
 }
 
@@ -32,7 +25,6 @@ export function mayHaveAssertions(bundleText: string): boolean {
   return ASSERTION_MENTION.test(bundleText);
 }
 
-/** @param nodes the nodes of the bundle's syntax tree among which to look for calls */
 export function findAssertionCalls(bundle: ParsedScript, nodes: readonly AnyNode[]): AssertionCalls {
   const imports = listImports(bundle.program);
   const assertions: Assertion[] = [];
@@ -69,7 +61,6 @@ function listImports(program: Program): AssertionImports {
   return { kindsByName, moduleNames };
 }
 
-/** The assertion that this calls, under whatever name the bundle has imported it. Undefined for any other call. */
 function findAssertionKind(
   { callee }: CallExpression,
   { kindsByName, moduleNames }: AssertionImports,
@@ -80,7 +71,6 @@ function findAssertionKind(
   return isOfModule ? readAssertionKind(callee.property) : undefined;
 }
 
-/** Undefined unless the node is the identifier `sometimes` or `always`. */
 function readAssertionKind(node: AnyNode): Assertion['kind'] | undefined {
   return ASSERTION_KINDS.find((kind) => node.type === 'Identifier' && node.name === kind);
 }

@@ -10,7 +10,6 @@ import { NODE_LIKE_OPTIONS, excludeFiles } from './bundling.ts';
 /** The file name that esbuild gives to the entry code which `bundleProgram` passes as text. */
 export const GENERATED_ENTRY = '<stdin>';
 
-/** Bundles the `node` export of this file. Returns the bundle, and the absolute paths of the files in it. */
 export async function bundleProgram(programFile: string): Promise<{ text: string; inputs: string[] }> {
   // Importing esbuild at the top would slow down the start of every command.
   const { build } = await import('esbuild');

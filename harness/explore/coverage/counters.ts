@@ -24,7 +24,6 @@ interface PreparedProgram {
 
 export class CoverageCounters {
   readonly #session = new Session();
-  /** The key is the description of the program as JSON. */
   readonly #programs = new Map<string, PreparedProgram>();
   /** The counts from loading all programs so far. A module is loaded once, but may belong to several programs. */
   readonly #loadingCounts: Profiler.ScriptCoverage[] = [];
@@ -72,7 +71,6 @@ export class CoverageCounters {
 }
 
 interface LoadedProgram {
-  /** What an error message calls the program. */
   readonly description: string;
   readonly scan: ScannedProgram;
   /**

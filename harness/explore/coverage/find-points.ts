@@ -7,7 +7,6 @@ import { childrenOf } from '../../base/loading/syntax-tree.ts';
 import type { Point, PointKind } from './tally.ts';
 import type { ParsedScript, Position } from './syntax.ts';
 
-/** A point counts as reached if the code at `probe` has run. For example, the probe of a function is its body. */
 export interface ProbedPoint {
   readonly point: Point;
   readonly probe: Position;
@@ -61,20 +60,17 @@ function countsAsCode({ type }: AnyNode): boolean {
   return type.endsWith('Statement') || OTHER_CODE_TYPES.includes(type);
 }
 
-/** The node's children without the name of a class field or of a caught error, which are not code that runs. */
 function listExecutedChildren(node: AnyNode): AnyNode[] {
   if (node.type === 'PropertyDefinition') return node.value ? [node.value] : [];
   return node.type === 'CatchClause' ? [node.body] : childrenOf(node);
 }
 
-/** The function that the node is, or that it defines as a method, getter or setter. Undefined for other nodes. */
 function findFunction(node: AnyNode): FunctionNode | undefined {
   const isObjectMethod = node.type === 'Property' && (node.method || node.kind !== 'init');
   const candidate = isObjectMethod || node.type === 'MethodDefinition' ? node.value : node;
   return 'params' in candidate ? candidate : undefined;
 }
 
-/** The name of the variable, property or method that the node declares. Undefined for other nodes. */
 function findDeclaredName(node: AnyNode): AnyNode | undefined {
   if (node.type === 'VariableDeclarator') return node.id;
   return 'key' in node ? node.key : undefined;

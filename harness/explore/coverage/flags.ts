@@ -1,7 +1,4 @@
-/**
- * The form in which a run reports its code coverage: one flag for each point, which says whether the run has reached
- * it. The flags are packed because they are sent between processes, and a suite's journal stores them for every run.
- */
+/** Packs a run's coverage into one bit for each point, because a suite's journal stores it for every run. */
 
 const BITS_PER_BYTE = 8;
 
@@ -13,7 +10,6 @@ export function packFlags(flags: readonly boolean[]): string {
   return bytes.toString('base64');
 }
 
-/** The reverse of `packFlags`. The result is padded with false to a whole number of bytes. */
 export function unpackFlags(packed: string): boolean[] {
   const bytes = Buffer.from(packed, 'base64');
   return Array.from({ length: bytes.length * BITS_PER_BYTE }, (_, index) => {

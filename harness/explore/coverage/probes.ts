@@ -15,20 +15,14 @@ import { ParsedScript } from './syntax.ts';
 const LINE_BREAK = /\r\n|[\n\r\u2028\u2029]/g;
 
 interface ScriptProbe {
-  /** The index of the probe's character in the script as V8 runs it. */
   readonly offset: number;
-  /** The index of the probe's point among all points of the program. */
   readonly pointIndex: number;
 }
 
 /** Returns the probes in the script with this URL, sorted by offset. Empty for a script that is not measured. */
 export type FindProbes = (url: string) => readonly ScriptProbe[];
 
-/**
- * The probes of a script are located when V8 first reports it, since a program may load a script late.
- *
- * @param isClientScript tells which scripts only the clients run. Those get no probes.
- */
+/** The probes of a script are located when V8 first reports it, since a program may load a script late. */
 export function createProbeFinder(
   points: readonly ProbedPoint[],
   isClientScript: (url: string) => boolean,
@@ -64,7 +58,6 @@ function createOffsetFinder(url: string): (point: ProbedPoint) => number | undef
   return (point) => scriptPoints.get(createKey(point))?.[0].probe.offset;
 }
 
-/** A copy of `alreadyReached`, in which each point is also true whose probe has run according to these counts. */
 export function markReached(
   scripts: readonly Profiler.ScriptCoverage[],
   findProbes: FindProbes,
@@ -81,7 +74,6 @@ export function markReached(
   return reached;
 }
 
-/** For each of the first `length` characters of a script: 1 if it has run, and otherwise 0. */
 function markExecutedCharacters(functions: readonly Profiler.FunctionCoverage[], length: number): Uint8Array {
   const hasRun = new Uint8Array(length);
   // V8 lists outer ranges before inner ranges, so the innermost range around a character writes last, and decides.

@@ -29,18 +29,15 @@ export interface CoverageSubject {
 export interface ScannedProgram extends AssertionCalls {
   /** True for an external system. Its assertions are not scanned, and are known only from the logs of its runs. */
   readonly isExternal?: boolean;
-  /** The points of each file. Empty unless the scan was asked for points. */
   readonly files: FilePoints[];
   /** The points of `files` in the same order, each with the position whose execution shows that it was reached. */
   readonly probed: readonly ProbedPoint[];
   /** What to pass to the runs as `EvaluateOptions.counted`, so that they measure these points. */
   readonly counted: CoverageSubject;
-  /** The absolute paths of the node program's files that the scan has read. */
   readonly inputs: readonly string[];
 }
 
 interface ScanOptions {
-  /** Whether to find the points of code coverage too, and not only the assertions. */
   readonly withPoints: boolean;
 }
 
@@ -54,9 +51,7 @@ const EMPTY_SCAN: ScannedProgram = {
   inputs: [],
 };
 
-/** The results of `scanProgram`, by its two arguments. */
 const scans = new Map<string, Promise<ScannedProgram>>();
-/** The results of `listSourceAssertions`, by the URL of the node program. */
 const assertionsByModule = new Map<string, Promise<Assertion[]>>();
 
 /** Scans a node program, once for each process. Rejects with a UsageError if the program cannot be read. */
@@ -129,7 +124,6 @@ async function scanUncached(nodeModule: string, { withPoints }: ScanOptions): Pr
   return { ...calls, ...arrangePoints(points, { nodeModule }), inputs };
 }
 
-/** Groups the points by file, keeps the first of any duplicates, sorts them, and computes their digest. */
 function arrangePoints(
   points: readonly ProbedPoint[],
   program: Omit<CoverageSubject, 'digest'>,

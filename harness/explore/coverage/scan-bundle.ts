@@ -50,7 +50,6 @@ function listReachable(statements: readonly AnyNode[]): AnyNode[] {
   return topLevel.filter((node) => reachable.has(node));
 }
 
-/** Whether the node declares a variable, a function or a class. Its `id` is then the name, or a pattern of names. */
 function isDeclaration(node: AnyNode): boolean {
   return 'id' in node;
 }

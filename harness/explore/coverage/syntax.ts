@@ -1,7 +1,4 @@
-/**
- * Parses JavaScript, and tells where each node of its syntax tree comes from. The text is usually the output of
- * esbuild, and its inline source map leads back to the user's files.
- */
+/** Parses JavaScript, and maps each node of its syntax tree back to the user's files by the inline source map. */
 import module, { type SourceMapPayload, type SourceMapping } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type AnyNode, type Program, parse } from 'acorn';
@@ -9,7 +6,6 @@ import { attempt } from '../../base/attempt.ts';
 import { childrenOf } from '../../base/loading/syntax-tree.ts';
 
 export interface Position {
-  /** The absolute path of the user's source file. */
   readonly file: string;
   /** The line and the column in that file, both from 1. */
   readonly line: number;
@@ -63,14 +59,12 @@ export class ParsedScript {
   }
 }
 
-/** Reads the last comment of the form `sourceMappingURL=data:application/json;base64,<map>`. */
 function readInlineSourceMap(text: string): module.SourceMap {
   const comment = text.slice(text.lastIndexOf('//# sourceMappingURL='));
   const [, base64] = comment.split(/[,\n]/);
   return new module.SourceMap(JSON.parse(Buffer.from(base64, 'base64').toString()) as SourceMapPayload);
 }
 
-/** The node and all nodes inside it, with each parent before its children. */
 export function listAllNodes(root: AnyNode): AnyNode[] {
   const nodes: AnyNode[] = [];
   const visit = (node: AnyNode): void => {

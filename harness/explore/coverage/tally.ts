@@ -27,7 +27,6 @@ export interface FilePoints {
 
 export interface FileCoverage {
   readonly file: string;
-  /** The points in the order of the file, each with the number of runs that reached it. */
   readonly points: readonly { readonly point: Point; readonly runs: number }[];
 }
 
@@ -65,7 +64,6 @@ export function findReachedAssertions(logs: CheckContext['logs']): AssertionsRea
   return names.sometimes.size + names.always.size === 0 ? undefined : reached;
 }
 
-/** The fields of a run's outcome, or of its line in a journal, that say what the run has reached. */
 export interface ReachedByRun {
   readonly valid: boolean | 'unknown';
   readonly asserted?: AssertionsReached | undefined;
@@ -73,13 +71,9 @@ export interface ReachedByRun {
   readonly covered?: string | undefined;
 }
 
-/** Adds up the runs of one program. */
 export class CoverageTally {
-  /** The number of runs that have reached each point, by the point's index in the program. */
   readonly #runsByPoint: number[] = [];
-  /** The number of runs that have reached each assertion, by its kind and its name. */
   readonly #runsByAssertion = { sometimes: new Map<string, number>(), always: new Map<string, number>() };
-  /** The assertions that some run has declared and not reached. The key comes from `createAssertionKey`. */
   readonly #declared = new Map<string, Assertion>();
 
   add({ valid, asserted, covered }: ReachedByRun): this {
@@ -157,7 +151,6 @@ export function joinCoverage(coverages: readonly FileCoverage[]): FileCoverage[]
   });
 }
 
-/** The `sometimes` assertions with one of the required names that were true in no run. */
 export function listUnmetAssertions(
   counts: readonly AssertionCount[],
   requiredNames: readonly string[],

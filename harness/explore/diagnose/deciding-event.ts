@@ -24,7 +24,6 @@ import { ESCAPES_MAX, Futures } from './futures.ts';
 /** If futures only stall connections, the deciding event must make at least this many more of them fail. */
 const ADDED_FAILURES_MIN = 2;
 
-/** The numbers of futures that fail if they begin just before an event, and just after it. */
 interface FailureCounts {
   readonly before: number;
   readonly after: number;
@@ -73,7 +72,6 @@ export async function findDecidingEvent(
   return eventDescription && { ...eventDescription, futures: { drawn: FUTURE_COUNT, before, after } };
 }
 
-/** A binary search in ascending event numbers. Undefined if the failure is certain after none, or the time is over. */
 async function findFirstCertainEvent(
   eventNumbers: readonly number[],
   isCertainAfter: (eventNumber: number) => Promise<boolean>,
@@ -113,7 +111,6 @@ function isProblemInLogs({ small: { problem } }: Witnessed): boolean {
   return problem.place !== undefined || !namesOperation;
 }
 
-/** Runs the scenario with this future, and tells whether the check that failed originally fails again. */
 async function showsSameFailure(
   scenario: Scenario,
   future: FuturePlan,

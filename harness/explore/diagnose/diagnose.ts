@@ -21,19 +21,13 @@ import { shrink, type ShrinkOptions, type Shrunk } from '../shrink/shrink.ts';
 import { listUnscheduledTroubles } from '../shrink/troubles.ts';
 import { findDecidingEvent } from './deciding-event.ts';
 
-/**
- * The *reserve* is the time that shrinking leaves for stages 2 and 3. It is `share` of the budget, or `minMs` if that
- * is more, but never above `shareMax` of the budget. For example, a budget of 30 s has a reserve of 6 s.
- */
+/** The time that shrinking leaves for stages 2 and 3. For example, a budget of 30 s has a reserve of 6 s. */
 const RESERVE = { share: 0.2, minMs: 2000, shareMax: 0.45 };
 /** Stages 2 and 3 tell little about a run that still has many faults. They then get only a third of the reserve. */
 const MANY_FAULTS_RESERVE_DIVISOR = 3;
 /** If shrinking runs out of time, it may use another sixth of the reserve for the reruns without each fault. */
 const PROOF_RESERVE_DIVISOR = 6;
-/**
- * How long a run may go on after the budget has ended: `share` of the budget, but at least `minMs`. The runs that
- * describe the result begin late, and are worth a wait.
- */
+/** How long a run may outlast the budget. The runs that describe the result begin late, and are worth a wait. */
 const GRACE = { share: 0.25, minMs: 15_000 };
 
 /** An evaluator rejects with a HarnessError when its time is up. The results of the earlier stages are kept then. */

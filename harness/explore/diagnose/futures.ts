@@ -4,7 +4,6 @@
  */
 import { FUTURE_COUNT } from '../evaluate/future.ts';
 
-/** The failure counts as certain after an event if no more than this many futures escape it. */
 export const ESCAPES_MAX = 1;
 
 /** Repeats the first `keptEvents` events of the run, continues with this future, and tells whether the run fails. */
@@ -13,7 +12,6 @@ type RunFuture = (keptEvents: number, futureNumber: number) => Promise<boolean>;
 export class Futures {
   readonly #concurrency: number;
   readonly #runFuture: RunFuture;
-  /** The results of `#runFuture`, by its two arguments. */
   readonly #results = new Map<string, Promise<boolean>>();
   /** The numbers of the futures. A future that has escaped comes first, because it is likely to escape again. */
   #order = [...Array(FUTURE_COUNT).keys()];
@@ -23,7 +21,6 @@ export class Futures {
     this.#runFuture = runFuture;
   }
 
-  /** Whether nearly all futures fail. Stops as soon as too many have escaped. */
   async isCertainAfter(keptEvents: number): Promise<boolean> {
     const untried = [...this.#order];
     const escaped: number[] = [];
@@ -39,7 +36,6 @@ export class Futures {
     return escaped.length <= ESCAPES_MAX;
   }
 
-  /** The number of futures that fail. Runs all of them. */
   async countFailures(keptEvents: number): Promise<number> {
     const results = await Promise.all(
       this.#order.map((futureNumber) => this.fails(keptEvents, futureNumber)),

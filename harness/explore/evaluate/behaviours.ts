@@ -22,9 +22,7 @@ const LEADER_ROLES: ReadonlySet<string> = new Set(['leader', 'primary']);
 
 export class Behaviours implements SimObserver {
   readonly rolesOnly = true;
-  /** How often each behaviour has occurred, by a description such as `vote to leader`. */
   readonly #counts = new Map<string, number>();
-  /** The type of each message that is in flight, by the message's id. */
   readonly #messageTypes = new Map<number, string>();
   readonly #statuses = new Map<NodeId, NodeStatus>();
   #latestLeader: NodeId | undefined;

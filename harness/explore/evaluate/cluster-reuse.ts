@@ -48,7 +48,6 @@ interface ReuseRequest {
   readonly runtime: Runtime;
   /** The directory of stored runs. The run of a key test is stored there only if it did not pass. */
   readonly store: string;
-  /** The faults that any run of the search may have. */
   readonly parts: readonly NemesisPart[];
   readonly observer: Pick<RunObserver, 'phase'>;
   readonly signal: AbortSignal;
@@ -62,11 +61,9 @@ export class ClusterReuse {
   readonly #request: ReuseRequest;
   readonly #scratchDirectory = mkdtempSync(join(tmpdir(), 'splitbrain-search-'));
   readonly #kept: KeptCluster;
-  /** By the name of the workload. A workload that has not had its key test yet has no entry. */
   readonly #keyTests = new Map<string, 'passed' | 'not-passed'>();
   /** Makes `close` wait for the current run. After an interruption, that run still needs the cluster to heal faults. */
   readonly #enqueue = oneAtATime();
-  /** Undefined while no cluster is kept. */
   #previousRun: PreviousRun | undefined;
 
   constructor(request: ReuseRequest) {
@@ -77,7 +74,6 @@ export class ClusterReuse {
     this.#kept = new KeptCluster(request.runtime, this.#scratchDirectory, abilities);
   }
 
-  /** Calls `perform` with the runtime on which it must run the scenario, and returns that run. */
   run(scenario: Scenario, perform: (runtime: Runtime) => Promise<WrittenRun>): Promise<WrittenRun> {
     return this.#enqueue(async () => {
       if (!this.#mayShare(scenario)) {
@@ -98,7 +94,6 @@ export class ClusterReuse {
     });
   }
 
-  /** Waits for the current run, and then stops the kept cluster. */
   close(): Promise<void> {
     return this.#enqueue(async () => {
       await this.#release();
@@ -106,7 +101,6 @@ export class ClusterReuse {
     });
   }
 
-  /** Whether this scenario may run on a cluster that other runs use before or after it. */
   #mayShare({ workload, variant, faults }: Scenario): boolean {
     const { testbed, runtime } = this.#request;
     const { target, families } = testbed;
@@ -138,7 +132,6 @@ export class ClusterReuse {
     for (const note of removeSecretData(directory)) await saveRun(directory, withNote(record, note), []);
   }
 
-  /** Whether no effect of this run can make the next run fail falsely. */
   #isSafeToReuse(scenario: Scenario, record: RunRecord): boolean {
     // A fault can have effects during the next run, such as a failover. A claim that does not hold under that fault
     // must not be judged under those effects.
@@ -149,7 +142,6 @@ export class ClusterReuse {
     return claimsCoverFaults && hasLeftClusterHealthy(record) && hasOnlyKeyedOperations(record);
   }
 
-  /** Makes the key test for the workload of the previous run, unless that workload has had its test. */
   async #testPreviousWorkload(): Promise<void> {
     const previous = this.#previousRun;
     if (previous === undefined || this.#keyTests.has(previous.scenario.workload)) return;

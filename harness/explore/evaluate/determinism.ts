@@ -16,7 +16,6 @@ import { simulate, type SimulateOptions } from './simulate.ts';
 
 /** The report lists this many events before the first difference, because the cause is usually among them. */
 const EVENTS_SHOWN_BEFORE = 19;
-/** The report lists this many events of each run from the first difference on. */
 const EVENTS_SHOWN_AFTER = 3;
 
 interface JournaledRun {
@@ -25,10 +24,7 @@ interface JournaledRun {
   readonly checksum: string;
 }
 
-/**
- * Runs the scenario twice, and returns a line to print. Both runs end early when the signal aborts. Rejects with a
- * UsageError that shows the first difference and its likely causes, or as `simulate` does.
- */
+/** Returns a line to print. Rejects with a UsageError that shows the first difference and its likely causes. */
 export async function requireDeterminism(
   scenario: Scenario,
   testbed: Testbed,
@@ -53,7 +49,6 @@ export async function requireDeterminism(
   return `repeatable: two runs had the same ${sizes} (checksum ${first.checksum})`;
 }
 
-/** The lines of the report. Undefined if the runs are equal. */
 function describeFirstDifference(first: JournaledRun, second: JournaledRun): string[] | undefined {
   const eventIndex = first.journal.findFirstDifference(second.journal);
   if (eventIndex !== undefined) return describeDifferentEvents(eventIndex, first.journal, second.journal);

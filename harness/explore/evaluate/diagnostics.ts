@@ -10,7 +10,6 @@ interface Diagnostics {
   readonly createFuture: typeof createProgramFuture;
   /** Whether the futures only stall connections for a while, and never lose an event. */
   readonly hasOnlyStalls: boolean;
-  /** Advice for the user if two runs of one scenario differ, as the lines of a message. */
   readonly nondeterminismAdvice: readonly string[];
 }
 

@@ -1,7 +1,4 @@
-/**
- * The contract of an evaluator, which runs a scenario, checks it, and returns an `Outcome`. An outcome is a summary
- * that is small enough to send between processes.
- */
+/** The contract of an evaluator. An `Outcome` is a summary that is small enough to send between processes. */
 import type { Validity } from '../../history/checker.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import type { OutcomeCounts } from '../../history/operation.ts';
@@ -21,34 +18,27 @@ import type { Setup } from '../../cluster/cluster.ts';
 
 export type { Failure };
 
-/** The summary of one run and its checks. */
 export interface Outcome {
   readonly valid: Validity;
   /** The check that fails the run, or the way in which the run ended its process. Absent if nothing failed. */
   readonly failure?: Failure;
   /** The names of all problems that fail the run. Absent if no check failed, as when the run killed its process. */
   readonly symptoms?: Symptoms;
-  /** Whether the scenario lists the failure as known. */
   readonly isKnown?: boolean;
   /** The names of the checkers whose verdict is a failure or unknown. Absent if there are none. */
   readonly notPassed?: readonly string[];
   /** The requirements of the plan that the run has met. Absent if the run was not checked. */
   readonly shown?: Shown;
-  /** Remarks for the user that do not change the verdict. */
   readonly notes?: readonly string[];
   /** The abilities of the runtime, such as disk faults, that turned out to have no effect on this system. */
   readonly lacks?: SimulatedRun['lacks'];
   /** The claims that held or were violated. Absent if the verdict is unknown. */
   readonly tested?: readonly string[];
-  /** The assertions in the nodes' code that the run has reached. */
   readonly asserted?: AssertionsReached;
 
   /** Why the verdict is unknown. */
   readonly unknown?: string;
-  /**
-   * Whether the verdict is unknown only because too little happened: no operation succeeded, no claim was tested, or
-   * no probe confirmed a fault.
-   */
+  /** Whether the verdict is unknown only because no operation succeeded, or no claim or fault was tested. */
   readonly thin?: boolean;
   /** Whether the verdict is unknown because the client reported outcomes that its recorded requests contradict. */
   readonly hasClientBug?: boolean;
@@ -61,7 +51,6 @@ export interface Outcome {
 
   /** The number of client operations, including the final operations that follow the faults. */
   readonly operations: number;
-  /** The numbers of client operations, by function name and outcome. */
   readonly counts?: Readonly<Record<string, OutcomeCounts>>;
   /** A description of each fault, such as `n2 killed`. */
   readonly faults: readonly string[];
@@ -75,13 +64,11 @@ export interface Outcome {
   readonly faultKinds?: readonly string[];
   /** For a real run, by the name of a failure: the `faultKinds` that had begun when that failure first showed. */
   readonly faultsBefore?: Readonly<Record<string, readonly string[]>>;
-  /** The number of times that the leader changed. Undefined if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
   /** The length of the run on the cluster's clock, which is real time on a real cluster. */
   readonly simulatedMs: number;
   /** Equal simulated runs have equal checksums. Empty for a real run, and if the process died. */
   readonly checksum: string;
-  /** The run's directory. Absent if the run was made in memory. */
   readonly directory?: string;
 
   // The remaining fields are filled only if `EvaluateOptions` asks for them.
@@ -91,10 +78,8 @@ export interface Outcome {
   readonly recorded?: Scenario;
   /** Like `recorded`, but the list also includes the final operations. */
   readonly unrolled?: Scenario;
-  /** The claims and the availability that `splitbrain cap` reports. */
   readonly availability?: MeasurementResult;
   readonly evidence?: Evidence;
-  /** The types of the messages that nodes sent. */
   readonly messageTypes?: readonly string[];
   /** A description of the failure for a report (witness.ts). */
   readonly witnessed?: Witnessed | undefined;
@@ -104,7 +89,6 @@ export interface Outcome {
   readonly covered?: string;
 }
 
-/** The mandatory fields of an outcome besides its verdict, for a run that has not reported them. */
 export const NO_MEASUREMENTS = {
   operations: 0,
   faults: [],
@@ -118,16 +102,13 @@ export function listFailureNames({ failure, symptoms }: Outcome): readonly strin
   return symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
 }
 
-/** The problems that a failed check has found, with the history to which they refer. */
 export interface Evidence
   extends Pick<SimulatedRun, 'history' | 'startedMs'>, Pick<CheckResult, 'checker' | 'problems'> {
-  /** The kind of system: a node program, a server or an application. */
   readonly kind: Kind['name'];
   /** The violation at which the run has stopped early. */
   readonly stopped?: SimulatedRun['stopped'];
 }
 
-/** How to run a scenario, and what to return beside the verdict. */
 export interface EvaluateOptions {
   // Each of these flags asks for the field of `Outcome` that has the same name.
   readonly features?: boolean;
@@ -141,9 +122,7 @@ export interface EvaluateOptions {
   readonly evidence?: string | undefined;
   /** `true` asks for `witnessed`, and the number of an event for its `sighting`. The flags above are then ignored. */
   readonly witness?: true | number;
-  /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: FuturePlan;
-  /** First runs the scenario twice, and rejects with a UsageError if the two runs differ. */
   readonly verifyDeterminism?: boolean;
   /** Rejects with a HarnessError if the run with this seed does not fail, although the runtime has this setup. */
   readonly mustFail?: { readonly seed: string; readonly setup: Setup };
@@ -162,11 +141,8 @@ export interface EvaluateOptions {
 }
 
 export interface Evaluator {
-  /** The number of scenarios that can be evaluated in parallel. */
   readonly width: number;
-  /**
-   * Rejects with a UsageError when the scenario cannot be run at all, and with a HarnessError when the harness fails.
-   */
+  /** Rejects with a UsageError if the scenario cannot be run, and with a HarnessError if the harness fails. */
   evaluate(scenario: Scenario, options?: EvaluateOptions): Promise<Outcome>;
   /** A status line about the oldest run in progress. Undefined unless that run is slow. */
   describeSlowRun?(): string | undefined;

@@ -16,7 +16,6 @@ import { type SimJournal, EVENT, TURN } from '../../simulator/world.ts';
 import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
 
 export interface HandledEvent extends Omit<NodeEvent, 'code'> {
-  /** The numbers of the turns in which the node worked on this event, in order. */
   readonly turns: number[];
   /** For a message, the event during which it was sent. `ProgramEventLog` also gives other events a cause. */
   readonly cause: HandledEvent | undefined;
@@ -24,20 +23,17 @@ export interface HandledEvent extends Omit<NodeEvent, 'code'> {
   readonly sent?: StatementOrigin | undefined;
 }
 
-/** The instance that sent a statement, the time, and the event that the instance was handling then. */
 export interface StatementOrigin extends Pick<HandledEvent, 'node' | 'time' | 'cause'> {
   /** The innermost line of the user's code on the stack. Undefined if there was none, or if stacks are not read. */
   readonly frame: StackFrame | undefined;
 }
 
 export type Entry<What extends SimEntry['what']> = Extract<SimEntry, { what: What }>;
-/** What is known about a message when it is sent. These fields go into the event in which the message arrives. */
 export type SentMessage = Pick<HandledEvent, 'name' | 'content' | 'cause' | 'sent'>;
 export type NewEvent = Omit<HandledEvent, 'turns' | 'cause'> & Partial<Pick<HandledEvent, 'cause'>>;
 
 /** Reports quote messages and statuses. This limit keeps a large value from filling the page. */
 const TEXT_LENGTH_MAX = 300;
-/** The paths of the harness's own requests to a node begin with this. */
 const PROBE_PATH_PREFIX = '_/';
 
 /** Whether this is a probe: a message or request that the harness sends to confirm a fault. */
@@ -53,7 +49,6 @@ export abstract class EventLog implements SimObserver, SimJournal {
   readonly byTurn = new Map<number, HandledEvent>();
   /** The simulator adds an application's statements to this list. */
   readonly statements: SavedStatement[] = [];
-  /** The deaths and pauses of nodes. */
   readonly stops: Entry<'life'>[] = [];
   /** The messages and responses that nodes have sent, each with a description such as `vote to n2`. */
   readonly outputs: { readonly time: number; readonly node: string; readonly description: string }[] = [];
@@ -61,7 +56,6 @@ export abstract class EventLog implements SimObserver, SimJournal {
   abstract readonly describesRestarts: boolean;
   protected readonly messagesById = new Map<number, SentMessage>();
   protected currentTurn = 0;
-  /** The turn that scheduled the current turn. */
   #parentTurn = 0;
 
   /** The status of each node after `lastTurn`, and the earlier values of the fields that the event changed. */
@@ -72,7 +66,6 @@ export abstract class EventLog implements SimObserver, SimJournal {
   ): Sighting['states'];
   /** Whether the event is so uninformative that a report leaves it out of a chain of causes. */
   abstract isRoutine(event: Pick<HandledEvent, 'what' | 'name'>): boolean;
-  /** What the log keeps about a message besides its type and its cause. */
   protected abstract describeMessage(
     entry: Entry<'send'>,
     cause: HandledEvent | undefined,

@@ -42,7 +42,6 @@ export class ExternalEventLog extends EventLog {
     this.beginEvent({ time, node: to, what: 'loss', from, ...this.messagesById.get(id) });
   }
 
-  /** An external system does not report a status to the simulator. */
   listStatesAfter(): Sighting['states'] {
     return [];
   }

@@ -22,7 +22,6 @@ export const WORST_FUTURE = 0;
 export interface FuturePlan {
   /** The *starting point*: the number of events that happen as they did in the original run. */
   readonly kept: number;
-  /** Which future to take, from 0 to `FUTURE_COUNT - 1`. */
   readonly number: number;
   /** For a node program: whether events are lost until the end of the run, even during the final operations. */
   readonly isEndless: boolean;
@@ -31,9 +30,7 @@ export interface FuturePlan {
   readonly wrongRead?: WrongRead | undefined;
 }
 
-/** The read whose result showed the failure. */
 export interface WrongRead {
-  /** The name of the operation, such as `read`. */
   readonly f: string;
   /** The virtual time at which the read began, in nanoseconds since the start of the simulation. */
   readonly time: number;

@@ -20,13 +20,11 @@ import { type CalledFunction, rankFunctions } from './pick-handler.ts';
 
 /** The list of an event's functions is stored with the report, so its length is limited. */
 const LISTED_FUNCTIONS_MAX = 120;
-/** The lines of source around a function's first line that the report shows. */
 const SHOWN_LINES = { before: 0, after: 9 };
 
 /** Pass it to a simulation as the journal, and call `stop` after the run. */
 export class CallCounter implements SimJournal {
   readonly #session = new Session();
-  /** Every function that has run, by its script and offset. */
   readonly #functions = new Map<string, CalledFunction>();
   readonly #functionsByTurn: Map<number, CalledFunction[]>;
   #currentTurn = 0;
@@ -61,11 +59,7 @@ export class CallCounter implements SimJournal {
     this.#session.disconnect();
   }
 
-  /**
-   * The functions that ran for this event, its handler first (pick-handler.ts). Only the first has lines of source.
-   *
-   * @param sameTypeCount how many events of the run have this event's type
-   */
+  /** The functions that ran for this event, its handler first. Only the first has lines of source. */
   listCode(event: HandledEvent, sameTypeCount: number): CodePlace[] {
     const functionsByTurn = event.turns.map((turn) => this.#functionsByTurn.get(turn) ?? []);
     return rankFunctions(functionsByTurn, event, sameTypeCount)

@@ -11,9 +11,7 @@ import { checksumOf } from '../../simulator/checksum.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
 
-/** The number of events for which there is room at first. The array doubles whenever it is full. */
 const INITIAL_CAPACITY = 16_384;
-/** Times are printed in seconds, with enough decimals to show nanoseconds. */
 const TIME_DECIMALS = 9;
 const KIND_NAMES = new Map<number, string>(Object.entries(EVENT).map(([name, kind]) => [kind, name]));
 
@@ -27,7 +25,6 @@ const FIELD_COUNT = Object.keys(FIELD).length;
 export class Journal implements SimJournal {
   length = 0;
   #numbers = new Float64Array(INITIAL_CAPACITY * FIELD_COUNT);
-  /** The index of each description, such as `request n1 read`. */
   readonly #labels = new Map<string, number>();
 
   event({ time, kind, subject, content }: SimEvent, checksum: number): void {
@@ -42,7 +39,6 @@ export class Journal implements SimJournal {
       content === undefined ? 0 : checksumOf(JSON.stringify(content));
   }
 
-  /** The index of the first event that differs between the two journals. Undefined if the journals are equal. */
   findFirstDifference(that: Journal): number | undefined {
     const sharedLength = Math.min(this.length, that.length);
     for (let index = 0; index < sharedLength; index++) {
@@ -69,7 +65,6 @@ export class Journal implements SimJournal {
   }
 }
 
-/** One word for the content of an event: the type of a message, the path of a request, or the kind of a response. */
 function labelContent(content: unknown): string {
   if (!isJsonObject(content)) return '';
   const { message, path, kind } = content;

@@ -26,7 +26,6 @@ interface RunningCluster extends KeptFiles {
   snapshot?: Snapshot | undefined;
 }
 
-/** Closes a connection that a run's client has opened. */
 type Closer = () => Promise<unknown>;
 
 export class KeptCluster {
@@ -41,13 +40,9 @@ export class KeptCluster {
    * cannot stop it, so the start of the new cluster does that.
    */
   #replaced: RunningCluster | undefined;
-  /** The progress callback of the run that has the cluster now. */
   #reportProgress: ClusterPlan['progress'] = () => undefined;
 
-  /**
-   * @param scratchDirectory holds the clusters' own files
-   * @param extraAbilities what every cluster must be able to do for the faults of later runs, such as to delay packets
-   */
+  /** @param extraAbilities what every cluster must be able to do for the faults of later runs */
   constructor(runtime: Runtime, scratchDirectory: string, extraAbilities: readonly Ability[] = []) {
     this.#realRuntime = runtime;
     this.#scratchDirectory = scratchDirectory;
@@ -59,7 +54,6 @@ export class KeptCluster {
     };
   }
 
-  /** The number of runs that the current cluster has served, including the latest. 0 if there is no cluster. */
   get runs(): number {
     return this.#current?.runs ?? 0;
   }
@@ -86,7 +80,6 @@ export class KeptCluster {
     return this.release().catch(() => undefined);
   }
 
-  /** Gives the current cluster to a run, or a new cluster if the current one does not suit that run. */
   #lend(runPlan: ClusterPlan): Cluster {
     if (this.#current !== undefined && !canServe(this.#current.plan, runPlan)) {
       this.#replaced = this.#current;

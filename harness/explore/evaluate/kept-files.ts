@@ -12,7 +12,6 @@ import { collectWithDisks } from '../../store/stored-disks.ts';
 const HELD_ALWAYS_LINES = /^\{"time":\d+,"level":"debug","event":"always",.*\n/gm;
 
 export interface KeptFiles {
-  /** The cluster's own plan, which names the cluster's directory. */
   readonly plan: ClusterPlan;
   /** By node: how many bytes of its log belong to earlier runs. */
   readonly copiedLogBytes: Map<string, number>;
@@ -38,7 +37,6 @@ export function copyNewLogLines({ plan, copiedLogBytes, runs }: KeptFiles, runDi
   }
 }
 
-/** Moves the nodes' data from the directory of the cluster's plan into the directory of the current run. */
 export async function moveDisks(cluster: Cluster, plan: ClusterPlan, runDirectory: string): Promise<void> {
   await collectWithDisks(cluster, plan);
   for (const node of listStoredNodes(plan)) {

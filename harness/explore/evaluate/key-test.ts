@@ -23,9 +23,7 @@ import { summarizeRecord } from './real-evaluator.ts';
 import { hasLeftClusterHealthy } from './sharing-rules.ts';
 
 const KEY_TEST = {
-  /** The number of the earlier run's keys that the test reads. */
   keys: 4,
-  /** How long the workload runs after these reads. */
   loadMs: 700,
   /** This limit only ends a test that hangs. */
   timeLimitMs: 20_000,
@@ -34,7 +32,6 @@ const KEY_TEST = {
 /** These checks only count errors. A single stall can fail them in so short a run, so their failure shows no bug. */
 const COUNTING_CHECKS: readonly string[] = ['errors', 'stats'];
 
-/** The latest run on the kept cluster, with a few keys that it has used. */
 export interface PreviousRun {
   readonly scenario: Scenario;
   readonly keys: readonly Json[];
@@ -45,7 +42,6 @@ interface KeyTestContext {
   /** Gives the test the cluster of the previous run. */
   readonly runtime: Runtime;
   readonly scratchDirectory: string;
-  /** The directory of stored runs. The test's run is copied there only if it did not pass. */
   readonly store: string;
   readonly signal: AbortSignal;
 }
@@ -96,7 +92,6 @@ function toInconclusive(error: unknown): KeyTestResult {
   return { kind: 'inconclusive', summary };
 }
 
-/** The first few keys on which an operation succeeded. */
 export function listFirstKeys(history: History): Json[] {
   const keysByText = new Map<string, Json>();
   for (const entry of history) {
@@ -107,7 +102,6 @@ export function listFirstKeys(history: History): Json[] {
   return [...keysByText.values()];
 }
 
-/** The same cluster and clients under plain load, without faults and without the phases that follow faults. */
 function toKeyTestScenario(scenario: Scenario): Scenario {
   const {
     habits: _habits,

@@ -24,10 +24,7 @@ import { listChanges, InexactReplay } from '../../repro/run/exactness.ts';
 /** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
 const CHECKER_LIMIT_MIN_MS = 2000;
 
-/**
- * @param onChecking is called between a run and its checks
- * @param onStart is called with the virtual clock of each run, before its cluster starts
- */
+/** @param onChecking is called between a run and its checks */
 export function createLocalEvaluator(
   testbed: Testbed,
   onChecking?: () => void,
@@ -92,7 +89,6 @@ async function collectEvidence(
   return { history, startedMs, stopped, checker, problems, kind: name };
 }
 
-/** For a report: runs the scenario with a log of its events, and describes the whole run or the event of one number. */
 async function runAndDescribe(
   scenario: Scenario,
   testbed: Testbed,

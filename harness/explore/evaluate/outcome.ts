@@ -48,10 +48,7 @@ export function toOutcome(
   };
 }
 
-/**
- * Sets `isKnown` if the user has listed the run's failure as known. The symptoms list new failures before known
- * failures, so it is enough to look at the first symptom.
- */
+/** The symptoms list new failures before known failures, so it is enough to look at the first symptom. */
 export function markKnown(outcome: Outcome, knownFailures: readonly string[] = []): Outcome {
   const firstName = outcome.symptoms?.names[0];
   const isKnown = firstName !== undefined && isKnownFailure(knownFailures, firstName, outcome.faultKinds);
@@ -60,7 +57,6 @@ export function markKnown(outcome: Outcome, knownFailures: readonly string[] = [
 
 type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
   Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes' | 'leaders'> & {
-    /** The failures of the harness. */
     readonly problems: readonly unknown[];
   };
 

@@ -21,9 +21,7 @@ import type { EvaluateRequest, WorkerRequest, WorkerResponse } from './pool-work
 import { Watchdog } from './pool-watchdog.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 
-/** The report of a crash quotes this many characters from the end of the process's stderr. */
 const STDERR_CHARACTERS_MAX = 4000;
-/** The time that a process gets to exit after its channel was closed. */
 const EXIT_MS = 500;
 /** The share of its heap that a process may fill before V8 first collects old objects. */
 const INITIAL_HEAP_SHARE = 1 / 8;
@@ -33,7 +31,6 @@ const NEWEST_TUNED_NODE = 26;
 export interface ProcessSettings {
   /** A process is ended if it does not respond for this much real time plus the scenario's time limit. */
   readonly stallMs: number;
-  /** The heap limit of each process. A pool's default is an equal share of the memory. */
   readonly heapMib: number;
   /** Whether V8 counts the code that runs, for `EvaluateOptions.counted`. Counting slows every run down. */
   readonly coverage: boolean;
@@ -46,22 +43,18 @@ interface RunEnd {
   readonly hasCrashed?: boolean;
 }
 
-/** What the pool knows about the scenario that a process is evaluating. */
 export interface CurrentRun {
   readonly seed: string;
   readonly begunMs: number;
   readonly watchdog: Watchdog;
   /** The simulated time that the process has reported last. Only servers and applications report it. */
   simulatedMs?: number | undefined;
-  /** Whether the simulation is over, and the checkers are at work. */
   isChecking: boolean;
 }
 
 export class SimulatorProcess extends PoolWorker<WorkerRequest, RunEnd> {
-  /** Undefined while the process is idle. */
   currentRun: CurrentRun | undefined;
   readonly #settings: ProcessSettings;
-  /** The process that was started last. */
   #child: ChildProcess | undefined;
 
   constructor(settings: ProcessSettings) {
@@ -209,7 +202,6 @@ function listV8Flags(heapMib: number): string[] {
   ];
 }
 
-/** Closes the channel, which makes the process exit. Kills the process if it is still there after `EXIT_MS`. */
 async function endProcess(child: ChildProcess): Promise<void> {
   // A late event must not settle the task of the next process.
   child.removeAllListeners('message').removeAllListeners('close');

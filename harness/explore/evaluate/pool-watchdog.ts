@@ -19,7 +19,6 @@ const BUSY = { cpuMs: 20, withinMs: 2000 } as const;
 const OVERTIME_MS = 8000;
 
 interface WatchdogOptions {
-  /** How long a loaded process may be silent. */
   readonly silenceLimitMs: number;
   /** The limit for the whole run, without the time for loading. Undefined if there is none. */
   readonly realLimitMs: number | undefined;

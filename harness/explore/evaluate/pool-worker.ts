@@ -1,7 +1,4 @@
-/**
- * The main module of a worker process of pool.ts. It simulates and checks the scenarios that its parent sends, one
- * after another, and sends back their outcomes. The process lives as long as the channel to its parent is open.
- */
+/** The main module of a worker process of pool.ts. The process lives as long as its channel to the parent. */
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
@@ -28,12 +25,10 @@ export interface EvaluateRequest {
 export type WorkerResponse =
   /** The process does not hang: it has loaded its modules, or the simulated time of an external system has advanced. */
   | { readonly kind: 'progress'; readonly simulatedMs?: number }
-  /** The run is over, and its checks begin. */
   | { readonly kind: 'checking' }
   | { readonly kind: 'outcome'; readonly outcome: Outcome }
   /** A node never yields, and the process is about to end. */
   | { readonly kind: 'run-away'; readonly summary: string }
-  /** The scenario cannot be run, or the harness failed. */
   | {
       readonly kind: 'error';
       readonly why: string;
@@ -56,24 +51,17 @@ const { adoptMigrated, nameMigration } = await import('../../external/app/migrat
 const { findKind } = await import('../../run/kind.ts');
 const { loadTestbed } = await import('../../run/testbed.ts');
 
-/** How often the process looks whether simulated time has advanced. */
 const PROGRESS_INTERVAL_MS = 250;
 /** A smaller advance is not reported, so that a run whose time hardly advances still counts as hanging. */
 const PROGRESS_MIN_NS = 100 * NANOS_PER_MS;
-/** Matches the innermost frame of a stack trace, such as `at parse (file:///app/a.ts:3:7)`. */
 const FIRST_STACK_FRAME = /\n\s+(at .*)/;
 
-/** The loaded targets with their faults and checkers, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
-/** V8's coverage counters. Undefined unless the pool measures coverage. */
 let coverageCounters: Promise<CoverageCounters> | undefined;
 /** The clock of the latest run, and the time that the parent knows. Undefined if the run reports no progress. */
 let watchedClock: { readonly time: Time; reportedNs: number } | undefined;
 
-/**
- * Simulating a server or an application can take any multiple of the simulated time, so the parent cannot set a fixed
- * deadline. It extends the deadline for as long as these reports arrive.
- */
+/** A simulated server may be arbitrarily slow, so the parent extends its deadline while these reports arrive. */
 function reportProgress(): void {
   if (watchedClock === undefined) return;
   const nowNs = watchedClock.time.now();
@@ -105,7 +93,6 @@ async function respond(request: WorkerRequest): Promise<WorkerResponse> {
   return { kind: 'outcome', outcome: await outcome };
 }
 
-/** An evaluator that works in memory, or with `written` an evaluator that gives the run a directory. */
 async function createEvaluator(testbed: Testbed, { written }: EvaluateOptions): Promise<Evaluator> {
   if (written === undefined) {
     const watchClock = (time: Time): void => {
@@ -118,7 +105,6 @@ async function createEvaluator(testbed: Testbed, { written }: EvaluateOptions): 
   return createStoringEvaluator(testbed, { ...written, reporters: [] });
 }
 
-/** The message of an error. An unexpected error also gets its place in the code. */
 function describeError(error: unknown): string {
   const isExpected = error instanceof UsageError || error instanceof HarnessError;
   if (isExpected || !(error instanceof Error)) return messageOf(error);

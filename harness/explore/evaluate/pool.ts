@@ -25,15 +25,12 @@ export interface PoolOptions extends Partial<ProcessSettings> {
 }
 
 const DEFAULT_STALL_MS = 60_000;
-/** The status line mentions a run that has taken longer than this. */
 const SLOW_RUN_MS = 5000;
-/** The share of the machine's or container's memory for all worker processes together. */
 const MEMORY_SHARE = 0.75;
 /** The memory that a process needs besides its heap: Node.js itself, compiled code and new objects. */
 const OVERHEAD_MIB = 160;
 const HEAP_MIB = { min: 128, max: 2048 };
 
-/** Starts the processes. They load the target, the faults and the checkers from these modules. */
 export function poolEvaluator(modules: TestbedModules, poolOptions: PoolOptions = {}): Evaluator {
   const { jobs = availableParallelism(), warm = jobs, ...given } = poolOptions;
   // The processes together must fit into the memory, so that a simulation that leaks overflows only its own heap.

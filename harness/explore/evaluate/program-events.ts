@@ -20,10 +20,8 @@ import {
 /** Reports quote statuses. This limit keeps a large status from filling the page. */
 const STATUS_FIELDS_MAX = 30;
 
-/** The fields of a node's status, each as JSON text. */
 type StatusFields = Record<string, string>;
 
-/** The status that a node has from this turn on. */
 interface StatusChange {
   readonly turn: number;
   readonly node: string;
@@ -73,7 +71,6 @@ export class ProgramEventLog extends EventLog {
   }
 }
 
-/** A node's status after the turns of an event, and the earlier values of the fields that have changed. */
 function compareStatus(
   changes: readonly StatusChange[],
   firstTurn: number,
@@ -87,7 +84,6 @@ function compareStatus(
   return { status, before: pickChangedFields(previous?.status ?? status, status) };
 }
 
-/** Undefined if the node is dead then, or has not reported a status yet. */
 function findStatusAfter(changes: readonly StatusChange[], turn: number): StatusFields | undefined {
   return changes.findLast((change) => change.turn <= turn)?.status;
 }

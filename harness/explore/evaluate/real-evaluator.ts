@@ -1,7 +1,4 @@
-/**
- * An evaluator for runs that leave a directory in the store, as after `splitbrain test`. It runs one scenario at a
- * time. Every run on a real cluster has such a directory, and a pool can ask for one in the simulator.
- */
+/** An evaluator for runs that leave a directory in the store, as every run on a real cluster does. */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import { failureName } from '../../history/failure-name.ts';
@@ -30,7 +27,6 @@ export function createStoringEvaluator(testbed: Testbed, writeOptions: WriteRunO
   };
 }
 
-/** The outcome of a run, from the record that its directory holds. */
 export function summarizeRecord({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
   const { valid, harnessProblems } = results;
   return {

@@ -12,17 +12,17 @@ import type { SimulatedRun } from './simulate.ts';
 
 type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;
 
-/** The scenario with the operations of its run in place of the generator, and times in place of triggers. */
-export function withListedOperations({ scenario, history }: FinishedRun): Scenario {
-  const hasTriggers = scenario.faults.some(({ trigger }) => trigger !== undefined);
-  const isListed = scenario.operations !== undefined && !hasTriggers;
-  return isListed ? scenario : withRecordedOperations(scenario, history);
+/** Whether the scenario leaves its operations, or the time of a fault, to the run. */
+export function isImplicit({ operations, faults }: Scenario): boolean {
+  return operations === undefined || faults.some(({ trigger }) => trigger !== undefined);
 }
 
-/**
- * The scenario with all operations of its run in the list, including the final operations. The time limit grows to
- * make room for the final operations, but the faults still end at the old limit.
- */
+/** The scenario with the operations of its run in place of the generator, and times in place of triggers. */
+export function withListedOperations({ scenario, history }: FinishedRun): Scenario {
+  return isImplicit(scenario) ? withRecordedOperations(scenario, history) : scenario;
+}
+
+/** Also lists the final operations. The time limit grows to fit them, but faults still end at the old limit. */
 export function withListedFinalOperations({ scenario, history }: FinishedRun): Scenario {
   const { concurrency, timeLimitMs } = scenario;
   // An operation that names its node goes straight there, so the refused attempts at other nodes can be removed.

@@ -9,10 +9,7 @@ import { findWorkload } from '../../run/target/load-target.ts';
 import { type Target, findSystem } from '../../run/target/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 
-/**
- * A cluster with one of these abilities serves only one run. Their faults destroy data or replace nodes, or they need
- * the program on a small disk or under libfaketime.
- */
+/** The faults of these abilities destroy data, replace nodes, or need a small disk or libfaketime. */
 export const SINGLE_USE_ABILITIES: readonly Ability[] = [
   ...listAbilities('files', 'reshaping'),
   'disk-full',
@@ -52,7 +49,6 @@ export function hasOnlyKeyedOperations({ history }: Pick<RunRecord, 'history'>):
   return history.every((entry) => !isClient(entry) || entry.key !== undefined);
 }
 
-/** Whether all faults of the run were healed, the system recovered, and neither harness nor nodes reported an error. */
 export function hasLeftClusterHealthy({ results, logs }: Omit<RunRecord, 'plan'>): boolean {
   return (
     results.harnessProblems.length === 0 &&

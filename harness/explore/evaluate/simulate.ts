@@ -41,18 +41,13 @@ export interface SimulatedRun extends DriveOutcome {
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
-  /** A checksum of all random numbers and events. Equal runs have equal checksums. */
   readonly checksum: string;
   /** The virtual time from before the nodes booted to the end of the run. */
   readonly simulatedNs: number;
   /** The virtual time that corresponds to time 0 of the history. */
   readonly startedNs: number;
-  /** The log of each node, by its name. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
-  /**
-   * For each entry of the history before a cut, the number of events that had run. Empty unless the run had `timeUp`
-   * and the system is a server or an application.
-   */
+  /** The number of events before each entry of the history. Empty unless an external system ran with `timeUp`. */
   readonly eventCounts: readonly number[];
   /** What the run has noted beside its history, such as violated invariants. */
   readonly facts: readonly RunFacts[];
@@ -60,26 +55,21 @@ export interface SimulatedRun extends DriveOutcome {
 
 /** Only `future`, `signal`, `timeUp` and `endMs` can change the run. The other options just watch it. */
 export interface SimulateOptions {
-  /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: SimFuture | undefined;
   readonly observer?: SimObserver | undefined;
   readonly journal?: SimJournal | undefined;
-  /** Aborts when the user interrupts the run. */
   readonly signal?: AbortSignal | undefined;
   /** Aborts when the real time for the run is over. The history then ends with an entry that marks the cut. */
   readonly timeUp?: AbortSignal | undefined;
   /** The real time, by `performance.now()`, by which a run in steps tries to close, with fewer steps if need be. */
   readonly endMs?: number | undefined;
-  /** Is called with the run's virtual clock, before the cluster starts. */
   readonly onStart?: ((time: Time) => void) | undefined;
   /** Is called before the cluster starts, for a debugger that may stop the run. */
   readonly lookOn?: (cluster: Cluster, recorder: Recorder) => Onlooker;
 }
 
 export interface Onlooker {
-  /** The nodes are up, and the test begins. */
   started(): void;
-  /** The run is over, and its cluster is about to stop. */
   ended(): void;
 }
 
@@ -168,7 +158,6 @@ export async function simulate(
   };
 }
 
-/** Ends the history of a run whose real time was up while its cluster was starting. */
 function recordCutStart(world: World, recorder: Recorder, time: Time): DriveOutcome {
   const value = { why: describeCut('the cluster was starting', world) };
   recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
@@ -188,11 +177,9 @@ function planInMemory(scenario: Scenario, { target }: Testbed, runtime: string):
 }
 
 export interface Judgement extends Omit<RunJudgement, 'problems'> {
-  /** The failures of the harness, one sentence each. */
   readonly problems: readonly string[];
 }
 
-/** Checks a run as `splitbrain test` does. Each checker gets `timeoutMs`. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
   const checks = await checkInThisThread(run, testbed.target, checkers, timeoutMs);

@@ -1,7 +1,4 @@
-/**
- * Describes the deciding event of a shrunk failure for the report: what a node handled, the events that led to it, and
- * the user's code that ran for them.
- */
+/** Describes the deciding event of a failure: what a node handled, what led to it, and the user's code for it. */
 import { defined } from '../../base/json.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../platform/read-place.ts';
@@ -11,15 +8,11 @@ import type { EventLog, HandledEvent, StatementOrigin } from './events.ts';
 import { CallCounter } from './handlers.ts';
 import { type SimulateOptions, type SimulatedRun, simulate } from './simulate.ts';
 
-/** A report shows up to this many of the events that led to the deciding event. */
 const CAUSES_MAX = 3;
 /** Counting the calls in a turn takes milliseconds, and a handler may wait for the disk any number of times. */
 const COUNTED_TURNS_PER_EVENT_MAX = 40;
 
-/**
- * Describes the event that a node handled in this turn. The scenario runs once more, to see which functions are called.
- * Undefined if no node handled anything in the turn, or if the second run differs from the first.
- */
+/** Runs the scenario once more, to see which functions handle the event. Undefined if that run differs. */
 export async function witnessEvent(
   { scenario, startedNs, checksum }: SimulatedRun,
   turn: number,
@@ -51,7 +44,6 @@ export async function witnessEvent(
   };
 }
 
-/** Turns logged events into the form that reports store, with the code that `counter` has seen running. */
 class EventDescriber {
   readonly #log: EventLog;
   readonly #counter: CallCounter;
@@ -98,7 +90,6 @@ class EventDescriber {
     return event !== undefined && tied.includes(event) ? tied.indexOf(event) : 0;
   }
 
-  /** The latest of the possible senders in which any of the user's code ran. */
   #findSender(event: HandledEvent): HandledEvent | undefined {
     return listPossibleSenders(event, this.#log).find((sender) => this.#listCode(sender).length > 0);
   }

@@ -1,7 +1,4 @@
-/**
- * Describes a shrunk failure for the report: its problem, its operations, and what each fault interrupted. The run has
- * been observed by an `EventLog`.
- */
+/** Describes a shrunk failure for the report: its problem, its operations, and what each fault interrupted. */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
@@ -30,9 +27,7 @@ export interface Witnessed {
   readonly faults: readonly Need[];
   /** The turns after the start of the test in which a node handled something. One of them may decide the failure. */
   readonly turns: readonly (Pick<NodeEvent, 'what'> & { readonly number: number })[];
-  /** Undefined unless the operation that the checker blames is a read. */
   readonly wrongRead: WrongRead | undefined;
-  /** Whether other continuations of this run (future.ts) only stall connections, and never lose an event. */
   readonly hasOnlyStalls: boolean;
 }
 
@@ -40,7 +35,6 @@ export interface Witnessed {
 const SHOWN_CALLS_MAX = 30;
 const READ_FUNCTIONS = ['read', 'get'];
 
-/** Undefined if no failed check names a problem. */
 export async function witnessRun(
   run: SimulatedRun,
   judgement: Judgement,
@@ -79,7 +73,6 @@ export async function witnessRun(
   };
 }
 
-/** The check's first problem, with its places in the user's code, and without the parts that a diagnosis omits. */
 async function locateFirstProblem(check: CheckResult, { target, modules }: Testbed): Promise<Problem> {
   // A run in memory has no real start time. Its code was loaded after this process began, so that time is used instead.
   const plan = { started: new Date(performance.timeOrigin).toISOString() };
@@ -128,7 +121,6 @@ function withActualStart(fault: FaultRecord, { startedNs }: SimulatedRun, log: E
   return stop === undefined ? fault : { ...fault, start: stop.time - startedNs };
 }
 
-/** For a fault that stops nodes: between which two outputs it stopped a single node, and which writes a kill lost. */
 function describeInterruption(
   { nodes, start, end = Infinity, effect }: FaultRecord,
   { startedNs }: SimulatedRun,
@@ -142,7 +134,6 @@ function describeInterruption(
   return { ...defined({ between }), ...(lost.length > 0 && { lost }) };
 }
 
-/** The node's last output before its stop, and its first output after it. Undefined if either is missing. */
 function findOutputsAround(stop: Entry<'life'>, log: EventLog): [string, string] | undefined {
   if (stop.change === 'down' && !log.describesRestarts) return undefined;
   const outputs = log.outputs.filter(({ node }) => node === stop.node);

@@ -1,7 +1,4 @@
-/**
- * A fast-check arbitrary for the scenarios of simulated runs, for `clusterProperty`. It generates a scenario from a
- * seed, and shrinks a failing scenario through the same rounds as reduce.ts, but without guesses.
- */
+/** A fast-check arbitrary for `clusterProperty`. It shrinks through the rounds of reduce.ts, without guesses. */
 import * as fc from 'fast-check';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import { BEGINNING, type Position, listRound, reseed } from './candidates.ts';
@@ -15,7 +12,6 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
   readonly #rules: ShrinkRules;
   readonly #shouldContinue: () => boolean;
 
-  /** @param shouldContinue is asked before each candidate. If it returns false, there are no more candidates. */
   constructor(createScenario: (seed: number) => Scenario, rules: ShrinkRules, shouldContinue: () => boolean) {
     super();
     this.#createScenario = createScenario;
@@ -37,7 +33,6 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
     return this.#listCandidates(value, start);
   }
 
-  /** Yields the remainder of the round that `start` is in, and then all later rounds. */
   *#listCandidates(failing: Scenario, start: Position): Generator<fc.Value<Scenario>, void> {
     for (const roundIndex of this.#rules.effort.rounds.keys().drop(start.roundIndex)) {
       const from = roundIndex === start.roundIndex ? start : { ...start, roundIndex, cursor: [] };

@@ -22,7 +22,6 @@ export interface Try {
   readonly scenario: Scenario;
   /** Counts the tries of this candidate, from 0. */
   readonly index: number;
-  /** Where the candidate comes from. */
   readonly kind: PassKind | 'guess' | 'proof';
 }
 
@@ -38,10 +37,7 @@ export function listTries(scenario: Scenario, kind: Try['kind'], count = 1): Try
   return Array.from({ length: count }, (_, index) => ({ scenario, index, kind }));
 }
 
-/**
- * The scenario for a candidate's try with this index, where runs repeat exactly. The seed decides the order of messages
- * and timeouts, so a bug that does not show under one seed may show under another.
- */
+/** The seed decides the order of messages and timeouts, so a bug may show only under another seed. */
 export function reseed(scenario: Scenario, index: number): Scenario {
   if (index === 0) return scenario;
   const { steps } = scenario;

@@ -79,7 +79,6 @@ export class ClusterEvaluator implements TryEvaluator {
     });
   }
 
-  /** Stops the shared cluster, and removes the directories of all runs. */
   close(): Promise<void> {
     const removeRuns = (): void => rmSync(this.#directory, { recursive: true, force: true });
     return this.#enqueue(() => this.#kept.release().finally(removeRuns));

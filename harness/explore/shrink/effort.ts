@@ -19,7 +19,6 @@ const WORTHWHILE_SHARE = 0.75;
 interface Round {
   /** The guesses before the passes may cost as much as this many repetitions of the scenario. */
   readonly guessEffort: number;
-  /** The most parts into which a pass splits a list. */
   readonly partsMax: number;
   /** By the kind of its pass: how many tries a candidate gets beyond the minimum. Default: 0. */
   readonly extraTries: Readonly<Partial<Record<PassKind, number>>>;
@@ -84,7 +83,6 @@ export const COSTLY_RUNS: Effort = {
 /** A guest repeats exactly, so it never measures how often a failure shows, and has a fixed number of tries instead. */
 export const GUEST_RUNS: Effort = { ...COSTLY_RUNS, triesMin: 3 };
 
-/** Whether the candidate lists less, takes much less time, or has fewer phases or less load. */
 function isClearlySmaller(candidate: Scenario, best: Scenario): boolean {
   // Without the operations that set the system up, a correct system could fail too.
   const losesSetup =

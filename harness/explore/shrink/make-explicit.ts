@@ -9,7 +9,7 @@ import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import { type Scenario, hasOperationsWithNodes } from '../../repro/run/scenario.ts';
 import type { Target } from '../../run/target/target.ts';
 import { byName } from '../../simulator/late.ts';
-import { isImplicit } from './runner.ts';
+import { isImplicit } from '../evaluate/recorded.ts';
 import type { ShrinkSession } from './session.ts';
 import { withLateRules } from './simplify/settings.ts';
 
@@ -19,7 +19,6 @@ export async function listOperations(session: ShrinkSession): Promise<boolean> {
   return isImplicit(scenario) && offer(session, outcome.recorded);
 }
 
-/** Names the types of the messages that arrive late. */
 export async function listLateMessages(session: ShrinkSession): Promise<void> {
   const { scenario, outcome } = session.best;
   const { messageTypes } = outcome;
@@ -33,7 +32,6 @@ async function offer(session: ShrinkSession, explicit: Scenario | undefined): Pr
   return explicit !== undefined && session.acceptIfFailing({ scenario: explicit, index: 0, kind: 'fine' });
 }
 
-/** Lists the workload's final operations too. Returns whether the best scenario has changed. */
 export async function listFinalOperations(session: ShrinkSession, target: Target): Promise<boolean> {
   if (session.rules.isChaotic || session.isStopped) return false;
   const { scenario, outcome } = session.best;

@@ -41,10 +41,7 @@ function isDelay({ plan }: ScheduledFault): boolean {
   return plan.family === 'slow-link' || (plan.family === 'statements' && plan.kind === 'delay');
 }
 
-/**
- * Whether a run has used fewer nodes, operations or faults than the original run. The two scenarios cannot tell that,
- * because dropping what was planned for the time after the failure removes nothing from the run.
- */
+/** Compares runs and not scenarios, because dropping what was planned after the failure removes nothing. */
 export function hasDoneLess(run: FinishedRun, original: Scenario, originalCounts: Performed): boolean {
   // If the original run killed its process, its operations were not counted, so the time limits are compared instead.
   if (originalCounts.operations === 0 && run.scenario.timeLimitMs < original.timeLimitMs) return true;

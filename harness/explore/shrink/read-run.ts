@@ -37,7 +37,6 @@ export async function readOutcome(
   return { ...outcome, evidence, hasJudged: (check.examined?.judged ?? 0) > 0 };
 }
 
-/** The faults as they were injected, with the nodes that they hit. Empty if the run's directory does not say. */
 function readInjectedPlans(directory: string): FaultPlan[] {
   const file = join(directory, RUN_FILES.faults);
   return existsSync(file) ? (faultPlansShape.safeParse(readJson(file)).data ?? []) : [];

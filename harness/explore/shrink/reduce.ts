@@ -12,10 +12,7 @@ import { estimateCost } from './size.ts';
 
 /** The number of rounds that are made before the final operations are listed. They try hardly any other seeds. */
 const EARLY_ROUNDS = 2;
-/**
- * Within a round, guesses are tried again once the scenario's cost has fallen below this share of what it was at the
- * last guesses. After a smaller gain, the new guesses would resemble those that have passed already.
- */
+/** Guesses are tried again once the cost has fallen below this share. Earlier, they would resemble the last ones. */
 const GUESS_AGAIN_SHARE = 0.6;
 /**
  * The share of the budget for the guesses of a recipe on a real cluster or in a guest. It is limited because all these
@@ -24,7 +21,6 @@ const GUESS_AGAIN_SHARE = 0.6;
  */
 const RECIPE_GUESSES = { first: 0.25, firstMs: 60_000, firstMax: 0.5, later: 0.1 };
 
-/** Shrinks the session's best scenario as far as the time allows. */
 export async function reduce(session: ShrinkSession, target: Target): Promise<void> {
   await listOperations(session);
   await listLateMessages(session);
@@ -52,7 +48,6 @@ async function applyRounds(
   }
 }
 
-/** Returns whether a guess was accepted. */
 async function tryGuesses(session: ShrinkSession, roundIndex: number): Promise<boolean> {
   const { rounds, isGuessWorthTrying } = session.rules.effort;
   const { scenario: best, guesses } = session.best;
@@ -65,7 +60,6 @@ async function tryGuesses(session: ShrinkSession, roundIndex: number): Promise<b
   return true;
 }
 
-/** How long the guesses of this round may take. */
 function planGuessesMs(
   { rules, isRecipe, best, state, budgetMs }: ShrinkSession,
   roundIndex: number,

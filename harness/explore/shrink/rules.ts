@@ -7,10 +7,7 @@ import type { Testbed } from '../../run/testbed.ts';
 import { CHEAP_RUNS, COSTLY_RUNS, GUEST_RUNS, type Effort } from './effort.ts';
 import type { PassRules } from './simplify/pass.ts';
 
-/**
- * Even the smallest simulated run of a server or an application starts whole programs. Shrinking such a run to the end
- * would use up the time that the diagnosis of its cause needs, so these limits apply.
- */
+/** Even a small run of a server or an application is slow, and shrinking must leave time for the diagnosis. */
 interface CostLimits {
   readonly extraTriesMax: number;
   /** A scenario that lists at most this many operations and faults gets only `REMOVING_PASSES`. */
@@ -22,7 +19,6 @@ const WITH_DATABASE: CostLimits = { extraTriesMax: 1, removalsOnlyMax: 12 };
 const WITHOUT_DATABASE: CostLimits = { ...WITH_DATABASE, extraTriesMax: 6 };
 
 export interface ShrinkRules extends Omit<PassRules, 'partsMax'> {
-  /** Whether a scenario gives the same run every time. */
   readonly isExact: boolean;
   readonly isChaotic: boolean;
   readonly effort: Effort;

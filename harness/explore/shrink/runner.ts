@@ -9,6 +9,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { Scenario } from '../../repro/run/scenario.ts';
 import type { EvaluateOptions, Outcome } from '../evaluate/evaluate.ts';
+import { isImplicit } from '../evaluate/recorded.ts';
 import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
 import { type Try, reseed, withDerivedSeed } from './candidates.ts';
 import { type RunEvidence, readClues } from './guess/clues.ts';
@@ -17,7 +18,6 @@ import type { Guess } from './guess/schedule.ts';
 import { withStepsAsRun } from '../../steps/shrink/guesses.ts';
 import { isLong } from './size.ts';
 
-/** Shrinking gives up after the harness has failed in this many runs in a row. */
 const HARNESS_FAILURES_MAX = 3;
 
 export interface TryOutcome extends Outcome {
@@ -41,18 +41,12 @@ export interface TryEvaluator {
 export interface Run {
   readonly scenario: Scenario;
   readonly outcome: TryOutcome;
-  /** The smaller scenarios that the run's failure suggests. */
   readonly guesses: readonly Guess[];
 }
 
 /** A short key for a scenario. The full texts of long scenarios would fill the memory. */
 export function hashScenario(scenario: Scenario): string {
   return createHash('sha1').update(JSON.stringify(scenario)).digest('base64');
-}
-
-/** Whether the scenario leaves its operations, or the time of a fault, to the run. */
-export function isImplicit({ operations, faults }: Scenario): boolean {
-  return operations === undefined || faults.some(({ trigger }) => trigger !== undefined);
 }
 
 /** Replaces the evidence by the guesses that it suggests. Runs are kept, and their histories would fill the memory. */
@@ -77,7 +71,6 @@ export class Runner {
   readonly #runtime: Runtime;
   readonly #failedChecker: string;
   readonly #signal: AbortSignal | undefined;
-  /** By the hash of a scenario: its runs. A simulated scenario has only one. */
   readonly #runs = new Map<string, Promise<Run>[]>();
   #runningCount = 0;
   /** The reason for each failure of the harness since the last usable run. */
@@ -183,7 +176,6 @@ export class Runner {
     return this.#evaluate(scenario, options, blamesHarness);
   }
 
-  /** Asks for the results besides the verdict that shrinking needs if it continues from this scenario. */
   #chooseOptions(scenario: Scenario): TryOptions {
     return {
       // In a guest, a list of a run's operations gives another run.

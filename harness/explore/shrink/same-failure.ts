@@ -15,7 +15,6 @@ import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 export type OriginalFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
 
 const LINEARIZABLE = 'linearizable';
-/** The name of the problem that reads of one stream contradict each other. */
 const DIVERGING_READ = 'stream-order: diverging read';
 
 /** Whether a run has the original failure. That takes the same checker, and normally the same name of problem. */

@@ -38,17 +38,13 @@ export interface SessionOptions {
   readonly enoughMs?: number;
   /** The clock on which the budget is measured. Default: real time. */
   readonly now?: Clock | undefined;
-  /** Aborts when the user interrupts. */
   readonly signal?: AbortSignal;
-  /** Is called after each run. */
   readonly progress?: (state: ShrinkProgress) => void;
 }
 
 /** The smallest failing scenario so far, with its outcome. */
 export interface ShrinkProgress extends Pick<Run, 'scenario' | 'outcome'> {
-  /** The number of runs that were made. */
   readonly tried: number;
-  /** The number of candidates that failed in the same way, and were taken. */
   readonly accepted: number;
 }
 
@@ -65,9 +61,7 @@ export class ShrinkSession {
   readonly budgetMs: number;
   /** Set when the time is up, when the user interrupts, or when the harness keeps failing. No more tries are made. */
   isStopped = false;
-  /** Whether shrinking may pass through oversized runs. */
   acceptsOversized = false;
-  /** The tries that each candidate gets at least. */
   triesMin: number;
 
   readonly #options: SessionOptions;
@@ -110,7 +104,6 @@ export class ShrinkSession {
     return this.#readElapsedMs();
   }
 
-  /** Whether the workload generates the operations of the best scenario. */
   get isRecipe(): boolean {
     return this.best.scenario.operations === undefined;
   }
@@ -119,7 +112,6 @@ export class ShrinkSession {
     return this.best.scenario.faults.length <= FEW_FAULTS_MAX;
   }
 
-  /** Replaces the budget by a later limit, and lets a stopped session go on. */
   extendTime(limitMs: number): void {
     this.#extendedLimitMs = limitMs;
     this.isStopped = false;
@@ -190,7 +182,6 @@ export class ShrinkSession {
     await this.measureResult();
   }
 
-  /** Reruns the best scenario as far as the time allows, and adds the results to its `fails`. */
   async #measure(isEnough: (fails: MeasuredFailureRate) => boolean, limitMs = this.budgetMs): Promise<void> {
     const { best } = this;
     while (!isEnough(best.fails) && this.elapsedMs + best.runMs <= limitMs) {

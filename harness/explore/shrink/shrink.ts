@@ -36,7 +36,6 @@ const STEPS_BUDGET_SHARE = 0.6;
 const RETRY_BUDGET_SHARE = 0.6;
 
 export interface ShrinkOptions extends SessionOptions {
-  /** The fault families give simpler replacements for faults. The target gives its minimum of nodes and its limits. */
   readonly testbed: Pick<Testbed, 'families' | 'target'>;
   /** The runtime on which the evaluator makes its runs. Default: the simulator. */
   readonly runtime?: Runtime;
@@ -53,22 +52,16 @@ export interface ShrinkOptions extends SessionOptions {
 export interface Shrunk extends ShrinkProgress {
   /** Whether shrinking ended because no simpler scenario fails, and not because the time was over. */
   readonly finished: boolean;
-  /** Present if nothing smaller than the original run failed. */
   readonly unchanged?: true;
   /** Whether shrinking finished, and removing any one of the remaining faults made the failing check pass. */
   readonly needsEachFault: boolean;
-  /**
-   * Where runs repeat exactly: whether removing any one fault or other disturbance (troubles.ts) made the failing
-   * check pass. This can be true although shrinking did not finish.
-   */
+  /** Where runs repeat exactly: whether each remaining trouble was proved necessary, even if time ran out. */
   readonly isProved?: boolean;
   /** On real clusters: in how many reruns the result failed. Absent if there was no time to measure that. */
   readonly fails?: MeasuredFailureRate;
-  /** On real clusters: the failure of the harness that ended shrinking. */
   readonly harnessFailure?: string;
 }
 
-/** The original scenario did not show its failure again. */
 export class NotRepeated extends Error {
   readonly outcomes: readonly Outcome[];
 
@@ -78,10 +71,7 @@ export class NotRepeated extends Error {
   }
 }
 
-/**
- * Resolves with the smallest scenario that was found within the budget and that has the given failure. Rejects like the
- * evaluator if the scenario cannot be run, and with NotRepeated if it does not fail.
- */
+/** Rejects like the evaluator if the scenario cannot be run, and with NotRepeated if it does not fail. */
 export async function shrink(
   scenario: Scenario,
   failure: Failure,
@@ -151,7 +141,6 @@ async function startSession(
   throw new NotRepeated(failure, misses);
 }
 
-/** Each run in steps that fails suggests versions with fewer steps. */
 async function dropSteps(session: ShrinkSession): Promise<void> {
   const limitMs = session.rules.isChaotic ? Infinity : STEPS_BUDGET_SHARE * session.budgetMs;
   while (session.best.scenario.steps !== undefined) {

@@ -1,7 +1,4 @@
-/**
- * Turns the result of shrinking into the content of `repro.json`: the scenario that repeats the failure, and a summary
- * of its size from which reports say, for example, that the failure takes 3 operations and one kill.
- */
+/** Turns the result of shrinking into the content of `repro.json`: the scenario, and a summary of its size. */
 import { PROGRESS } from '../../history/progress.ts';
 import { plansRemoval } from '../../run/drive/closing/plan.ts';
 import type { Repro, ReproDraft } from '../../repro/run/repro.ts';
@@ -29,10 +26,7 @@ export function buildShrunkRepro(
   return { scenario, failure: outcome.failure ?? originalFailure, shrunk, ...(fails && { fails }) };
 }
 
-/**
- * Lost messages and the removal of a minority of the nodes at the end are not in any schedule of faults. They are
- * listed all the same, because a report would otherwise say that the failure needs no fault.
- */
+/** Includes the troubles outside the schedule, or a report would say that the failure needs no fault. */
 function describeFaults({ scenario, outcome, isProved }: Shrunk): string[] {
   const { faults, families } = outcome;
   const scheduled = families?.map((family, index) => labelFault(family, faults[index])) ?? faults;

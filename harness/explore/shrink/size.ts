@@ -19,13 +19,11 @@ import type { LateRule, SimSettings } from '../../simulator/options.ts';
 export const GUEST_FEW_FAULTS_MAX = 6;
 /** A candidate that keeps more than this share of the operations, and of the time, has gained little. */
 const SMALL_GAIN_KEPT_SHARE = 0.9;
-/** A scenario that lists at most this many operations and faults is short. */
 const SHORT_LISTED_MAX = 12;
 /** Costs are counted in operations. These are the costs of a run's start and end, and of each simulated second. */
 const COST = { perRun: 30, perSecond: 10 };
 /** Sizes are whole numbers. Numbers in a scenario are counted in thousandths, so that a share such as 0.25 counts. */
 const THOUSANDTHS = 1000;
-/** The size of one setting of the simulator, such as the latency or the rate of loss. */
 const SETTING_SIZE = { off: 0, constant: 1, distribution: 2 };
 
 /** Whether the candidate keeps all faults, and removes only a little of the operations or of the time. */
@@ -39,7 +37,6 @@ export function isSmallGain(candidate: Scenario, scenario: Scenario): boolean {
   return keptShare > SMALL_GAIN_KEPT_SHARE && keptShare < 1;
 }
 
-/** Whether `a` is smaller than `b` in the first dimension of `measureSize` in which they differ. */
 export function isSimpler(a: Scenario, b: Scenario): boolean {
   const sizeA = measureSize(a);
   const sizeB = measureSize(b);
@@ -82,7 +79,6 @@ function measureSize(scenario: Scenario): number[] {
   });
 }
 
-/** How many of the optional phases after the faults the scenario has: progress, the audit, and the audit's removal. */
 export function countPhases(scenario: Scenario): number {
   const phases = [scenario.progressLimitMs > 0, scenario.audit !== undefined, plansRemoval(scenario)];
   return phases.filter(Boolean).length;
@@ -102,7 +98,6 @@ export function estimateCost(
   return COST.perRun + COST.perSecond * seconds + (operationCount ?? rate * seconds);
 }
 
-/** The number of operations and faults that a scenario lists. Operations that the workload generates do not count. */
 export function countListed({ operations = [], faults }: Scenario): number {
   return operations.length + faults.length;
 }
@@ -124,10 +119,7 @@ export function needsMoreShrinking(
   return !shrunk.finished && (!isInGuest || hasBudget || shrunk.faults.length > GUEST_FEW_FAULTS_MAX);
 }
 
-/**
- * The optional fields of a scenario that hold an object, such as `options` and `habits`. They are found by their shape,
- * so that a new field needs no code here. `settings` is required, and `environment` only records facts.
- */
+/** Fields such as `options` and `habits`. They are found by their shape, so that a new field needs no code here. */
 export function listOptionalObjects(scenario: Scenario): { field: string; value: JsonObject }[] {
   return Object.entries<unknown>({ ...scenario }).flatMap(([field, value]) =>
     field !== 'settings' && field !== 'environment' && isJsonObject(value) ? [{ field, value }] : [],
@@ -139,7 +131,6 @@ export function measureFaultPlan({ parameters }: FaultPlan): number {
   return 1 + listLeaves(parameters).length;
 }
 
-/** The time limit, and the time of each operation and of each start and end of a fault, in milliseconds. */
 export function listTimes({ timeLimitMs, operations = [], faults }: Scenario): number[] {
   return [
     timeLimitMs,
@@ -166,13 +157,11 @@ function measureLateRule({ types, mostMs }: LateRule): number {
   return 1 + Math.round(mostMs) + (Array.isArray(types) ? types.length : sumNumbers(types.share));
 }
 
-/** All values at any depth that are neither arrays nor objects. */
 export function listLeaves(value: Json): (string | number | boolean | null)[] {
   if (typeof value !== 'object' || value === null) return [value];
   return Object.values(value).flatMap(listLeaves);
 }
 
-/** The sum of the absolute values of all numbers at any depth, in thousandths. */
 function sumNumbers(value: Json): number {
   const numbers = listLeaves(value).filter((leaf) => typeof leaf === 'number');
   return sum(numbers.map((number) => Math.round(THOUSANDTHS * Math.abs(number))));

@@ -13,7 +13,6 @@ import { withLateRules } from './simplify/settings.ts';
 export interface Trouble {
   /** A description for the report, which completes the sentence "It needs …". */
   readonly words: string;
-  /** The scenario without this one trouble. */
   readonly without: Scenario;
 }
 
@@ -46,7 +45,6 @@ function withoutSetting(scenario: Scenario, setting: FaultSetting): Scenario {
   }
 }
 
-/** One scenario for each trouble, scheduled or not, that lacks just that trouble. */
 export function listWithoutEachTrouble(scenario: Scenario): Scenario[] {
   return [
     // The progress phase and the recovery audit each take a minority of the nodes away.

@@ -25,7 +25,6 @@ const shortFaults: FaultSelection = ({ lastsMs }) => lastsMs === undefined;
 const shortAndCommonLong: FaultSelection = ({ lastsMs }, _, index) => lastsMs === undefined || index === 0;
 /** The faults that only slow an instance down, such as delays of statements. */
 const delays = isOneOf(MILD_FAULTS);
-/** All faults of database connections, including delays. */
 const connections: FaultSelection = (family, kind) => classifyFault(family, kind) === 'ofConnections';
 const brokenConnections: FaultSelection = (...fault) => connections(...fault) && !delays(...fault);
 /** Pauses of one node at a time, so that a lease expires while its holder is paused and the others go on. */
@@ -43,13 +42,10 @@ export interface ApplicationTurn {
   readonly faultFreeShare?: number;
   /** While the instances start, statements are `delayed`, or connections are `broken` too. Default: neither. */
   readonly start?: 'delayed' | 'broken';
-  /** Whether many clients work without a rate limit. */
   readonly isFullSpeed?: boolean;
   /** The length of the run. Default: the search's time limit, or a part of it if the turn omits the long faults. */
   readonly timeLimitMs?: number;
-  /** The range of the mean time between two faults, if it is not the default of application-turns.ts. */
   readonly intervalMs?: LogRange;
-  /** The range of the operations per second, if it is not the default in weights.ts. */
   readonly rate?: LogRange;
 }
 

@@ -20,14 +20,9 @@ import { drawApplicationNetwork } from './draw-settings.ts';
 import { type SearchSpace, type Strategy, listParts, pickPartnerIndex } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
-/**
- * The kinds of the fault type `statements` that break a connection, in the order in which turns use them. `reply` comes
- * first, because it can hit any statement, and so reach any code that handles errors.
- */
+/** In the order of their use. `reply` is first, because it can hit any statement, and so any error handler. */
 const BREAKING_KINDS = ['reply', 'transaction', 'commit'] as const;
-/** The longest delay of a statement while the instances start is picked from this range. */
 const START_DELAY_MS = { low: 30, high: 400 };
-/** The mean time between two faults, for a turn that states none. */
 const DEFAULT_INTERVAL_MS = { low: 1500, high: 5000 };
 /** A run that omits the search's long faults gets this share of the time limit, since it needs no room for them. */
 const SHORT_RUN_SHARE = 0.6;
@@ -79,7 +74,6 @@ function listTurns(space: SearchSpace, isSimulated: boolean): readonly Applicati
   return simulated.filter((turn) => filterKinds(parts, turn.faults).length > 0);
 }
 
-/** The faults of a run and its length, which never exceeds the time limit of the search. */
 function drawTurnFaults(
   { parts: regularParts, rareParts = [], fixed, hasDevices }: SearchSpace,
   turn: ApplicationTurn,
@@ -114,7 +108,6 @@ function hasLongFaults(parts: readonly NemesisPart[]): boolean {
   return parts.some(({ family }) => family.lastsMs !== undefined);
 }
 
-/** The single kind of fault that a turn repeats, after this many such turns. */
 function pickRepeatedKind(parts: readonly NemesisPart[], earlierRepeats: number): NemesisPart {
   // Kinds that `BREAKING_KINDS` does not list come last.
   const rank = ({ kinds: [kind] }: NemesisPart): number => {

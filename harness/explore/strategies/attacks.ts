@@ -25,7 +25,6 @@ export interface AttackRequest {
 
 export interface Attacks {
   readonly faults: ScheduledFault[];
-  /** The planned time at which the last attack has ended and the system has had a rest. */
   readonly endMs: number;
 }
 
@@ -37,10 +36,7 @@ export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest)
   );
 }
 
-/**
- * One attack on the leader, or one for each node if the leader may stay unknown. Undefined if the leader
- * cannot be attacked. The time is divided into equal slots: rest, attack, rest, attack, and so on, ending with a rest.
- */
+/** The time is divided into equal slots: rest, attack, rest, and so on. Undefined if no attack is possible. */
 export function planFirstAttacks(
   request: AttackRequest,
   limitMs: number,
@@ -70,7 +66,6 @@ export function planFirstAttacks(
   return { faults, endMs: slotCount * slotMs };
 }
 
-/** Whether the schedule has an attack like those of `planFirstAttacks`. */
 export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
   return faults.some(({ until, plan }) => until !== undefined && plan.kind === LEADER_KIND);
 }

@@ -1,7 +1,4 @@
-/**
- * Turns what a strategy has picked for a run into a scenario. The strategies differ in their faults and in the sort of
- * their clients. All other fields follow from these two in the same way for each strategy.
- */
+/** Completes a scenario from the faults and the sort of clients that a strategy has picked. */
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/service/stalls.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
@@ -15,7 +12,6 @@ import { type SearchSpace, listParts } from './strategy.ts';
 import { type ClientWeights, WEIGHTS } from './weights.ts';
 
 export interface DrawnRun extends Pick<Scenario, 'faults' | 'timeLimitMs' | 'steps' | 'startTrouble'> {
-  /** How the simulated network and disks differ from the defaults. */
   readonly settings?: Partial<SimSettings>;
   readonly clients: ClientWeights;
 }
@@ -58,10 +54,6 @@ function planStalls(scenario: Scenario): Pick<Scenario, 'stallMs' | 'toleratedMs
   };
 }
 
-/**
- * What only node programs have: the spare nodes that the faults need, values for the target's own options, and the
- * share of the program's calls of `rarely` that are enabled.
- */
 function drawProgramFields(
   space: SearchSpace,
   { workload, nodes, faults }: Scenario,

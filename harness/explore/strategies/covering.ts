@@ -15,7 +15,6 @@ export type Partition = readonly (readonly NodeId[])[];
 /** One case of a goal: sets of nodes, of which no two may have nodes in the same group. */
 type Separation = readonly (readonly NodeId[])[];
 
-/** The goals, named as in the paper. */
 export const GOALS = [
   // Any two nodes are in different groups.
   '2-splitting',
@@ -36,10 +35,7 @@ const SUBSETS_MAX = 100;
 /** Two nodes can be separated in only one way, so there is nothing to choose. */
 const NODES_MIN = 3;
 
-/**
- * Partitions that together cover the goal, or the first `countMax` of them. Each is chosen greedily, as the candidate
- * that covers the most remaining separations. Empty if there are too few nodes.
- */
+/** Chooses greedily: each partition is the candidate that covers the most remaining separations. */
 export function drawCoveringPartitions(
   goal: Goal,
   nodes: readonly NodeId[],
@@ -75,7 +71,6 @@ function covers(partition: Partition, separation: Separation): boolean {
   );
 }
 
-/** The separations that make up the goal, in random order. */
 function listSeparations(goal: Goal, nodes: readonly NodeId[], random: Random): Separation[] {
   const subsetsOfSize = (size: number): NodeId[][] => sampleSubsets(nodes, size, random);
   switch (goal) {
@@ -107,7 +102,6 @@ function drawPartition(goal: Goal, nodes: readonly NodeId[], random: Random): Pa
   );
 }
 
-/** A partition that covers this separation: each set is a group, and the remaining nodes are another group. */
 function buildPartition(sets: Separation, nodes: readonly NodeId[]): Partition {
   const remainingNodes = nodes.filter((node) => !sets.flat().includes(node));
   return [...sets, remainingNodes].filter((group) => group.length > 0);
@@ -119,7 +113,6 @@ function sampleSubsets<T>(items: readonly T[], size: number, random: Random): T[
   return Array.from({ length: SUBSETS_MAX }, () => random.shuffle(items).slice(0, size));
 }
 
-/** The binomial coefficient. */
 function countSubsets(itemCount: number, size: number): number {
   return size === 0 ? 1 : (countSubsets(itemCount - 1, size - 1) * itemCount) / size;
 }

@@ -50,7 +50,6 @@ export function drawClients(
   return { concurrency, ...defined({ rate, habits }) };
 }
 
-/** A value for each habit that the search allows. */
 function drawHabitValues(space: SearchSpace, run: Run, random: Random): Pick<Habits, HabitName> {
   const { contention, keyLife, mixMs, bursts, crowd, patienceMs, impatience } = WEIGHTS.habits;
   const drawMs = (range: LogRange): number => Math.round(logBetween(random, range));

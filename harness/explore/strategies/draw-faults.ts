@@ -81,7 +81,6 @@ export function drawSoloSchedule(
   return wantsOutages && crashes ? repeat(crashes.family, outages.kinds, outages.intervalMs) : undefined;
 }
 
-/** The random subset of the search's families that an ordinary run mixes. It may be empty. */
 export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Random): NemesisPart[] {
   const { unweighted, rare } = WEIGHTS.faults;
   const unweightedCount = parts.filter((part) => !hasSearchShare(part)).length;
@@ -100,10 +99,7 @@ export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Ran
   ];
 }
 
-/**
- * A schedule that mixes these families. Each family gets a random subset of its kinds, and its own interval. Each fault
- * keeps its duration if it is injected late.
- */
+/** A schedule that mixes these families. Each gets a random subset of its kinds, and its own interval. */
 export function drawSchedule(
   parts: readonly NemesisPart[],
   { fixed: { timeLimitMs: limitMs }, isExternal }: SearchSpace,
@@ -135,7 +131,6 @@ function allowsAnyPartition({ family, kinds }: NemesisPart): boolean {
   return acceptsSides && kinds.length === Object.keys(family.kinds).length;
 }
 
-/** Keeps the times of the faults, and replaces their partitions by a set that covers a goal (covering.ts). */
 function withCoveringPartitions(
   faults: readonly ScheduledFault[],
   family: FaultFamily,

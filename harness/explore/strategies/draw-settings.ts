@@ -9,9 +9,7 @@ import type { Theme } from './guest-weights.ts';
 import type { SearchSpace } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
-/** The number of different seeds with which a rule for late messages selects its message types. */
 const TYPE_SEEDS = 1000;
-/** Shares are rounded to this many significant digits, which keeps them readable in a repro. */
 const SHARE_DIGITS = 2;
 
 /** The settings for node programs and servers. A target that needs timely messages only gets slow disks. */
@@ -49,7 +47,6 @@ export function drawGuestSettings(
   };
 }
 
-/** The settings for the network between an application's instances and their databases or servers. */
 export function drawApplicationNetwork({ hasDevices }: SearchSpace, random: Random): Partial<SimSettings> {
   const { degradeChance, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;
   const { least, mean } = hasDevices ? deviceLatencyMs : applicationLatencyMs;
@@ -69,12 +66,10 @@ export function drawTcpSegments(random: Random, chance: number): Partial<SimSett
   };
 }
 
-/** For example, 0.012345 becomes 0.012. */
 export function roundShare(share: number): number {
   return Number(share.toPrecision(SHARE_DIGITS));
 }
 
-/** Rules that make some types of messages arrive seconds late (simulator/late.ts), up to the time `untilMs`. */
 function drawLateRules(untilMs: number, random: Random): LateRule[] {
   const { late } = WEIGHTS.simulator;
   return Array.from({ length: random.pick(late.ruleCounts) }, () => {
@@ -90,7 +85,6 @@ function drawLateRules(untilMs: number, random: Random): LateRule[] {
   });
 }
 
-/** The delays of messages are constant, widely spread, or mostly short with a long tail. */
 function drawLatency(random: Random): Distribution {
   const { least, constant, uniform, exponential } = WEIGHTS.simulator.latencyMs;
   return random.pick<Distribution>([

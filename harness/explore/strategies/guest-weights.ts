@@ -8,7 +8,6 @@ import { type StepWeights, WEIGHTS } from './weights.ts';
 export interface Theme extends StepWeights {
   /** The mean time of a sync. With 0, the setting keeps its default. */
   readonly syncMs: readonly number[];
-  /** The values of the setting `stalls`. */
   readonly stalls: readonly number[];
 }
 
@@ -83,7 +82,6 @@ const MOMENTS: Theme = {
 };
 
 export const GUEST_WEIGHTS = {
-  /** The operations per second of all clients together, in the runs that do not go in steps. */
   rate: { low: 8, high: 30 },
   /** A shorter run in steps is not worth the start of its nodes. */
   stepShareMin: 0.2,

@@ -26,7 +26,6 @@ import { getFamilyWeights } from './weights.ts';
 
 export interface RoundSpace extends SearchSpace {
   readonly nodes: readonly NodeId[];
-  /** The nodes of the smallest cluster that the target allows. */
   readonly fewestNodes: readonly NodeId[];
   /** Returns the rare faults that test a claim of this workload. */
   readonly listRare: (workload: string) => readonly NemesisPart[];
@@ -46,7 +45,6 @@ export interface Stretch {
 
 export interface Recipe {
   readonly stretches: readonly Stretch[];
-  /** Present if the run has a smaller cluster than the other runs. */
   readonly fewerNodes?: readonly NodeId[];
   /** True if the seed may not add faults of other families. */
   readonly isPlain?: boolean;
@@ -57,10 +55,8 @@ export interface Recipe {
 /** A stretch as round-weights.ts lists it. Without `kind`, it has all allowed kinds and the default length. */
 type ListedStretch = Omit<Stretch, 'part'> & { readonly family: string; readonly kind?: string };
 
-/** The recipes that all workloads share, grouped by their place in the round. */
 type SharedRecipes = Readonly<Record<'early' | 'long' | 'middle' | 'last', readonly Recipe[]>>;
 
-/** The runs of a round, in order. The workloads alternate. */
 export function planRound(space: RoundSpace): (Recipe & { readonly workload: string })[] {
   const { early, long, middle, last } = planSharedRecipes(space);
   const faultless: Recipe = { stretches: [], isPlain: true };
@@ -116,7 +112,6 @@ function planSteps(deck: DeckName, attacks: readonly NemesisPart[], parts: reado
   return { stretches: parts.map((part) => ({ part })), inSteps: { deck, attacks, parts } };
 }
 
-/** The recipe with the listed stretches that the search allows. Empty if it allows none of them. */
 function planListed(listed: readonly ListedStretch[], space: RoundSpace): Recipe[] {
   const stretches = listed.flatMap(({ family, kind, length, isLong }): Stretch[] => {
     const part = findParts([family], space).at(0);
@@ -130,7 +125,6 @@ function planListed(listed: readonly ListedStretch[], space: RoundSpace): Recipe
   return stretches.length === 0 ? [] : [{ stretches }];
 }
 
-/** A run with only this family. It goes in steps if the family can attack the leader. */
 function planRareFamily(part: NemesisPart, space: RoundSpace): Recipe {
   const attacks = listAttackParts({ ...space.attacks, parts: [part], nodes: space.nodes });
   if (attacks.length === 0) return { stretches: [{ part }], isPlain: true };
@@ -155,17 +149,13 @@ function planRemainingFamilies(
   return [...solo, ...shared.map((stretches) => ({ stretches }))];
 }
 
-/**
- * Whether a run in steps may have this kind of fault. Such runs share a cluster. So the fault must leave the cluster
- * intact, and must not need an ability that is set up only on demand when a cluster starts.
- */
+/** Runs in steps share a cluster, so their faults must leave it intact, and need no on-demand ability. */
 function suitsSteps(family: FaultFamily, kind: string): boolean {
   const destroysData = ROUND_WEIGHTS.soloFamilies.some((name) => name === family.name);
   const abilities = requiredAbilities(family, kind);
   return !destroysData && !abilities.some((ability) => ON_DEMAND_ABILITIES.includes(ability));
 }
 
-/** The search's parts for these families, in the order of the names. */
 export function findParts(familyNames: readonly string[], { parts }: SearchSpace): NemesisPart[] {
   return familyNames.flatMap((name) => parts.filter(({ family }) => family.name === name));
 }

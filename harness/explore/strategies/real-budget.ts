@@ -9,21 +9,15 @@
  */
 import type { Scenario } from '../../repro/run/scenario.ts';
 
-/** The allowance for slow failovers, the recovery and the audit of one run. */
 const OVERHEAD_MS = 120_000;
-/**
- * A run's work counts as hung once it has taken both this multiple of its time limit (plus the overhead), and this
- * share of the budget.
- */
+/** A run's work counts as hung once it has exceeded both of these limits. */
 const HUNG_TIME_LIMIT_FACTOR = 2;
 const HUNG_BUDGET_SHARE = 1 / 3;
 /** The least work for which a run in steps is worth its start. */
 const STEPS_WORK_MS_MIN = 8000;
-/** The time that is reserved for a closing before any has been measured. */
 const INITIAL_CLOSING_MS = 3000;
 /** At most this share of the budget is reserved for a closing, so that one slow recovery does not end the search. */
 const CLOSING_SHARE_MAX = 1 / 4;
-/** How long a last run with a schedule may outlast the budget. */
 const GRACE_MS = 15_000;
 
 type Run = Pick<Scenario, 'steps' | 'timeLimitMs' | 'recoveryLimitMs'>;
@@ -41,11 +35,9 @@ export class RealBudget {
   readonly #workloadCount: number;
   readonly #now: () => number;
   readonly #deadlineMs: number;
-  /** The time that is reserved for the closing of the next run. */
   #closingMs = INITIAL_CLOSING_MS;
   #startedRuns = 0;
 
-  /** The budget begins at once. `now` returns the time in milliseconds. */
   constructor(budgetMs: number, workloadCount: number, now = (): number => performance.now()) {
     this.#budgetMs = budgetMs;
     this.#workloadCount = workloadCount;

@@ -51,12 +51,7 @@ function listLongFaults({ hasDevices, parts }: SearchSpace): Requirement[] {
   return longParts.flatMap(({ family }) => listRequiredFaults(family.name));
 }
 
-/**
- * Removes the requirement `FAILOVER` if none of the runs attacks the leader. A user who names the seeds has thereby
- * chosen the faults, and can pass without an attack.
- *
- * @param draw returns the scenario of the run with this index, from 0
- */
+/** Drops `FAILOVER` if no run attacks the leader, as may happen when the user names the seeds. */
 export function dropUnplannedAttack(
   requirements: readonly Requirement[],
   draw: (runIndex: number) => Pick<Scenario, 'faults' | 'steps'>,
@@ -67,7 +62,6 @@ export function dropUnplannedAttack(
   return requirements.filter((requirement) => requirement !== FAILOVER);
 }
 
-/** Whether the run can meet the requirement `FAILOVER`. */
 function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
   // A run in steps on real nodes (draw-steps.ts) is the only sort of run that has `stepsMin`. It holds each fault
   // until a failover, unless the fault is marked to keep its planned length.

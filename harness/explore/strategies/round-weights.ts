@@ -24,27 +24,22 @@ export const ROUND_WEIGHTS = {
   ],
   /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
   soloFamilies: ['bit-flip', 'membership', 'files'],
-  /** The length of the stretch of a solo family, and that of a stretch which states no length. */
   soloLength: 0.5,
   defaultLength: 0.2,
   /** These families get no nested faults: the recovery from a crash often repairs damaged files, and hides the bug. */
   fileDamageFamilies: ['bit-flip', 'files'],
-  /** The families whose faults may occur inside a fault of a stretch. */
   nestedFamilies: ['kill', 'pause', 'partition', 'crash-point', 'clients', 'slow-link'],
   /** The chance that a stretch has a nested fault, and when that begins and ends, as shares of the outer fault. */
   nested: { chance: 0.4, startBetween: [0.6, 0.85], end: 0.95 },
-  /** The families that go on during all stretches of a run, each with the chance `backgroundChance`. */
   backgroundFamilies: ['maintenance'],
   backgroundChance: 0.6,
   /** The most stretches in a run of the families that the lists above leave out. */
   stretchesMax: 4,
-  /** The mean time between two faults of a stretch. */
   intervalMs: { low: 800, high: 2500 },
   /** Lengths without faults. Before the first fault, clients connect and write. After the last, nodes catch up. */
   margin: { before: 0.08, after: 0.1 },
   /** A shorter run is not worth the start of a cluster. */
   runMsMin: 10_000,
-  /** The chance that a server's clients work at full speed, in a run with only short faults. */
   fullSpeedChance: 0.85,
   /** In a run in steps, each node has its own clients (steps/run/burst-load.ts). */
   stepClients: { perNode: 16, countMax: 64 },

@@ -104,7 +104,6 @@ function layOutStretches(
   };
 }
 
-/** One fault that lasts for the whole span. */
 function planSingleFault(
   part: NemesisPart,
   span: Span,
@@ -135,7 +134,6 @@ function drawNestedSpan(outer: Span, random: Random): Span {
   return { start: timeAt(random.between(...startBetween)), end: timeAt(end) };
 }
 
-/** A server's clients usually work at full speed, unless the user has named a rate. */
 function pickClients(
   { isExternal, rate }: RoundSpace,
   stretches: readonly Stretch[],

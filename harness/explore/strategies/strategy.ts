@@ -9,12 +9,10 @@ import type { AttackRequest } from './attacks.ts';
 
 /** Everything that the user's options leave open. */
 export interface SearchSpace {
-  /** The fields that the options set for all scenarios, such as the target and the time limit. */
   readonly fixed: FixedFields;
   readonly workloads: readonly string[];
   /** The possible sizes of the cluster. The first is the default size, and any others are smaller. */
   readonly nodeCounts: readonly number[];
-  /** The faults that runs regularly use. */
   readonly parts: readonly NemesisPart[];
   /** The faults that few runs use, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
@@ -29,17 +27,14 @@ export interface SearchSpace {
   readonly rate?: number | undefined;
   /** The operations per second to which a workload limits itself, by the workload's name. */
   readonly rates?: Readonly<Record<string, number | undefined>>;
-  /** True for a server or an application, and false for a node program. */
   readonly isExternal?: boolean;
   /** See `Runtime.isOpaque`. Such nodes are emulated, so each operation and each idle second costs real time. */
   readonly isOpaque?: boolean | undefined;
-  /** Whether the runtime can crash a node at a moment, such as just after a write. */
   readonly hasCrashPoints?: boolean;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether a run in steps on a real cluster may be longer than the time limit. */
   readonly allowsLongRuns?: boolean;
-  /** Whether the instances of an application are devices, which keep their own data and synchronize it. */
   readonly hasDevices?: boolean;
   /** True if only faults may delay or lose messages, for example because the target's claims depend on that. */
   readonly isTimely?: boolean | undefined;
@@ -49,7 +44,6 @@ export interface SearchSpace {
   readonly attacks?: Omit<AttackRequest, 'nodes'> | undefined;
   /** The settings of the simulator that the user has given. They replace the settings that are picked at random. */
   readonly settings?: JsonObject;
-  /** The ranges from which the target's own options are picked, by the workload's name. */
   readonly options?: RangesByWorkload;
 }
 
@@ -91,10 +85,7 @@ export function pickPartnerIndex(runNumber: number, workloadCount: number, partn
   return (earlierRuns + Math.floor(earlierRuns / leastCommonMultiple)) % partnerCount;
 }
 
-/**
- * A strategy in which several spaces take turns. Each goes through its own cycle from its seed 1 on, so a space with a
- * short cycle gets few runs.
- */
+/** Several spaces take turns. Each goes through its own cycle, so a space with a short cycle gets few runs. */
 export function mixStrategies(
   spaces: readonly SearchSpace[],
   create: (space: SearchSpace) => Strategy,

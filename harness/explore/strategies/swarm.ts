@@ -27,13 +27,11 @@ import { WEIGHTS } from './weights.ts';
 /** One run in this many attacks the leader, beginning with seed 1. A search needs one such run to pass. */
 const ATTACK_EVERY_RUNS = 32;
 
-/** @param fixedNodes the nodes that the system prescribes, if the search may not pick the size of the cluster */
 export function createSwarm(space: SearchSpace, fixedNodes?: readonly NodeId[]): Strategy {
   const draw = (seed: string): Scenario => drawScenario(space, seed, { fixedNodes, forcesFailovers: true });
   return { cycleLength: ATTACK_EVERY_RUNS, draw, hasFewRuns: space.isExternal === true };
 }
 
-/** Without `forcesFailovers`, each run has a random schedule. */
 export function drawScenario(
   space: SearchSpace,
   seed: string,
@@ -84,7 +82,6 @@ function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], rand
   return usesDefault ? defaultCount : random.pick(smallerCounts);
 }
 
-/** An attack, or steps. Undefined if this seed gets neither, or if the search lacks the faults for them. */
 function drawFailoverRun(
   space: SearchSpace,
   seed: number,
@@ -107,7 +104,6 @@ function drawFailoverRun(
   return steps && { ...shared, ...steps, timeLimitMs };
 }
 
-/** @param focusParts the fault types of a focus run, which are otherwise picked at random */
 function drawScheduledRun(
   searchSpace: SearchSpace,
   nodes: readonly NodeId[],

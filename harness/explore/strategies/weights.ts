@@ -13,10 +13,7 @@ import type { FaultFamily } from '../../cluster/fault.ts';
 
 type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
 
-/**
- * The weights of the built-in families, by name. `searchShare` is the least share of the runs that have the family, and
- * `intervalMsMin` is the least mean time between two of its faults.
- */
+/** `searchShare` is the least share of the runs with the family, and `intervalMsMin` its least interval. */
 const FAMILIES: Readonly<Partial<Record<string, FamilyWeights>>> = {
   'crash-point': { searchShare: 0.7, intervalMsMin: 1500 },
   partition: { searchShare: 0.6 },
@@ -34,7 +31,6 @@ const FAMILIES: Readonly<Partial<Record<string, FamilyWeights>>> = {
   scenario: { intervalMsMin: 4000 },
 };
 
-/** The faults of simulated runs that follow a schedule (swarm.ts, draw-faults.ts). */
 const FAULTS = {
   /** The families without a `searchShare`. A run has few of them, because many faults at once stall a system. */
   unweighted: {
@@ -49,7 +45,6 @@ const FAULTS = {
    * application's search, all such families share `chanceEach`.
    */
   rare: { chanceEach: 0.1, chanceSumMax: 0.4 },
-  /** The chance that a run uses a given kind of one of its families. */
   kindChance: 0.5,
   /** The mean time between two faults of a family. Below `low`, a fault ends before the system has noticed it. */
   intervalMs: { low: 400, high: 8000 },
@@ -61,23 +56,19 @@ const FAULTS = {
   sequenceChance: 0.25,
   /** Runs with only long crashes in the middle of a protocol. */
   outages: { chance: 0.25, kinds: ['any@leader', 'any@leader', 'any@one'], intervalMs: 7000 },
-  /** The chance that the partitions of a run are chosen to cover a goal (covering.ts). */
   coveringChance: 0.5,
   /** One run in `everyRuns` tests one pair of workload and family, together with a few weighted families. */
   focus: { everyRuns: 4, extraFamilyCounts: [0, 1, 1, 2] },
 } as const;
 
-/** Simulated runs in steps (harness/steps/search/draw-steps.ts). */
 const STEPS = {
   /** The chance that an eligible run of a node program goes in steps. It is low, since steps use few of the faults. */
   programChance: 0.1,
-  /** The chance that the simulator's network and disks keep their defaults. */
   defaultSettingsChance: 0.25,
   /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
   stepMs: 400,
   /** The share of those steps that a run takes. */
   stepShare: 1,
-  /** The number of steps in a phase. */
   phaseSteps: Infinity,
   /** A phase takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
   mainFaults: [
@@ -111,7 +102,6 @@ const STEPS = {
   },
   /** The chance that an uneven restart takes the place of a step, and the chance that it is a long one. */
   uneven: { chances: [0, 0, 0, 0.15], longChance: 0.3 },
-  /** The alternatives for the extra fault `crash`. */
   crashes: [
     { family: 'crash-point', kind: 'then-restart' },
     { family: 'crash-point', kind: 'then-recovery' },
@@ -122,14 +112,10 @@ const STEPS = {
     { low: 10, high: 100 },
     { low: 10, high: 500 },
   ],
-  /** The delay of the messages to the victim under the fault `lag`. */
   lagMs: { low: 300, high: 2000 },
-  /** The durations of the extra faults `freeze` and `disk`. */
   freezeMs: { low: 100, high: 4000 },
   diskMs: { low: 60, high: 500 },
-  /** The time between two maintenance actions, such as compactions. */
   maintenanceEveryMs: { low: 20, high: 400 },
-  /** The alternatives for the fields of `StepSettings`. */
   settings: {
     dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
     earlyShare: [0, 0, 0.4, 0.9],
@@ -159,18 +145,15 @@ const SIMULATOR = {
   segments: { serverChance: 0.25, applicationChance: 0.05, share: { low: 0.01, high: 0.5 } },
   /** The time that a slow disk takes to sync: the least time, and the range of the mean. */
   syncMs: { least: 0.1, mean: [1, 30] },
-  /** The shares of the messages that are lost, and that arrive twice. */
   loss: { low: 0.001, high: 0.1 },
   duplicates: { low: 0.001, high: 0.2 },
   /** The rules for messages that arrive seconds late. Each rule is a `LateRule` of simulator/options.ts. */
   late: {
-    /** The number of rules in a run. */
     ruleCounts: [0, 0, 1, 1, 2],
     /** The chance that a rule delivers messages in time and adds late copies, instead of holding them back. */
     copiesChance: 0.5,
     /** The share of the message types to which a rule applies. */
     typeShares: [0.2, 0.5, 1],
-    /** The chance that a rule hits a message of those types. */
     messageChance: { low: 0.05, high: 1 },
     /** The least mean time between two late messages of a type. A late copy stalls nothing, so there can be more. */
     everyMs: { held: { low: 100, high: 3000 }, copies: { low: 20, high: 1000 } },
@@ -180,7 +163,6 @@ const SIMULATOR = {
 
 type Alternatives<Name extends string> = Readonly<Record<Name, readonly number[]>>;
 
-/** The fields of `STEPS` that differ between runtimes. */
 export interface StepWeights {
   readonly stepShare: number;
   readonly phaseSteps: number;
@@ -194,9 +176,7 @@ export interface StepWeights {
 export type MainFault = (typeof STEPS.mainFaults)[number][number] | 'moment';
 export type ExtraFault = keyof typeof STEPS.extraChances;
 
-/** The clients of one sort of run (draw-clients.ts). */
 export interface ClientWeights {
-  /** The numbers of clients to pick from, the lowest first. */
   readonly counts: readonly number[];
   /** The operations per second for all clients together. Without it, they work at full speed. */
   readonly rate?: LogRange;
@@ -257,7 +237,6 @@ export const WEIGHTS = {
   habits: HABITS,
 } as const;
 
-/** The weights of a family. The weights that a user's family declares replace the built-in weights. */
 export function getFamilyWeights(family: FaultFamily): FamilyWeights {
   return { ...FAMILIES[family.name], ...family };
 }

@@ -16,7 +16,6 @@ import { covers, formatFailure, parseName, withoutPlace } from '../key.ts';
 
 export type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
-/** The runs of one entry that failed in the same way. */
 export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'blocks' | 'note'> {
   readonly entry: number;
   readonly runs: readonly RunPart[];
@@ -64,7 +63,6 @@ function isExpected(finding: Finding, caughtBy: string | undefined, { faultKinds
 
 type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;
 
-/** The entry of `knownFailures` that excuses this failure of the run, if any. */
 function findExcuse(rules: Rules, run: RunFacts, failure: string): Header['known'][number] | undefined {
   const finding = readFinding(run, failure);
   return isKept(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
@@ -83,10 +81,7 @@ export function isKept({ kind, kept }: JournalEntry, { key }: Finding): boolean 
   return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
 }
 
-/**
- * Drops the ambiguous names from the known failures. A name without a message in brackets may excuse only one bug. If
- * it matches several messages, any of them may be new.
- */
+/** A name without a message in brackets may excuse only one bug. If it matches several, any of them may be new. */
 function withoutAmbiguousNames(rules: Rules, runs: readonly RunLine[]): Rules {
   const known = rules.known.map((knownFailure) => {
     const coveredRuns = runs.filter(({ entry }) => knownFailure.entries.includes(entry));
@@ -160,10 +155,7 @@ export function groupFailures(
   });
 }
 
-/**
- * Decides whether a failure is old, which takes at least half of its runs to fail on the base commit too. Not all of
- * them must, because any change of the code shifts the timing of some runs.
- */
+/** A failure is old if half of its runs fail on the base too. Not all must, since any change shifts the timing. */
 function compareWithBase(
   rules: Rules,
   { runs }: FailedRuns,
@@ -194,7 +186,6 @@ function compareWithBase(
   };
 }
 
-/** Makes the group block if its runs have a known failure that is too frequent. */
 export function applyShares(group: FailedRuns, allShares: readonly JudgedShare[]): FailedRuns {
   if (group.blocks) return group;
   const shares = allShares.filter(

@@ -12,7 +12,6 @@ import { isNamed } from '../finding.ts';
 import type { BaseLine, Header, Line, RunLine } from '../../suite/journal.ts';
 import { readFinding } from './split-runs.ts';
 
-/** A rise counts only if the probability that it is due to chance is below this. */
 const SIGNIFICANCE_LEVEL = 0.01;
 
 /** Of `runs` runs with a verdict, `failed` had the known failure. */
@@ -25,7 +24,6 @@ export interface KnownShare extends Tally {
   readonly entry: number;
   /** The index of the known failure in the header. */
   readonly known: number;
-  /** The seeds of the runs that had the failure. */
   readonly seeds: ReadonlySet<string>;
 }
 

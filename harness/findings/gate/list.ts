@@ -18,7 +18,6 @@ import { type RunPart, describeFailure, rankRepro, readFinding } from './split-r
 
 export interface ListedFinding {
   readonly shown: GateFinding;
-  /** Its runs, including the runs of the findings that are shown under it. */
   readonly runs: readonly RunLine[];
 }
 
@@ -29,7 +28,6 @@ interface Candidate extends Finding, ListedFinding {
   readonly line: FindingLine | undefined;
 }
 
-/** The findings with one cause, of which reports show the first. */
 interface CauseGroup {
   readonly members: readonly Candidate[];
   readonly mayBeOneWith?: readonly string[];
@@ -40,11 +38,7 @@ type FindStored = (run: RunPart) => KeptLine | FindingLine | undefined;
 
 const STATUS_ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
 
-/**
- * The findings that block come first.
- *
- * @param allRuns the runs of the suite, whether they have failed or not
- */
+/** The findings that block come first. `allRuns` includes the runs that have passed. */
 export function listGateFindings(
   { entries }: Rules,
   groups: readonly FailedRuns[],
@@ -178,7 +172,6 @@ function linkFollowers({ members, mayBeOneWith = [] }: CauseGroup): ListedFindin
   ];
 }
 
-/** The files of the example run, and the command that repeats it. */
 function describeExample(
   entry: JournalEntry,
   run: RunLine,

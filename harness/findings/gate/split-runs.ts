@@ -43,7 +43,6 @@ export function rankRepro({
   return directory === undefined ? worst : worst - 1;
 }
 
-/** @param lines the lines of all journals of one suite */
 export function createSplitter(lines: readonly Line[] = []): (run: RunLine) => RunPart[] {
   // A joined finding keeps the fields of its first line, so the lines with the best repros go first.
   const findingLines = lines

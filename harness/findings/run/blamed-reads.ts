@@ -34,7 +34,6 @@ export class BlamedReads {
   readonly #crashes: readonly FaultRecord[];
   /** Each successful call under two keys: the history index of its invocation, and the index of its completion. */
   readonly #callsByIndex = new Map<number, SuccessfulCall>();
-  /** The successful calls by `nodeAndKey`, in the order of their invocations. */
   readonly #callsByNodeAndKey: ReadonlyMap<string, readonly SuccessfulCall[]>;
   /** How many reads to discard the next time that a read is blamed, by `nodeAndKey`. Default: 1. */
   readonly #nextDiscardCounts = new Map<string, number>();
@@ -117,7 +116,6 @@ function isRead({ invoke }: SuccessfulCall): boolean {
   return READ_OPERATIONS.has(invoke.f);
 }
 
-/** Returns a Map key for the node that served the call, together with the key that the call used. */
 function nodeAndKey({ invoke, completion }: SuccessfulCall): string {
   return canonical([completion.node ?? null, invoke.key ?? null]);
 }

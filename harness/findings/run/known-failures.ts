@@ -64,7 +64,6 @@ export async function checkBeyondKnownFailures(
   return { ...result, summary: newSummary ?? result.summary, problems };
 }
 
-/** Whether the check has failed, and all of its problems are known failures. */
 export function hasOnlyKnownFailures(
   check: CheckResult,
   known: readonly string[] = [],

@@ -10,7 +10,6 @@ export interface Profile<T extends Symptom = Symptom> {
   readonly symptom: T;
   readonly failure: string;
   readonly seeds: ReadonlySet<string>;
-  /** The share of the search's runs that have shown it. */
   readonly frequency: number;
   /** The sets of faults that reruns or shrinking have shown to be necessary. */
   readonly proved: Triggers;
@@ -42,7 +41,6 @@ export function isRaisedByCode({ symptom, isError }: Profile): boolean {
   return isError || symptom.key.check === ASSERTIONS;
 }
 
-/** The strongest evidence for one cause. Undefined if there is none that decides. */
 export function findEvidence(a: Profile, b: Profile): Evidence | undefined {
   if (isShownByRepro(a, b) || isShownByRepro(b, a)) return 'repro';
   // One helper function can throw many different errors.
@@ -66,7 +64,6 @@ export function areKnownToDiffer(a: Profile, b: Profile, linkedBy: Evidence): bo
   return seemToDiffer && findEvidence(a, b) === undefined;
 }
 
-/** Whether there is any evidence for one cause, however weak. */
 export function mayBeOneBug(a: Profile, b: Profile): boolean {
   if (haveSameLine(a, b)) return true;
   const occurTogether = measureSharedRuns(a, b) >= SHARED_RUNS_MIN;
@@ -125,15 +122,11 @@ function needDifferentFaults(a: Profile, b: Profile): boolean {
   );
 }
 
-/** The share of the rarer symptom's runs that also show the other symptom. */
 function measureSharedRuns(a: Profile, b: Profile): number {
   return a.seeds.intersection(b.seeds).size / Math.min(a.seeds.size, b.seeds.size);
 }
 
-/**
- * An upper bound for the probability that two unrelated symptoms share this many runs. A symptom that most runs show
- * shares runs with every other symptom by chance.
- */
+/** An upper bound for the probability that two unrelated symptoms share this many runs. */
 function measureChance(a: Profile, b: Profile): number {
   const rarerRuns = Math.min(a.seeds.size, b.seeds.size);
   const share = measureSharedRuns(a, b);

@@ -11,17 +11,14 @@ import { type Triggers, hasFaults, parseName } from '../key.ts';
 import { groupByCommonFault } from './join.ts';
 import type { Cause, Witness } from './needs.ts';
 
-/** A symptom with the simplest run that has shown it, and the seeds of all its runs. */
 export interface TriagedSymptom extends Symptom {
   readonly witness: Witness;
 }
 
-/** A run of the search that has shown the failure, by itself or in one of its reruns. */
 interface FailedRun {
   readonly seed: string;
   /** The shortest list of suspected faults with which the run or a rerun has shown the failure. */
   readonly faults: readonly string[];
-  /** The time from the start of the search until this run first showed the failure. */
   readonly afterMs: number;
 }
 
@@ -31,9 +28,7 @@ const INVESTIGATIONS_MAX = 6;
 const UNEXPLAINED_MAX = 20;
 
 export class FailureRecord {
-  /** The name of the failure without faults, as ../key.ts formats it. */
   readonly name: string;
-  /** Whether the runs are on real clusters, where they are few and are never repeated. */
   readonly #isReal: boolean;
   readonly #runsBySeed = new Map<string, FailedRun>();
   #causes: Cause[] = [];
@@ -47,7 +42,6 @@ export class FailureRecord {
     this.#isReal = isReal;
   }
 
-  /** The number of investigations that have ended, whether they found a cause or not. */
   get investigationCount(): number {
     return this.#investigatedSeeds.size;
   }
@@ -64,7 +58,6 @@ export class FailureRecord {
     this.#unexplained = this.#isReal ? sorted : sorted.slice(0, UNEXPLAINED_MAX);
   }
 
-  /** Sorts the witness first that is cheaper and simpler to repeat. */
   #compareWitnesses(a: Witness, b: Witness): number {
     // A run can have several failures, and the first decides its verdict. If that is this failure, the run can be
     // stored as an example of it without any change.
@@ -116,7 +109,6 @@ export class FailureRecord {
     return [...knownTriggers, suspectedTrigger];
   }
 
-  /** One symptom for each cause, and further symptoms for the runs that no cause explains. */
   listSymptoms(): TriagedSymptom[] {
     const runsByCause = Map.groupBy(this.#runsBySeed.values(), (run) => this.#findExplainingCause(run));
     return [...runsByCause].flatMap(([cause, runs]) => {

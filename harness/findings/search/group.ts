@@ -29,11 +29,7 @@ interface Link<T extends Symptom> {
   readonly evidence: Evidence;
 }
 
-/**
- * The group that was seen earliest comes first.
- *
- * @param runCount the number of runs of the search, whether they have failed or not
- */
+/** The group that was seen earliest comes first. `runCount` includes the runs that have passed. */
 export function groupSymptoms<T extends Symptom>(
   symptoms: readonly T[],
   runCount: number,
@@ -61,7 +57,6 @@ export function groupSymptoms<T extends Symptom>(
   }));
 }
 
-/** The pairs with evidence for one cause, the strongest first. */
 function listLinks<T extends Symptom>(profiles: readonly Profile<T>[]): Link<T>[] {
   const links = profiles.flatMap((first, index) =>
     profiles.slice(index + 1).flatMap((later): Link<T> | [] => {

@@ -22,7 +22,6 @@ import { RECOVERY } from '../../history/recovery.ts';
 
 /** A failure with more unrelated triggers than this is specific to none of them. */
 const SPECIFIC_TRIGGERS_MAX = 2;
-/** Groups of different faults that can have the same effect. */
 const SIMILAR_FAULTS = [
   // A lost reply may be the reply to a commit, or to a statement inside a transaction.
   ['statements:reply', 'statements:commit'],
@@ -34,10 +33,7 @@ const FAMILIES_WITH_SIMILAR_KINDS = ['outage', 'offline'];
 /** The most faults in the name of a symptom. A longer list would say little, and make the name hard to read. */
 const NAMED_FAULTS_MAX = 4;
 
-/**
- * Joins the symptoms that are one bug, and puts the triggers of each result into its key. The input may combine several
- * lists that were joined before. The symptom that was seen earliest comes first.
- */
+/** Joins the symptoms that are one bug, and puts their triggers into their keys. The input may be joined already. */
 export function joinSymptoms<T extends Symptom>(symptoms: readonly T[]): T[] {
   const byName = Map.groupBy(symptoms, ({ key }) => formatFailure(key));
   return [...byName.values()]
@@ -46,23 +42,16 @@ export function joinSymptoms<T extends Symptom>(symptoms: readonly T[]): T[] {
     .sort((a, b) => a.afterMs - b.afterMs);
 }
 
-/**
- * Whether the failure is identified by an error message or a place in the code, which the key has as its `origin`. The
- * check `recovery` is the exception: it uses that field for the name of an operation.
- */
+/** Whether `origin` is an error message or a place in the code. For `recovery`, it is the name of an operation. */
 export function hasErrorOrigin({ check, origin }: FindingKey): boolean {
   return origin !== undefined && check !== RECOVERY;
 }
 
-/** The alternative sets of faults that each cause the symptom. */
 export function listTriggers({ triggers, needs }: Pick<Sightings, 'triggers' | 'needs'>): Triggers {
   return triggers ?? [needs];
 }
 
-/**
- * Groups the items so that all items in a group share a fault. The most frequent fault forms the first group, and so
- * on. If some item has no fault, the failure needs none, and all items are one group.
- */
+/** The most frequent fault forms the first group, and so on. If some item has no fault, all are one group. */
 export function groupByCommonFault<T>(
   items: readonly T[],
   listFaults: (item: T) => readonly string[],
@@ -77,7 +66,6 @@ export function groupByCommonFault<T>(
   return [[...largest], ...groupByCommonFault(remaining, listFaults)];
 }
 
-/** Applies the three rules to symptoms that all have the same name. */
 function joinSameName<T extends Symptom>(symptoms: readonly T[]): T[] {
   const { proved, unproved } = absorbExplained(symptoms);
   const remaining = [...proved, ...groupByCommonFault(unproved, ({ needs }) => needs).map(joinUnproved)];
@@ -148,14 +136,12 @@ function compareSimplicity(a: Sightings, b: Sightings): number {
   return smallestSize(a) - smallestSize(b) || listTriggers(b).length - listTriggers(a).length;
 }
 
-/** Whether each trigger of `symptom` contains a trigger of `simpler`. */
 function explains(simpler: Sightings, symptom: Sightings): boolean {
   return listTriggers(symptom).every((trigger) =>
     listTriggers(simpler).some((simplerTrigger) => hasFaults(trigger, simplerTrigger)),
   );
 }
 
-/** Removes each set of faults that contains another set, and sorts the remaining sets. */
 function keepMinimalSets(triggers: Triggers): Triggers {
   const sorted = triggers.toSorted((a, b) => a.length - b.length || a.join().localeCompare(b.join()));
   return sorted.filter(

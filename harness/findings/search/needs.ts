@@ -33,7 +33,6 @@ export interface Cause {
   readonly needs: readonly string[];
   /** False if the failure needs settings of the simulator, such as lost messages, which `needs` cannot express. */
   readonly isProved: boolean;
-  /** The simplest run that has shown the failure. */
   readonly witness: Witness;
 }
 
@@ -43,7 +42,6 @@ export type RetryResult =
   | { readonly failure: 'gone' }
   | { readonly failure: 'unknown' };
 
-/** Runs a scenario, and looks for the failure under investigation. */
 export type Retry = (scenario: Scenario) => Promise<RetryResult>;
 
 /** What an investigation has learned so far. */
@@ -96,7 +94,6 @@ export async function findCause(
   return { needs: suspects, isProved: true, witness };
 }
 
-/** Simplifies the witness until no simpler scenario shows the failure. Undefined if a rerun's result is unknown. */
 async function removeFaults(progress: Progress, retry: Retry): Promise<Progress | undefined> {
   const { witness, suspects } = progress;
   if (hasNoFaultAtAll(witness.scenario)) return progress;
@@ -105,7 +102,6 @@ async function removeFaults(progress: Progress, retry: Retry): Promise<Progress 
   return result.failure === 'gone' ? progress : removeFaults(narrow(progress, result.witness), retry);
 }
 
-/** Runs the scenarios in order, up to the first that shows the failure or whose result is unknown. */
 async function retryUntilShown(scenarios: readonly Scenario[], retry: Retry): Promise<RetryResult> {
   for (const scenario of scenarios) {
     const result = await retry(scenario);
@@ -114,19 +110,16 @@ async function retryUntilShown(scenarios: readonly Scenario[], retry: Retry): Pr
   return { failure: 'gone' };
 }
 
-/** Takes a new witness into account: a fault that it did not have is no longer a suspect. */
 function narrow({ suspects }: Progress, witness: Witness): Progress {
   return { witness, suspects: suspects.filter((suspect) => hasFaults(witness.faults, [suspect])) };
 }
 
-/** The scenario without its scheduled faults, under its own seed and under others. Empty if it has no such faults. */
 function listFaultlessScenarios(scenario: Scenario, earlierAttempts: number): Scenario[] {
   if (!hasScheduledFaults(scenario)) return [];
   const faultless = keepFaults(scenario, []);
   return [faultless, ...listReseeded(faultless, FAULTLESS_SEEDS * (earlierAttempts + 1))];
 }
 
-/** Scenarios with fewer of the suspected faults, in the order in which to try them. */
 function listSimplerScenarios(scenario: Scenario, suspects: readonly string[]): Scenario[] {
   if (!hasScheduledFaults(scenario)) return [withoutAnyFault(scenario)];
   const halves = suspects.length > 1 ? splitEvenly(suspects, 2) : [];
@@ -141,13 +134,11 @@ function listSimplerScenarios(scenario: Scenario, suspects: readonly string[]): 
   return [...withOneHalf, ...withoutOneGroup, ...withSecondSeed];
 }
 
-/** Splits the items into consecutive groups of nearly equal size. No group is empty. */
 function splitEvenly<T>(items: readonly T[], groupsMax: number): T[][] {
   const groupCount = Math.min(groupsMax, items.length);
   return [...Map.groupBy(items, (_, index) => Math.floor((index * groupCount) / items.length)).values()];
 }
 
-/** Copies of the scenario with other seeds. The same faults then meet other operations. */
 function listReseeded(scenario: Scenario, count: number): Scenario[] {
   return Array.from({ length: count }, (_, index) => ({
     ...scenario,

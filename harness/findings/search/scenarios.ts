@@ -18,7 +18,6 @@ import { listUnscheduledTroubles } from '../../explore/shrink/troubles.ts';
 /** The share of the runs that avoid a set of faults. The other runs keep the set, since another bug may need it too. */
 const AVOIDED_SHARE = 2 / 3;
 
-/** The name of each fault in the scenario's schedule. */
 export function listPlannedKinds({ faults }: Scenario): string[] {
   return faults.map(({ plan }) => `${plan.family}:${plan.kind}`);
 }
@@ -65,7 +64,6 @@ export function hasNoFaultAtAll(scenario: Scenario): boolean {
   return withoutAnyFault(scenario) === scenario;
 }
 
-/** Whether the schedule has a fault that is not mild. */
 export function hasScheduledFaults(scenario: Scenario): boolean {
   return listPlannedKinds(scenario).some((name) => !MILD_FAULTS.includes(name));
 }
@@ -87,10 +85,7 @@ export function avoidFaults(scenario: Scenario, triggers: Triggers): Scenario {
   return filterFaults(scenario, (name) => !matchesAny(name, avoidedNames));
 }
 
-/**
- * Tells the run which failures the user already knows, so that it goes on past them. If such a name ends in faults, as
- * in `… under kill and pause`, those faults are usually avoided.
- */
+/** Makes the run go on past these failures. If a name ends in faults, those faults are usually avoided. */
 export function withKnownFailures(scenario: Scenario, known: readonly string[]): Scenario {
   const triggers = known.flatMap((name) => parseName(name, 'user').triggers ?? []);
   return avoidFaults({ ...scenario, known }, triggers);
@@ -108,7 +103,6 @@ function filterFaults(scenario: Scenario, shouldKeep: (faultName: string) => boo
   return kept.length === names.length ? scenario : withFaults(scenario, kept);
 }
 
-/** Whether the list has the fault's name or the name of its family. */
 function matchesAny(faultName: string, names: readonly string[]): boolean {
   return names.some((name) => hasFaults([faultName], [name]));
 }

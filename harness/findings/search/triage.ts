@@ -20,11 +20,9 @@ import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
 import { avoidFaults, hasNoFaultAtAll, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
 
 export interface TriageOptions {
-  /** All fault types of the target. */
   readonly families: readonly FaultFamily[];
   /** The search's time, summed over its processes. Without it, the number of runs limits the number of reruns. */
   readonly budgetMs?: number | undefined;
-  /** Whether the runs are on real clusters. */
   readonly isReal?: boolean;
   /** Receives a line for each new failure, and for each failure whose faults are proved. */
   readonly announce?: (line: string) => void;
@@ -34,15 +32,9 @@ export interface TriageOptions {
 export type Rerun = (scenario: Scenario) => Promise<Outcome | undefined>;
 
 const MS_PER_SECOND = 1000;
-/**
- * Reruns may take a share of the budget. The remainder is for finding new failures. Without a budget, there may be one
- * rerun for every two runs, and `min` even in a short search.
- */
+/** The limit on reruns: a share of the budget, or without a budget a number for each run, but at least `min`. */
 const RERUNS = { budgetShare: 1 / 3, perRun: 1 / 2, min: 40 };
-/**
- * Limits for the reruns that uncover hidden failures: their share of the budget, and the number of successive reruns
- * without a new failure after which they stop.
- */
+/** Reruns that uncover hidden failures stop after their share, or after `fruitlessMax` that find nothing. */
 const UNCOVERING = { budgetShare: 1 / 10, fruitlessMax: 20 };
 
 export class Triage {
@@ -79,7 +71,6 @@ export class Triage {
     return avoidFaults(scenario, triggers);
   }
 
-  /** Call for every run of the search, whether it has failed or not. */
   add(scenario: Scenario, outcome: Outcome): void {
     this.#runCount++;
     const newFailures = this.#recordFailures(scenario, outcome, {
@@ -167,10 +158,7 @@ export class Triage {
     return waiting.sort((a, b) => a.record.investigationCount - b.record.investigationCount).at(0);
   }
 
-  /**
-   * Records the failures of a run or a rerun, except for the failures that the user has listed as known. Returns their
-   * witnesses by name. A rerun counts as the search's run from which it was derived, which is `origin`.
-   */
+  /** Returns the witnesses of the failures that are not known, by name. A rerun counts as the run `origin`. */
   #recordFailures(
     scenario: Scenario,
     outcome: Outcome,

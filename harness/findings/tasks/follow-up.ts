@@ -25,7 +25,6 @@ export interface ShrinkTimes {
 }
 
 interface FindingsContext extends StoreContext {
-  /** Without it, nothing is shrunk. */
   readonly shrinking?: ShrinkTimes | undefined;
 }
 

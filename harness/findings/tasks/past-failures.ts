@@ -11,7 +11,6 @@ import { findFaultTypo } from '../gate/fault-typos.ts';
 import type { ShardPlan } from '../../suite/journal.ts';
 import { type PlannedEntry, resolveTarget } from '../../suite/plan-entry.ts';
 
-/** The suite's configuration, its directory, and the formatter for the places of its fields. */
 interface Source {
   readonly config: SuiteConfig;
   readonly home: string;

@@ -25,7 +25,6 @@ import type { TriagedSymptom } from '../search/failure-record.ts';
 import { groupSymptoms } from '../search/group.ts';
 
 export interface StoreContext extends FailureContext {
-  /** The results directory. */
   readonly store: string;
   /** On real clusters: the directory of each run, by its seed. */
   readonly directories?: ReadonlyMap<string, string> | undefined;
@@ -90,7 +89,6 @@ async function storeSymptom(
   return { ...stored, failure: storedFailure };
 }
 
-/** The scenario in which these failures are known, except for the symptom's failure, which then decides the run. */
 function withOthersKnown(scenario: Scenario, others: readonly string[], symptom: TriagedSymptom): Scenario {
   const known = [...new Set([...(scenario.known ?? []), ...others])].filter(
     (name) => !isNamed(symptom, name),

@@ -46,9 +46,7 @@ type Role = (typeof ROLES)[number];
 
 interface Group {
   readonly node: NodeId;
-  /** The number of clients without an open operation. */
   idle: number;
-  /** When the latest operation at the node ended. */
   respondedNs: number;
   readonly failuresInARow: Record<Role, number>;
 }
@@ -177,10 +175,7 @@ export class BurstLoad implements Load {
     return role === 'read' && mayBeElected ? this.#pollGapMs : RELAXED_GAP_MS;
   }
 
-  /**
-   * Sends new requests to a silent node. A follower may have forwarded all its open requests to a victim, and those
-   * requests end only at their timeout.
-   */
+  /** A follower may have forwarded all its requests to a victim, where they hang. So a silent node gets new ones. */
   async #watchForSilence(group: Group): Promise<void> {
     const { time } = this.#run;
     while (!this.#stopped.aborted) {
@@ -202,7 +197,6 @@ export class BurstLoad implements Load {
     } while (time.now() < deadlineNs);
   }
 
-  /** Sends a read of a recently updated key on every idle client of the node. */
   #readLatestKeys(group: Group): void {
     for (let left = group.idle; left > 0; left--) this.#run.spawn(this.#read(group, this.#pool.pickLatest()));
   }
@@ -220,11 +214,7 @@ export class BurstLoad implements Load {
     return completion;
   }
 
-  /**
-   * Updates the key, or reads it instead if an update could hide a loss.
-   *
-   * @param avoided the operations, by their `f`, that should not be picked
-   */
+  /** Updates the key, or reads it instead if an update could hide a loss. */
   async #updateOrVerify(group: Group, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
     if (this.#pool.needsRead(key)) return this.#read(group, key);
     const completion = await this.#perform(group, 'update', () =>
@@ -234,7 +224,6 @@ export class BurstLoad implements Load {
     return completion;
   }
 
-  /** Sends an operation, and counts its outcome. Undefined if no client is idle, or the key has no such operation. */
   async #perform(
     group: Group,
     role: Role,

@@ -29,7 +29,6 @@ export class StepClients {
     this.#random = createRandom(run.request.plan.seed).fork('step-operations');
   }
 
-  /** Returns the operation's completion. Undefined if no client is idle, or if `take` finds no operation. */
   async perform(
     node: NodeId,
     key: Key,
@@ -74,7 +73,6 @@ export class StepClients {
     return threads.perform(thread, { f, value, ...(key !== undefined && { key }) }, { node });
   }
 
-  /** Prefers a client that is connected to the node, and then a client without a connection. */
   #findIdleThread(node: NodeId): number | undefined {
     const { workers } = this.#run.clients;
     const idle = [...workers.keys()].filter((thread) => !this.#busyThreads.has(thread));
@@ -83,7 +81,6 @@ export class StepClients {
     return findAt(node) ?? findAt(undefined) ?? idle.at(-1);
   }
 
-  /** Each draw gets a context with only this thread, and with a fresh random stream. */
   #createDraw(thread: number): Draw {
     const { time, clients, request } = this.#run;
     return (generator) => {

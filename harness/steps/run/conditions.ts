@@ -22,7 +22,6 @@ const UNSERVED_FAILOVERS_MAX = 6;
 const MISSES_PER_SURVIVAL_MAX = { toHealAfterMiss: 2, toRejoinFirst: 1 / 3 };
 /** If failovers take longer than this, a step without one costs too much, so the previous victim always rejoins. */
 const SLOW_FAILOVER_MS = 5000;
-/** How long the clients work after a victim has rejoined. */
 const REJOIN_WORK_MS = 100;
 /** An update gets this long to leave its client before a fault that should interrupt it. */
 const SENDING_MS = 0.05;
@@ -187,7 +186,6 @@ export class Steps {
     return this.#missesInARow >= pacing.missesMax || time.now() - this.#servedNs >= limitNs;
   }
 
-  /** The nodes that these faults stop or cut off. */
   #listVictims(ids: readonly number[]): NodeId[] {
     const { faults, ledger, cluster, pacing } = this.#run;
     const records = ids.flatMap((id) => faults.active.get(id)?.logged?.record ?? []);

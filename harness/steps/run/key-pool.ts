@@ -26,7 +26,6 @@ export class KeyPool {
   readonly #missed = new Map<NodeId, readonly Key[]>();
   /** The keys that had updates before the latest fault, and have not been read since. */
   #unverified = new Set<Key>();
-  /** The keys of the latest acknowledged updates, the newest first. */
   #latest: readonly Key[] = [];
 
   constructor(keys: Keys, random: Random) {
@@ -43,7 +42,6 @@ export class KeyPool {
     return this.#open[this.#random.int(OPEN_KEYS.hot)];
   }
 
-  /** The key of one of the latest acknowledged updates. */
   pickLatest(): Key {
     return this.#latest.length === 0 ? this.pickHot() : this.#random.pick(this.#latest);
   }
@@ -77,7 +75,6 @@ export class KeyPool {
     this.#latest = [key, ...this.#latest.slice(0, LATEST_KEYS - 1)];
   }
 
-  /** Call when a fault has stopped or cut off these nodes. */
   noteFault(victims: readonly NodeId[]): void {
     this.#unverified = new Set(this.#open.filter(({ updates }) => updates > 0));
     this.#keys.forgetReads(victims, Infinity);

@@ -19,24 +19,20 @@ const SKIP_PERIOD = 4;
 export type Draw = (generator: Generator) => OperationStep | undefined;
 
 export class Key {
-  /** The workload's name for this key, and its generators in their current state. */
   operations: KeyOperations;
   /** The number of updates that may have taken effect. */
   updates = 0;
   unknownOutcomes = 0;
-  /** Whether the generator of reads or of updates has run out of operations. */
   isExhausted = false;
   /** The nodes that have returned the key since its latest update. */
   readonly readAt = new Set<NodeId>();
   #updatesToSkip: number;
 
-  /** @param index the key's number in the run, from 0 */
   constructor(operations: KeyOperations, index: number) {
     this.#updatesToSkip = index % SKIP_PERIOD;
     this.operations = operations;
   }
 
-  /** Whether the key should get no more updates. */
   get isUsedUp(): boolean {
     const { isExhausted, updates, unknownOutcomes } = this;
     return isExhausted || updates >= KEY_LIFE.updates || unknownOutcomes >= KEY_LIFE.unknownOutcomes;
@@ -46,11 +42,7 @@ export class Key {
     return this.#advance('reads', draw(this.operations.reads));
   }
 
-  /**
-   * Takes the next update. It tries to avoid reads and the `avoided` operations, but returns one if it finds no other.
-   *
-   * @param avoided operations by their `f`, such as the operations that even a healthy node may refuse
-   */
+  /** Takes the next update. It tries to avoid reads and the `avoided` functions, but takes one if it finds no other. */
   takeUpdate(draw: Draw, avoided: readonly string[]): Invocation | undefined {
     for (; this.#updatesToSkip > 0; this.#updatesToSkip--)
       this.#advance('updates', draw(this.operations.updates));
@@ -69,7 +61,6 @@ export class Key {
     return this.#advance('updates', step);
   }
 
-  /** Advances one of the two generators past this step, and returns the step's operation. */
   #advance(generator: 'reads' | 'updates', step: OperationStep | undefined): Invocation | undefined {
     if (step === undefined) this.isExhausted = true;
     else this.operations = { ...this.operations, [generator]: step.next };

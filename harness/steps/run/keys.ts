@@ -12,7 +12,6 @@ import type { NodeId } from '../../node/program.ts';
 import type { StepClients } from './clients.ts';
 import { Key } from './key.ts';
 
-/** A "recent" key is one of this many keys that were updated last. */
 const RECENT_KEYS = 2;
 /** The chance that a node's next update goes to the key of its previous update, if that has no known outcome. */
 const UNCERTAIN_KEY_CHANCE = 0.5;
@@ -42,13 +41,11 @@ export class Keys {
     return this.#all.find(({ updates, isExhausted }) => updates === 0 && !isExhausted) ?? this.create();
   }
 
-  /** One of the keys that were updated last, or a new key if none of them has operations left. */
   pickRecent(random: Random): Key {
     const recent = this.updated.slice(-RECENT_KEYS).filter(({ isExhausted }) => !isExhausted);
     return recent.length === 0 ? this.pickNew() : random.pick(recent);
   }
 
-  /** @param newKeyShare the chance that a new key is preferred to a recent key */
   pickToUpdate(node: NodeId, newKeyShare: number, random: Random): Key {
     // A node that has applied only part of an update may confuse it with the next update of that key.
     const uncertain = this.#uncertain.get(node);
@@ -62,14 +59,12 @@ export class Keys {
     for (const key of this.updated.slice(-count)) for (const node of nodes) key.readAt.delete(node);
   }
 
-  /** Returns the read's completion. Undefined if no client is idle, or if the key has no read left. */
   async read(node: NodeId, key: Key): Promise<Operation | undefined> {
     const completion = await this.#clients.perform(node, key, (draw) => key.takeRead(draw));
     if (completion?.type === 'ok') key.readAt.add(node);
     return completion;
   }
 
-  /** @param avoided the operations, by their `f`, that should not be picked */
   async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<Operation | undefined> {
     this.#uncertain.set(node, key);
     // The update counts from the moment it is sent. A refusal takes that back below.

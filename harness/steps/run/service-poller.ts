@@ -20,7 +20,6 @@ import type { ServiceWait } from '../../run/drive/load.ts';
 
 /** Once a wait has lasted for this many failovers, the gaps between polls grow, so that a long outage stays cheap. */
 const QUICK_FAILOVERS = 2.4;
-/** Each gap between two polls is multiplied by a random factor in this range. */
 const POLL_JITTER = { low: 0.5, high: 1.5 };
 /**
  * Every fourth poll of a node is a *blind update*, which is sent although no read has succeeded there. A read may fail
@@ -32,7 +31,6 @@ const LATEST_READS = 3;
 /** After a fault has hit a node, the node must return this many of the latest keys again. */
 const REREAD_KEYS = 4;
 
-/** A node that may serve, during one wait. */
 interface Candidate {
   readonly node: NodeId;
   /** Whether the node has responded, and so has been sent its reads of old keys. */
@@ -40,19 +38,15 @@ interface Candidate {
   /** When the open poll began. Undefined if no poll is open. */
   openPollNs?: number | undefined;
   polls: number;
-  /** The number of extra polls that syncs have caused. */
   syncPolls: number;
 }
 
 export class ServicePoller {
-  /** The node that has acknowledged the latest poll. */
   servingNode: NodeId | undefined;
   readonly #run: LiveRun;
   readonly #keys: Keys;
   readonly #newKeyShare: number;
-  /** The keys of the open updates that are polls. */
   readonly #polled = new Set<{ readonly node: NodeId; readonly key: Key }>();
-  /** The latest wait, which may have ended. */
   #latest: { readonly wait: ServiceWait; readonly candidates: readonly Candidate[] } | undefined;
 
   constructor(run: LiveRun, keys: Keys, newKeyShare: number) {
@@ -95,7 +89,6 @@ export class ServicePoller {
     this.#run.spawn(delay.then(() => this.#poll(candidate, wait)));
   }
 
-  /** Polls one candidate after another until the wait ends. It does not wait for their responses. */
   async #pollInTurn(wait: ServiceWait, candidates: readonly Candidate[]): Promise<void> {
     const { random, ended, failoverMs } = wait;
     const { pollsPerFailover } = this.#run.pacing;
@@ -107,7 +100,6 @@ export class ServicePoller {
     }
   }
 
-  /** Tests whether the node serves: first with a read, and then with an update. */
   async #poll(candidate: Candidate, wait: ServiceWait): Promise<void> {
     const { node } = candidate;
     if (wait.ended.aborted || this.#awaitsResponse(candidate, wait)) return;

@@ -25,7 +25,6 @@ import { ServicePoller } from './service-poller.ts';
  * depends on an earlier update, such as a `cas`, can succeed too.
  */
 const EXERCISE = { rounds: 4, updates: 4 };
-/** The chance that a read follows a single update before a fault, and the delay of that read. */
 const EARLY_READ = { chance: 0.5, delayMs: { low: 0.5, high: 40 } };
 /**
  * A *burst* is a series of concurrent operations on one key: their number, their mean gap, the share of reads, and the
@@ -52,7 +51,6 @@ export class SparseLoad implements Load {
   readonly #poller: ServicePoller;
   /** The key that each concurrent writer of a series of writes is updating, by the writer's number. */
   readonly #slots = new Map<number, Key>();
-  /** The keys that `addData` has updated last. */
   #dataKeys: readonly Key[] = [];
 
   constructor(

@@ -1,7 +1,4 @@
-/**
- * Ends the steps of a slow run in time for its closing phase. A run that is cut short has no verdict, and in a guest
- * that would waste a large part of a search.
- */
+/** Ends the steps of a slow run in time for its closing phase, because a run that is cut short has no verdict. */
 import type { Scenario } from '../../repro/run/scenario.ts';
 
 /** Bound at load time, before the simulator replaces `performance.now` with virtual clocks. */

@@ -18,7 +18,6 @@ interface Deck {
   readonly anyFaultMs?: number;
   /** The run's length as a multiple of the search's time limit, unless the user has set that limit. Default: 1. */
   readonly timeLimitFactor?: number;
-  /** Replaces some settings of the steps. */
   readonly settings?: Partial<StepSettings>;
 }
 

@@ -146,7 +146,6 @@ export function drawRealSteps(
   };
 }
 
-/** Returns a function that begins the planning of a step with this victim. */
 function createStepFactory(
   { hasCrashPoints = false }: SearchSpace,
   parts: readonly NemesisPart[],
@@ -157,7 +156,6 @@ function createStepFactory(
   return (victim) => ({ ...run, victim, peers: random.shuffle(nodes.filter((node) => node !== victim)) });
 }
 
-/** Returns a function that plans the next fault of this type, for a step of its own. */
 function createFaultPlanner(part: NemesisPart, nodes: readonly NodeId[], random: Random): () => StepFault {
   const deal = createFaultDealer([part], nodes, random);
   // A fault type that needs time to have an effect lasts as long as it would in a schedule.

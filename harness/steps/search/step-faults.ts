@@ -14,7 +14,6 @@ import type { NemesisPart } from '../../run/script/nemesis-spec.ts';
 import { mergeParameters } from '../../run/script/schedule.ts';
 import { type ExtraFault, type MainFault, WEIGHTS } from '../../explore/strategies/weights.ts';
 
-/** A cut of a single link lasts for `least` steps, and up to `extra` more. */
 const LATE_LINK_STEPS = { least: 2, extra: 2 };
 /** Maintenance outlasts its own step, so that the next main fault can interrupt an action. */
 const MAINTENANCE_STEPS = 2;
@@ -24,20 +23,15 @@ const MOMENT_FAMILIES = [
   ['kill', 'power'],
   ['power', 'kill'],
 ];
-/** The least duration of a fault on real nodes that is healed within its step. */
 export const REAL_FAULT_MS = 1000;
 
-/** What the faults of one step are planned from. */
 export interface Step {
-  /** The search's fault types with their allowed kinds. */
   readonly parts: readonly NemesisPart[];
-  /** Whether nodes can crash at a moment, such as just after a write. */
   readonly hasCrashPoints: boolean;
   readonly nodes: readonly NodeId[];
   readonly victim: NodeId;
   /** The nodes other than the victim, in random order. */
   readonly peers: readonly NodeId[];
-  /** The range for the delays of links in this run. */
   readonly delayMs: LogRange;
   readonly random: Random;
 }
@@ -59,7 +53,6 @@ interface Details extends Omit<StepFault, 'plan'> {
   readonly exactKind?: string;
   /** Selects the nodes for a family that can be aimed, such as `all`. */
   readonly aim?: string;
-  /** Parameters that replace those which the family picks at random. */
   readonly parameters?: JsonObject;
 }
 
@@ -92,7 +85,6 @@ function delay(step: Step, nodes: readonly NodeId[], range: LogRange, receiver?:
 export const drawMs = ({ random }: Step, range: LogRange): number => Math.round(logBetween(random, range));
 
 interface NodeGroup {
-  /** The kind of fault that hits this many nodes. */
   readonly kind: 'one' | 'majority' | 'all';
   readonly nodes: readonly NodeId[];
 }
@@ -101,7 +93,6 @@ function pickMajority({ nodes, peers }: Step): NodeGroup {
   return { kind: 'majority', nodes: peers.slice(0, Math.floor(nodes.length / 2) + 1) };
 }
 
-/** Picks the nodes for an extra fault: the node that has just served, a peer of the victim, a majority, or all. */
 function pickGroup(step: Step): NodeGroup {
   return step.random.pick<NodeGroup>([
     { kind: 'one', nodes: [step.nodes[0]] },
@@ -116,7 +107,6 @@ function pickGroup(step: Step): NodeGroup {
 const hitGroup = (step: Step, family: string, { kind, nodes }: NodeGroup, lastsMs: number): StepFault[] =>
   request(step, family, kind, { exactKind: nodes.join('-'), lastsMs });
 
-/** Restarts the group at once, by the first of the fault types that the search allows. */
 function restart(
   step: Step,
   group: NodeGroup,

@@ -11,10 +11,8 @@ import { EXTRA_FAULTS, type Step, type StepFault, cut, drawMs, hitVictim, reques
 const RETURN_MS = { low: 10, high: 1500 };
 /** The chance that the node that is back first crashes once more, in the election or while it catches up. */
 const CRASH_AGAIN_CHANCE = 0.5;
-/** The number of steps that a node misses, apart from the step that takes it away. */
 const MISSED_STEPS = { least: 1, extra: 1 };
 
-/** Crashes the node by the first of the fault types that the search allows. */
 type Crash = (node: NodeId, lastsMs?: number) => StepFault[];
 
 function createCrash(step: Step): Crash {

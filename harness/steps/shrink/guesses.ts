@@ -29,7 +29,6 @@ const REAL_TRIES = 3;
 
 export type Faults = readonly ScheduledFault[];
 
-/** Empty unless the run is in steps. */
 export function guessFewerSteps(clues: Clues, { simulates }: Runtime): Guess[] {
   const { scenario, checker, toMs, hasTime, problem } = clues;
   if (scenario.steps === undefined) return [];

@@ -25,7 +25,6 @@ import {
   withStepsAsRun,
 } from './guesses.ts';
 
-/** The cost of the start and the end of a run, in steps. */
 const RUN_COST = 4;
 /** A guess that removes more gains more, but is less likely to fail. So its gain raises its priority only a little. */
 const GAIN_EXPONENT = 0.25;
@@ -41,7 +40,6 @@ const PARTS_MAX = 4;
 
 type OperationCounter = (step: Faults) => number;
 
-/** Empty unless the run is in steps. */
 export function guessStepsInGuest(clues: Clues): Guess[] {
   const { scenario, hasTime, toMs } = clues;
   if (scenario.steps === undefined) return [];
@@ -95,7 +93,6 @@ function findEarlierDamage(
   return [strandedIndex, seriesIndex].filter((index) => index >= 0);
 }
 
-/** The lists of faults that may be enough for the failure. */
 function listSelections(
   steps: readonly Faults[],
   evidenceIndex: number,
@@ -117,7 +114,6 @@ function listSelections(
   ];
 }
 
-/** The first two steps, the last step, and each step with a kind of fault that no later step has. */
 function pickLastOfEachKind(steps: readonly Faults[]): Faults {
   const lastByKind = new Map(
     steps.flatMap((step) => step.map(({ plan }) => [`${plan.family}:${plan.kind}`, step] as const)),
@@ -138,7 +134,6 @@ function withDefaultTimes(scenario: Scenario): Scenario {
   return { ...scenario, settings: { ...settings, latencyMs, syncMs } };
 }
 
-/** Returns a function that tells how many operations have followed a step's faults, until the next step. */
 function createOperationCounter({ faults, calls }: Clues, steps: readonly Faults[]): OperationCounter {
   const begunMs = steps.map(([first]) => faults.find(({ id }) => id === first.id)?.start ?? Infinity);
   const callsByStart = Map.groupBy(

@@ -15,7 +15,6 @@ import { type Clues, type RecordedCall, getEndMs, toMsSinceStart } from './clues
 import { type ExcerptPlan, arrangeInSequence, cutExcerpt } from './cut-excerpt.ts';
 import { MARGIN_MS } from '../simplify/timeline.ts';
 
-/** If a problem points to more requests of an application than this, a guess keeps only the last of them. */
 const CULPRITS_MAX = 8;
 /**
  * For a guess that delays each statement by `delayMs`, and starts its groups of requests `gapMs` apart. The delay is
@@ -103,7 +102,6 @@ function guessTimings(
   return plans.flatMap((plan) => cutExcerpt(clues, plan));
 }
 
-/** A fault that delays every statement of every instance. */
 function planStatementDelay({ nodes }: Scenario): FaultPlan {
   const parameters = { aim: 'all', nodes, share: 1, delayMs: SLOW_STATEMENTS.delayMs };
   return { family: 'statements', kind: 'delay', parameters };
@@ -144,7 +142,6 @@ function aimAtBrokenStatement(
     .map((fault) => ({ ...fault, start: brokenMs }));
 }
 
-/** Splits the calls into groups. A call joins the previous group if some call of that group was still running. */
 function groupOverlapping(calls: readonly RecordedCall[]): RecordedCall[][] {
   const groups: RecordedCall[][] = [];
   for (const call of calls) {

@@ -23,7 +23,6 @@ import { pickTimedProblem } from './pick-problem.ts';
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */
 export const EVIDENCE_MARGIN_MS = 1000;
 
-/** The evidence of a failed run, with what only a run's directory records. */
 export interface RunEvidence extends Evidence {
   /** What the database statements of an application have read and written. Empty for other systems. */
   readonly accesses?: readonly Access[];
@@ -31,7 +30,6 @@ export interface RunEvidence extends Evidence {
   readonly injectedPlans?: readonly FaultPlan[];
 }
 
-/** One client call of the history, with what a new scenario needs to repeat it. */
 export interface RecordedCall extends Call {
   readonly operation: ScheduledOperation;
   /** When the call starts in a new scenario. This is `operation.at`, unless a guess has moved the call. */
@@ -47,19 +45,16 @@ export interface Clues extends RunEvidence {
   readonly problem: Omit<Problem, 'title' | 'explanation'>;
   /** Whether the problem says when it occurred, by its operations or by a time window. */
   readonly hasTime: boolean;
-  /** The scenario with a list of the history's operations. */
   readonly recorded: Scenario;
   /** When the evidence begins. 0 if the problem has no time. */
   readonly fromMs: number;
   /** When the violation showed. The end of the run if the problem has no time. */
   readonly toMs: number;
-  /** Every call in `recorded`, in order. */
   readonly allCalls: readonly RecordedCall[];
   /** The calls at the beginning that set the system up. Every excerpt of the run needs them. */
   readonly setupCalls: readonly RecordedCall[];
   /** The calls after the setup that began until `toMs`. Empty if the problem has no time. */
   readonly calls: readonly RecordedCall[];
-  /** The members of `calls` that the problem cites. */
   readonly citedCalls: readonly RecordedCall[];
   /** The cited calls. If the problem cites none, as one from the nodes' logs: the calls in flight when it began. */
   readonly focusCalls: readonly RecordedCall[];
@@ -73,7 +68,6 @@ export function toMsSinceStart(ns: number): number {
   return Math.max(0, ns) / NANOS_PER_MS;
 }
 
-/** When the call completed, or when it began if it never completed. */
 export function getEndMs({ invoke, completion }: Call): number {
   return toMsSinceStart((completion ?? invoke).time);
 }
@@ -113,10 +107,7 @@ export function readClues(scenario: Scenario, run: RunEvidence): Clues {
   };
 }
 
-/**
- * The calls that the problem cites, and the time from the first of them to the violation. The violation shows when the
- * *culprit*, the operation that went wrong, ends. `span` is undefined if the problem has neither calls nor a time.
- */
+/** The violation shows when the culprit ends. `span` is undefined if the problem has neither calls nor a time. */
 function locateEvidence(
   problem: Clues['problem'],
   history: History,
@@ -145,10 +136,7 @@ function formatKey({ key = null }: Pick<Problem, 'key'>): string {
   return canonical(key);
 }
 
-/**
- * The faults with the times and nodes that they really had. A guess sends the failure's operations to the same nodes as
- * before. So its faults must name their nodes too: on a fresh cluster, "the leader" may be another node.
- */
+/** The faults with the times and nodes that they really had. On a fresh cluster, "the leader" may be another node. */
 function listActualFaults(
   { history, injectedPlans = [] }: RunEvidence,
   scenario: Scenario,

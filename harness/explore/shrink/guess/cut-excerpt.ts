@@ -1,7 +1,4 @@
-/**
- * Cuts an excerpt from a failed run. Shrinking tries excerpts first, because an excerpt that fails saves most of its
- * work. application.ts and excerpts.ts choose the calls.
- */
+/** Cuts an excerpt from a failed run. application.ts and excerpts.ts choose its calls. */
 import type { FaultPlan } from '../../../cluster/fault.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
 import { LISTED_OPERATIONS_MAX } from '../../../repro/run/recipe.ts';
@@ -16,7 +13,6 @@ const WARM_UP_MS = 1000;
 const MICROS_PER_MS = 1000;
 
 export interface ExcerptPlan {
-  /** The calls to keep, in order. */
   readonly calls: readonly RecordedCall[];
   /** The faults to keep. Default: those that `findFaultsAround` finds for the calls. */
   readonly faults?: readonly ScheduledFault[];
@@ -26,10 +22,7 @@ export interface ExcerptPlan {
   readonly gapMaxMs?: number;
 }
 
-/**
- * Returns a list with the excerpt, so that callers can spread it into their guesses. The list is empty if the excerpt
- * has no calls, or has too many calls to list in a repro. A repro then generates its calls from the workload.
- */
+/** A list with the excerpt. It is empty if the excerpt has no calls, or too many to list in a repro. */
 export function cutExcerpt(clues: Clues, plan: ExcerptPlan): Scenario[] {
   const { scenario, recorded, allCalls, setupCalls } = clues;
   const { calls, faults = findFaultsAround(calls, clues.faults), preparingCalls = [], gapMaxMs } = plan;
@@ -52,7 +45,6 @@ export function cutExcerpt(clues: Clues, plan: ExcerptPlan): Scenario[] {
   return [moveEarlier(excerpt, shiftMs)];
 }
 
-/** Moves all calls and faults, rounded to microseconds. The test then ends when its last call has timed out. */
 function moveEarlier(excerpt: Scenario, shiftMs: number): Scenario {
   const shifted = mapTimes(excerpt, (ms) => Math.round(MICROS_PER_MS * (ms - shiftMs)) / MICROS_PER_MS);
   const lastEventMs = Math.ceil(measureLengthMs({ ...shifted, timeLimitMs: Infinity }));
@@ -75,10 +67,7 @@ export function findFaultsAround(
   return around.length > 0 ? around : faults.slice(-1);
 }
 
-/**
- * A plan that starts the groups `gapMs` apart, and all calls of a group at once. The fault, if any, begins before the
- * first group and lasts through all groups.
- */
+/** Starts the groups `gapMs` apart, and all calls of a group at once. The fault lasts through all groups. */
 export function arrangeInSequence(
   groups: readonly RecordedCall[][],
   gapMs: number,

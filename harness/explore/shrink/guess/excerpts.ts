@@ -1,7 +1,4 @@
-/**
- * Chooses the calls and faults for the excerpts of a failed run (cut-excerpt.ts). They cover several sizes, from the
- * cited calls alone to all calls on their keys.
- */
+/** Chooses the calls and faults for excerpts of several sizes, from the cited calls to all calls on their keys. */
 import type { Runtime } from '../../../cluster/cluster.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import type { ScheduledFault } from '../../../run/script/schedule.ts';
@@ -70,7 +67,6 @@ function planLaggingReplica({ kind, citedCalls, faults }: Clues, runtime: Runtim
   return [{ ...arrangeInSequence(groups, SLOW_LINK.gapMs, slowLink), gapMaxMs: SLOW_LINK.gapMs }];
 }
 
-/** The cited calls, each with the `count` members of `calls` before it and after it. */
 function addNeighbours(
   citedCalls: readonly RecordedCall[],
   calls: readonly RecordedCall[],

@@ -1,13 +1,9 @@
-/**
- * A failed check can report many problems, such as one for each lost write. This file picks the problem around which
- * shrinking cuts its excerpts. The closer together a problem's evidence lies, the smaller the excerpt can be.
- */
+/** Picks one of a check's problems to cut excerpts around. Evidence that lies close together gives small excerpts. */
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { Problem } from '../../../history/checker.ts';
 import { momentsIn } from '../../../history/figure.ts';
 import { problemKind } from '../../../history/problem-kind.ts';
 
-/** A later problem replaces the first problem only if its evidence spans less than this share of the first's. */
 const CLOSER_EVIDENCE_SHARE = 0.5;
 
 /** The first problem, unless another problem of its kind has evidence that lies much closer together. */
@@ -20,10 +16,7 @@ export function pickProblem(problems: readonly Problem[]): Problem | undefined {
   return closer.sort((a, b) => measureSpan(a) - measureSpan(b)).at(0) ?? first;
 }
 
-/**
- * The number of history entries from the first operation that the problem cites to the last. Infinity if it cites
- * none, so that any problem with operations counts as closer.
- */
+/** The distance in the history between the problem's first and last operation. Infinity if it cites none. */
 function measureSpan({ operations = [] }: Problem): number {
   if (operations.length === 0) return Infinity;
   return operations.reduce((a, b) => Math.max(a, b)) - operations.reduce((a, b) => Math.min(a, b));

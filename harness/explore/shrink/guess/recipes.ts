@@ -11,11 +11,9 @@ import { sliceRecipe } from '../simplify/load.ts';
 import { withFaults } from '../simplify/faults.ts';
 import { endedAt, startedAt } from '../simplify/timeline.ts';
 
-/** A guess with generated operations begins this long before the evidence. */
 const GENERATED_MARGIN_MS = 2500;
 /** The lengths of further generated guesses for a server, whose elections and timeouts may take seconds. */
 const SERVER_LENGTHS_MS = [4000, 8000, 16_000];
-/** The number of operations in a generated guess: a share of the failed run's operations, within limits. */
 const GENERATED_OPERATIONS = { share: 0.05, least: 50, most: 300 };
 
 /** Under the same load: the time around the cited calls and their faults, and the time until the violation. */
@@ -34,11 +32,7 @@ export function listShorterRecipes({ scenario, fromMs, toMs, citedCalls, faults 
   ];
 }
 
-/**
- * Recipes with so few operations that the simulator can try them under many seeds.
- *
- * @param untilViolation the failed run's scenario, cut off just after its violation
- */
+/** Recipes with so few operations that the simulator can try them under many seeds. */
 export function listThinnerRecipes(clues: Clues, untilViolation: Scenario): Scenario[] {
   const { operations = [] } = clues.recorded;
   const { share, least, most } = GENERATED_OPERATIONS;
@@ -58,7 +52,6 @@ export function listThinnerRecipes(clues: Clues, untilViolation: Scenario): Scen
   ];
 }
 
-/** The scenario from this time on, at a rate that makes about `operationCount` operations. */
 function thinOutFrom(scenario: Scenario, startMs: number, operationCount: number): Scenario {
   const tail = startedAt(scenario, Math.max(0, Math.floor(startMs)));
   const ratePerSecond = Math.ceil((1000 * operationCount) / tail.timeLimitMs);

@@ -74,7 +74,6 @@ export function routeToInstances(
   });
 }
 
-/** Lists the calls in the scenario. All calls of one client at one node share the thread that `takeThread` returns. */
 function assignThreads(
   scenario: Scenario,
   calls: readonly RecordedCall[],

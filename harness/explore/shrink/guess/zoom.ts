@@ -25,7 +25,6 @@ const GUESS_SHARE_MAX = 0.7;
 const IN_PLACE = { tries: 1, advantage: 10 };
 const MOVED = { tries: Infinity, advantage: 1 };
 
-/** @param excerpts further guesses that are moved to time 0 */
 export function zoomIn(clues: Clues, excerpts: readonly Scenario[]): Guess[] {
   const { scenario, toMs } = clues;
   const fullRun = withListedOperations(clues);
@@ -58,10 +57,7 @@ export function zoomIn(clues: Clues, excerpts: readonly Scenario[]): Guess[] {
   ];
 }
 
-/**
- * A guess in place for each margin of time and each selection of calls, with the time before which it has no calls.
- * Empty if the problem has no time around which to zoom.
- */
+/** A guess in place for each margin and each selection of calls, with the time before which it has no calls. */
 function listZoomLevels(clues: Clues, fullRun: Scenario): { guess: Scenario; startMs: number }[] {
   const { hasTime, calls, focusCalls, sameKeyCalls, fromMs } = clues;
   if (!hasTime) return [];

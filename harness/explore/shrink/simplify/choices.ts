@@ -1,12 +1,8 @@
-/**
- * The passes for the optional choices that a search has made for a run: other values for the program's options, unusual
- * habits of the clients, and rare paths in the program's code.
- */
+/** The passes for a search's optional choices: the program's options, the clients' habits, and rare paths. */
 import { type Scenario, isScenario } from '../../../repro/run/scenario.ts';
 import { listOptionalObjects } from '../size.ts';
 import { type Pass, withoutParts } from './pass.ts';
 
-/** The lower values that are tried for `Scenario.rarePaths`, the lowest first. */
 const RARE_PATH_SHARES = [0.1, 0.25, 0.5];
 
 /** Removes each optional object of the scenario, such as `options` or `habits`, or else some of its entries. */
@@ -22,18 +18,12 @@ export const fewerChoices: Pass = function* (scenario) {
   }
 };
 
-/**
- * Without a required entry, the run might still fail, but its repro could not be read back. The operations and faults
- * have not changed, and are left out to keep the validation fast.
- */
+/** An incomplete repro could not be read back. Operations and faults are left out to keep the validation fast. */
 function hasRequiredEntries(candidate: Scenario): boolean {
   return isScenario({ ...candidate, operations: [], faults: [] });
 }
 
-/**
- * A program marks rare paths with `rarely(…)`, and `Scenario.rarePaths` is the share of these points that are enabled.
- * This pass disables all of them, or lowers the share, which leaves a subset of the same points enabled.
- */
+/** Lowers the share of the program's calls of `rarely` that are enabled, which leaves a subset of the same calls. */
 export const fewerRarePaths: Pass = function* (scenario) {
   const { rarePaths, ...withoutRarePaths } = scenario;
   if (rarePaths === undefined) return;

@@ -18,14 +18,10 @@ import { type Pass, type ProcessSupport, mapNumbers, withoutParts } from './pass
 const SAMPLES_PER_KIND = 8;
 /** Each replacement costs a run, so `simplerKinds` offers at most this many for one fault. */
 const REPLACEMENTS_MAX = 6;
-/** How many different sets of replacements `portableFaults` offers. */
 const PORTABLE_ATTEMPTS = 3;
-/** The parameters of a fault that say which nodes it hits. */
 const AIM_PARAMETERS = ['aim', 'nodes'];
-/** The shares of its duration to which `shorterFaults` cuts a fault. */
 const DURATION_SHARES = [0.1, 0.25, 0.5, 0.75];
 
-/** The scenario with these faults in place of its own. The faults are numbered from 0. */
 export function withFaults(scenario: Scenario, faults: readonly ScheduledFault[]): Scenario {
   return { ...scenario, faults: faults.map((fault, id) => ({ ...fault, id })) };
 }
@@ -44,10 +40,7 @@ export const fewerFaults: Pass = function* (scenario, startCursor, { partsMax })
     yield { scenario: withFaults(scenario, kept), cursor };
 };
 
-/**
- * Removes all unportable faults, or replaces them by portable kinds at the same nodes and times. A replacement stays in
- * its family, because the target may not tolerate another family.
- */
+/** A replacement stays in its fault's family, because the target may not tolerate another family. */
 export const portableFaults: Pass = function* (scenario, _startCursor, { processes }) {
   const unportable = listUnportable(scenario, processes);
   if (processes === undefined || unportable.length === 0) return;
@@ -81,7 +74,6 @@ function listUnportable({ faults }: Scenario, processes: ProcessSupport | undefi
   });
 }
 
-/** Each attempt takes the next portable kind of the fault's family. Undefined if the family has no such kind. */
 function pickPortablePlan(
   original: FaultPlan,
   nodes: readonly NodeId[],
@@ -108,7 +100,6 @@ export const simplerKinds: Pass = function* (scenario, [firstIndex = 0], { famil
   }
 };
 
-/** Rounds the numbers in each fault's parameters to one significant digit. */
 export const rounderFaults: Pass = function* (scenario, [firstIndex = 0]) {
   for (const [index, fault] of scenario.faults.entries().drop(firstIndex)) {
     const plan = { ...fault.plan, parameters: mapNumbers(fault.plan.parameters, truncateToOneDigit) };
@@ -130,7 +121,6 @@ function replaceFault(scenario: Scenario, index: number, fault: ScheduledFault):
   return { ...scenario, faults: scenario.faults.with(index, fault) };
 }
 
-/** Samples of the family's faults that are simpler than the original, the simplest first. */
 function listSimplerPlans(original: FaultPlan, family: FaultFamily, nodes: readonly NodeId[]): FaultPlan[] {
   const random = createRandom('simpler');
   const samples = supportedKinds(family, simRuntime.abilities).flatMap((kind) =>

@@ -120,10 +120,7 @@ function mayBeIdle(scenario: Scenario): boolean {
   return isLongList(scenario) || scenario.faults.every(({ plan }) => plan.kind !== 'delay');
 }
 
-/**
- * The passes that remove what a report counts or names, or what prevents a replay on real processes. A small scenario
- * of a server or an application gets only these passes, because each of its runs is costly.
- */
+/** The passes that remove what a report names. A small scenario of an external system gets only these. */
 export const REMOVING_PASSES: readonly Pass[] = [
   fewerPhases,
   portableFaults,

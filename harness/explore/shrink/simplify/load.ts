@@ -27,11 +27,9 @@ export const shorterLoad: Pass = function* (scenario) {
   if (faults.length > 0) yield { scenario: sliceRecipe(scenario, middleMs, timeLimitMs) };
 };
 
-/** Offers the shorter recipes that the run's evidence suggests. */
 export const guessedRecipes: Pass = (_scenario, _startCursor, { run }) =>
   (run?.guesses ?? []).filter(({ operations }) => operations === undefined).map((scenario) => ({ scenario }));
 
-/** Offers a lower rate than the recipe's run has reached, and then fewer clients. */
 export const lighterLoad: Pass = function* (scenario, _startCursor, { run }) {
   const actualRate = (1000 * (run?.operations ?? 0)) / scenario.timeLimitMs;
   const rate = Math.max(LOAD_MIN.ratePerSecond, Math.round(actualRate / LOAD_DIVISOR.rate));

@@ -1,7 +1,4 @@
-/**
- * The pass for the number of nodes. Nodes are named n1, n2, and so on, without gaps. So removing a node renames others,
- * wherever the scenario names them: in its operations, its delays of single messages, and its faults.
- */
+/** The pass for the number of nodes. Names have no gaps, so removing a node renames others in the whole scenario. */
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { nodeNames } from '../../../run/cluster-nodes.ts';
@@ -11,7 +8,6 @@ import type { Scenario } from '../../../repro/run/scenario.ts';
 import { listLeaves } from '../size.ts';
 import type { Pass } from './pass.ts';
 
-/** Removes the spare nodes, and then offers smaller clusters of the nodes that the faults name most often. */
 export const fewerNodes: Pass = function* (scenario, _startCursor, { nodesMin }) {
   const { nodes, spares, ...otherFields } = scenario;
   if (spares !== undefined) yield { scenario: { nodes, ...otherFields } };
@@ -49,7 +45,6 @@ function restrictToNodes(scenario: Scenario, keptNodes: readonly NodeId[]): Scen
   };
 }
 
-/** Undefined if the fault affected only nodes that were removed. */
 function renameInFault(fault: ScheduledFault, rename: RenameNode): ScheduledFault | undefined {
   const { family, kind, parameters: oldParameters } = fault.plan;
   const parameters = renameInJson(oldParameters, rename) ?? null;

@@ -7,10 +7,8 @@ import type { ScheduledOperation } from '../../../run/operations.ts';
 import { listLeaves } from '../size.ts';
 import { type Pass, mapNumbers } from './pass.ts';
 
-/** `smallNumbers` counts values from 1 and keys from 0, unless a value of 0 occurs already. */
 const FIRST_NUMBER = { value: 1, key: 0 };
 
-/** Renumbers values and keys together, and then each alone. */
 export const smallNumbers: Pass = function* (scenario) {
   const { operations } = scenario;
   if (operations === undefined) return;

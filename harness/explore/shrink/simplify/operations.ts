@@ -32,7 +32,6 @@ export const fewerKeys: Pass = function* (scenario, startCursor, { partsMax }) {
     yield { scenario: { ...scenario, operations: filterByKeys(operations, kept) }, cursor };
 };
 
-/** Removes all operations of one function, such as `read`. */
 export const fewerFunctions: Pass = function* (scenario) {
   const { operations = [] } = scenario;
   for (const removed of new Set(operations.map(({ f }) => f)))
@@ -66,7 +65,6 @@ export function listSetupOperations(operations: readonly ScheduledOperation[] = 
   return haveNoArguments && precedeAllOthers ? sameFunction : [];
 }
 
-/** The keys, as `formatKey` writes them. The key that was used last comes last. */
 function listKeysByLastUse(operations: readonly ScheduledOperation[]): string[] {
   const lastUseMsByKey = new Map<string, number>();
   for (const operation of operations) {
@@ -76,7 +74,6 @@ function listKeysByLastUse(operations: readonly ScheduledOperation[]): string[] 
   return [...lastUseMsByKey].sort(([, aMs], [, bMs]) => aMs - bMs).map(([key]) => key);
 }
 
-/** Equal keys give equal texts. All operations without a key count as having the same key. */
 function formatKey({ key }: ScheduledOperation): string {
   return key === undefined ? '' : canonical(key);
 }

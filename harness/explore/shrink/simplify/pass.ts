@@ -34,13 +34,10 @@ export interface ProcessSupport {
   readonly abilities: Abilities;
 }
 
-/** What a pass may need to know besides the scenario. */
 export interface PassRules {
-  /** Undefined if the target cannot run as real processes. */
   readonly processes?: ProcessSupport | undefined;
   /** The fault families from which a pass may pick a simpler replacement for a fault. */
   readonly families: readonly FaultFamily[];
-  /** The fewest nodes that the target supports. */
   readonly nodesMin: number;
   /** By workload: the range of each option of the target that a search may vary, such as the size of a batch. */
   readonly ranges?: RangesByWorkload;
@@ -76,7 +73,6 @@ export function* withoutParts<T>(
   }
 }
 
-/** A copy of the value in which each number, at any depth, is replaced. */
 export function mapNumbers(value: Json, replace: (number: number) => number): Json {
   if (typeof value === 'number') return replace(value);
   if (Array.isArray(value)) return value.map((item) => mapNumbers(item as Json, replace));

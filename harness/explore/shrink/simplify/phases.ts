@@ -10,7 +10,6 @@ import { plansRemoval, withoutRemoval } from '../../../run/drive/closing/plan.ts
 import { withoutAudit } from '../../../repro/run/scenario.ts';
 import type { Pass } from './pass.ts';
 
-/** Removes both phases, then each phase alone, and then only the audit's removal of a minority. */
 export const fewerPhases: Pass = function* (scenario) {
   const hasAudit = scenario.audit !== undefined;
   const withoutProgress = { ...scenario, progressLimitMs: 0 };

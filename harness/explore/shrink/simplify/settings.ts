@@ -1,15 +1,10 @@
-/**
- * The passes for the settings of the simulated network and disks. The settings can hold messages back in two ways. An
- * entry of `delays` delays one particular message. A rule in `late` makes messages of certain types arrive late.
- */
+/** The passes for the simulator's settings. `delays` holds back single messages, and `late` types of messages. */
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type LateRule, parseSettings } from '../../../simulator/options.ts';
 import { type Cursor, type Pass, withoutParts } from './pass.ts';
 
-/** The shares to which the delay of a single message is cut. */
 const DELAY_SHARES = [0, 0.1, 0.5];
-/** The shares to which the longest delay of a rule for late messages is cut. */
 const LATENESS_SHARES = [0.1, 0.5];
 /** A cursor with a part size of 0, from which `withoutParts` yields nothing. */
 const AFTER_REMOVALS: Cursor = [0];
@@ -24,14 +19,10 @@ export const constantSettings: Pass = function* (scenario) {
     yield { scenario: { ...scenario, settings: parseSettings({ ...scenario.settings, ...change }) } };
 };
 
-/**
- * Only the first offer of `constantSettings`. With constant times, the removal of one operation changes little else in
- * the run, so this offer is worth an early try.
- */
+/** Only the first offer of `constantSettings`. It is tried early, because it makes later removals more stable. */
 export const allSettingsConstant: Pass = (scenario, startCursor, rules) =>
   [...constantSettings(scenario, startCursor, rules)].slice(0, 1);
 
-/** Removes the delays of single messages, and then shortens the delays that remain. */
 export const fewerDelays: Pass = function* (scenario, startCursor, { partsMax }) {
   const { settings } = scenario;
   const { delays } = settings;
@@ -64,7 +55,6 @@ function listFewerTypes({ types }: LateRule): LateRule['types'][] {
   return [{ ...types, share: Math.floor((types.share / 2) * 10) / 10 }];
 }
 
-/** Shortens the longest delay of each rule for late messages. */
 export const lessLateMessages: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
   for (const [index, rule] of late.entries()) {
@@ -81,17 +71,13 @@ export function withLateRules(scenario: Scenario, rules: readonly LateRule[]): S
   return { ...scenario, settings: rules.length === 0 ? settings : { ...settings, late: [...rules] } };
 }
 
-/**
- * A number, such as the rate of loss, becomes 0. A distribution of times becomes its mean, rounded to one digit. This
- * goes by the shape of the value, so that a new setting needs no code here.
- */
+/** A number, such as the rate of loss, becomes 0. A distribution of times becomes its mean, rounded to one digit. */
 function toConstant(setting: Json): Json {
   if (typeof setting === 'number') return 0;
   const meanMs = isJsonObject(setting) ? findMeanMs(setting) : undefined;
   return meanMs === undefined ? setting : { constant: Number(meanMs.toPrecision(1)) };
 }
 
-/** Undefined if the object is not a distribution. */
 function findMeanMs({ constant, uniform, exponential }: JsonObject): number | undefined {
   if (typeof constant === 'number') return constant;
   if (Array.isArray(uniform)) return (Number(uniform[0]) + Number(uniform[1])) / 2;

@@ -3,7 +3,6 @@ import type { ScheduledOperation } from '../../../run/operations.ts';
 import type { Scenario } from '../../../repro/run/scenario.ts';
 import { type Pass, withoutParts } from './pass.ts';
 
-/** Removes all operations of some clients. */
 export const fewerThreads: Pass = function* (scenario, startCursor, { partsMax }) {
   const { operations = [] } = scenario;
   const threads = listSortedThreads(operations);
@@ -25,10 +24,7 @@ export const sharedThreads: Pass = function* (scenario) {
     yield { scenario: renumberThreads(scenario, threads, spreadOver(count, threads)) };
 };
 
-/**
- * In some workloads each client makes its own final operation, so fewer clients make fewer operations. This pass packs
- * the listed operations onto fewer clients, but only if there are at least as many final operations as clients.
- */
+/** In some workloads each client makes its own final operation, so fewer clients make fewer operations. */
 export const fewerFinalClients: Pass = function* (scenario, _startCursor, { run }) {
   const { operations = [], nodes, concurrency } = scenario;
   if (run === undefined || scenario.operations === undefined) return;
@@ -42,7 +38,6 @@ export const fewerFinalClients: Pass = function* (scenario, _startCursor, { run 
   yield { scenario: renumberThreads(scenario, threads, packAtSameNodes(threads, nodes.length)) };
 };
 
-/** A new number for each thread: 0, 1, …, `count - 1`, and then 0 again. */
 function spreadOver(count: number, threads: readonly number[]): number[] {
   return threads.map((_, index) => index % count);
 }
@@ -56,7 +51,6 @@ function packAtSameNodes(threads: readonly number[], nodeCount: number): number[
   });
 }
 
-/** Moves the operations of `oldThreads[i]` to `newThreads[i]`, and keeps only as many clients as that needs. */
 function renumberThreads(
   scenario: Scenario,
   oldThreads: readonly number[],

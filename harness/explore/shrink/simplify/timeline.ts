@@ -9,10 +9,7 @@ import { listTimes } from '../size.ts';
 import { listSetupOperations } from './operations.ts';
 import { withLateRules } from './settings.ts';
 
-/**
- * On real nodes, a fault takes time to begin and to end. An operation that is planned this far from the start or end of
- * a fault really happens on the intended side of it.
- */
+/** On real nodes, faults take time to begin and end. An operation this far from either stays on its side of it. */
 export const MARGIN_MS = 250;
 
 /**
@@ -39,13 +36,10 @@ export function withShortGaps(scenario: Scenario, gapMaxMs: number): Scenario {
   return { ...mapTimes(scenario, (ms) => newTimeByOldTime.get(ms) ?? timeLimitMs), timeLimitMs };
 }
 
-/** The moments of a scenario, by what happens at them. */
 interface ClassifiedMoments {
   readonly invocations: ReadonlySet<number>;
-  /** The starts and the ends of the faults. */
   readonly faultEdges: ReadonlySet<number>;
   readonly faultEnds: ReadonlySet<number>;
-  /** The last of the operations that set the system up. Undefined if there are none. */
   readonly setupEndMs: number | undefined;
 }
 
@@ -118,12 +112,10 @@ function withTimeLimit(scenario: Scenario, timeLimitMs: number): Scenario {
   return withLateRules({ ...scenario, timeLimitMs }, endedRules);
 }
 
-/** Each moment once, in order. */
 export function listMoments(scenario: Scenario): number[] {
   return [...new Set(listTimes(scenario))].sort((a, b) => a - b);
 }
 
-/** Time 0, and the moments of the operations and faults. */
 function listMomentsWithoutLimit(scenario: Scenario): number[] {
   return listMoments({ ...scenario, timeLimitMs: 0 });
 }

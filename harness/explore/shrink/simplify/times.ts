@@ -4,21 +4,14 @@ import { endedAt, listMoments, mapTimes, startedAt, withShortGaps } from './time
 
 /** `earlierEnd` stops when it knows the end to within this share of the run, which takes five tries. */
 const END_PRECISION_SHARE = 1 / 32;
-/** The shares of the run that `laterStart` cuts from its beginning. */
 const START_CUT_SHARES = [0.75, 0.5, 0.25];
 /** A gap is not worth a try if it is below this share of the run, or below this many milliseconds. */
 const GAP_MIN = { share: 1 / 50, ms: 5 };
-/** The shares of a gap that `shorterGaps` removes. */
 const GAP_CUT_SHARES = [1, 0.75, 0.5, 0.25];
-/** The limits for all gaps that `lessIdle` tries. */
 const GAP_LIMITS_MS = [300, 1000, 3000];
-/** The units to which `rounderTimes` rounds. */
 const ROUND_UNITS_MS = [1000, 500, 100, 50, 10, 5, 1];
 
-/**
- * Ends the test earlier. The run stays the same until its new end, so a binary search finds the first end after the
- * failure. The cursor holds the latest end that was too early.
- */
+/** A binary search for the first end after the failure. The cursor holds the latest end that was too early. */
 export const earlierEnd: Pass = function* (scenario, [knownTooEarlyMs = 0]) {
   const { timeLimitMs } = scenario;
   const precisionMs = Math.max(1, timeLimitMs * END_PRECISION_SHARE);
@@ -66,10 +59,7 @@ export const lessIdle: Pass = (scenario) =>
     ? []
     : GAP_LIMITS_MS.map((gapMaxMs) => ({ scenario: withShortGaps(scenario, gapMaxMs) }));
 
-/**
- * Rounds times down: first all of them to the same unit, and then each moment alone. The cursor holds the next unit for
- * the first stage, and the next moment for the second stage.
- */
+/** Rounds all times to the same unit, and then each moment alone. The cursor holds the place in both stages. */
 export const rounderTimes: Pass = function* (scenario, [firstUnitIndex = 0, firstMomentIndex = 0]) {
   for (const [unitIndex, unitMs] of ROUND_UNITS_MS.entries().drop(firstUnitIndex))
     yield { scenario: mapTimes(scenario, (ms) => roundDown(ms, unitMs)), cursor: [unitIndex + 1] };
