@@ -1,10 +1,4 @@
-/**
- * The output of `splitbrain cap`: consistency beside availability, for each target and each family of faults. A single
- * target gets a line for each family. Several targets get a column each, so that they can be compared line by line.
- *
- * Every cell is readable without colour: signs tell promises that were kept from those that were broken, not decided,
- * not tested and not made.
- */
+/** The result of `splitbrain cap`, and its table in the terminal. Each verdict has a sign, so no colour is needed. */
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal/layout.ts';
@@ -121,15 +115,13 @@ export const SIGNS: Readonly<Record<Kept, string>> = {
   'not tested': '○',
   'not claimed': '–',
 };
-/** Shown in place of a number or sign where the fault does not apply to the target. */
-export const NOTHING = '·';
+/** Stands for a number or sign where the fault does not apply to the target. */
+export const NO_VALUE = '·';
 
-/** Widths in the terminal: of the column of families, and of each target's column. */
-const LABEL = 15;
-const COLUMN = 5;
-/** Width of the column of claims, when there is a single target. */
-const PROMISES = 34;
-const OPEN_SHOWN = 5;
+const LABEL_WIDTH = 15;
+const TARGET_WIDTH = 5;
+const CLAIMS_WIDTH = 34;
+const PROBLEMS_SHOWN = 5;
 
 /** Formats the terminal output of `splitbrain cap`, without a line break at its end. */
 export function capSummary(
@@ -142,9 +134,9 @@ export function capSummary(
     '',
     ...LEGEND,
     '',
-    ...headLines(report.valid, wrap(headWords(report), room, 3), options.colour),
-    ...openLines(report, room),
-    ...labelled('Page', [options.page]),
+    ...headLines(report.valid, wrap(describeEffort(report), room, 3), options.colour),
+    ...problemLines(report, room),
+    ...labelled('Page', options.page),
   ].join('\n');
 }
 
@@ -156,67 +148,61 @@ const LEGEND = [
 ];
 
 function tableLines({ targets, phases }: CapReport, width: number): string[] {
-  if (targets.length === 1) return targets.flatMap((target) => ownTable(target, phases));
-  const fitting = Math.max(1, Math.floor((width - LABEL) / COLUMN));
+  if (targets.length === 1) return targets.flatMap((target) => singleTargetTable(target, phases));
+  const fitting = Math.max(1, Math.floor((width - LABEL_WIDTH) / TARGET_WIDTH));
   const blocks = Array.from({ length: Math.ceil(targets.length / fitting) }, (_, block) =>
     targets.slice(block * fitting, (block + 1) * fitting),
   );
   return blocks.flatMap((block, place) => [...(place === 0 ? [] : ['']), ...sideBySide(block, phases)]);
 }
 
-/** A line for each family. */
-function ownTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {
-  const line = (family: string, promises: string, ...numbers: readonly string[]): string =>
-    family.padEnd(LABEL) + promises.padEnd(PROMISES) + numbers.map((text) => text.padStart(10)).join('');
+function singleTargetTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {
+  const line = (family: string, claims: string, ...numbers: readonly string[]): string =>
+    family.padEnd(LABEL_WIDTH) +
+    claims.padEnd(CLAIMS_WIDTH) +
+    numbers.map((text) => text.padStart(10)).join('');
   return [
     line('', 'claims', 'served', 'minority', 'majority', 'back').trimEnd(),
     ...cells.map((cell) => {
-      const promises = cut(printable(promiseWords(cell)), PROMISES - 1);
+      const claims = cut(printable(describeClaims(cell)), CLAIMS_WIDTH - 1);
       if (cell.notApplicable !== undefined)
-        return cut(line(familyWords(cell), promiseWords(cell)), 100).trimEnd();
+        return cut(line(familyWords(cell), describeClaims(cell)), 100).trimEnd();
       const { served, minority, majority } = cell;
       const shares = [served, minority, majority].map(percent);
-      return line(familyWords(cell), promises, ...shares, recovery(cell, phases));
+      return line(familyWords(cell), claims, ...shares, formatRecovery(cell, phases));
     }),
   ];
 }
 
 /** A column for each target, and some lines for each family. */
 function sideBySide(targets: readonly CapTarget[], phases: CapReport['phases']): string[] {
-  const line = (label: string, texts: readonly string[]): string =>
-    label.padEnd(LABEL) + texts.map((text) => text.padStart(COLUMN)).join('');
+  const line = (label: string, formatCell: (target: CapTarget) => string): string =>
+    label.padEnd(LABEL_WIDTH) + targets.map((target) => formatCell(target).padStart(TARGET_WIDTH)).join('');
   const families = targets[0].cells.map(({ family }) => family);
   return [
-    ...heads(targets.map(({ name }) => name)),
-    ...families.flatMap((family, place) => {
-      const cells = targets.map((target) => target.cells[place]);
-      const shares = (of: 'served' | 'minority' | 'majority'): string =>
-        line(
-          `  ${of}`,
-          cells.map((cell) => percent(cell[of])),
-        );
-      const hasSides = cells.some(({ minority }) => minority !== undefined);
+    ...headerLines(targets.map(({ name }) => name)),
+    ...families.flatMap((family, row) => {
+      const hasSides = targets.some(({ cells }) => cells[row].minority !== undefined);
+      const figures = hasSides ? (['minority', 'majority'] as const) : (['served'] as const);
       return [
-        line(
-          familyWords({ family }),
-          cells.map((cell) => (cell.notApplicable === undefined ? SIGNS[cell.verdict] : NOTHING)),
-        ),
-        ...(hasSides ? [shares('minority'), shares('majority')] : [shares('served')]),
-        line(
-          '  back',
-          cells.map((cell) => recovery(cell, phases)),
-        ),
+        line(familyWords({ family }), ({ cells }) => signFor(cells[row])),
+        ...figures.map((figure) => line(`  ${figure}`, ({ cells }) => percent(cells[row][figure]))),
+        line('  back', ({ cells }) => formatRecovery(cells[row], phases)),
       ];
     }),
   ];
 }
 
-/** The header lines. Each name ends above its column, one line higher than the name to its left. */
-function heads(names: readonly string[]): string[] {
+function signFor({ notApplicable, verdict }: CapCell): string {
+  return notApplicable === undefined ? SIGNS[verdict] : NO_VALUE;
+}
+
+/** Each name ends above its column, one line higher than the name to its left. */
+function headerLines(names: readonly string[]): string[] {
   return names
     .map((name, place) => {
-      const end = LABEL + (place + 1) * COLUMN;
-      return cut(name, end).padStart(end) + '│'.padStart(COLUMN).repeat(names.length - 1 - place);
+      const end = LABEL_WIDTH + (place + 1) * TARGET_WIDTH;
+      return cut(name, end).padStart(end) + '│'.padStart(TARGET_WIDTH).repeat(names.length - 1 - place);
     })
     .reverse();
 }
@@ -225,40 +211,40 @@ export function familyWords({ family }: Pick<CapCell, 'family'>): string {
   return family === 'none' ? 'no fault' : family;
 }
 
-/** `✓ 5 kept, 2 not made`, `✗ broken: linearizable`. */
-export function promiseWords({ verdict, claims, notApplicable, finding }: CapCell): string {
-  if (notApplicable !== undefined) return `${NOTHING} ${notApplicable}`;
-  const of = (kept: Kept): string[] =>
-    claims.filter((claim) => claim.verdict === kept).map(({ property }) => property);
+/** `✓ 5 held, 2 not claimed`, `✗ violated: linearizable`. */
+export function describeClaims({ verdict, claims, notApplicable, finding }: CapCell): string {
+  if (notApplicable !== undefined) return `${NO_VALUE} ${notApplicable}`;
+  const namesWith = (wanted: Kept): string[] =>
+    claims.filter((claim) => claim.verdict === wanted).map(({ property }) => property);
   const sign = SIGNS[verdict];
   switch (verdict) {
     case 'broken':
-      return `${sign} violated: ${of('broken').join(', ') || (finding ?? '')}`;
+      return `${sign} violated: ${namesWith('broken').join(', ') || (finding ?? '')}`;
     case 'unknown':
-      return `${sign} unknown: ${of('unknown').join(', ')}`;
+      return `${sign} unknown: ${namesWith('unknown').join(', ')}`;
     case 'not tested':
     case 'not claimed':
       return `${sign} ${verdict}`;
     case 'kept': {
-      const rest = of('not claimed').length;
-      return `${sign} ${of('kept').length} held${rest === 0 ? '' : `, ${rest} not claimed`}`;
+      const rest = namesWith('not claimed').length;
+      return `${sign} ${namesWith('kept').length} held${rest === 0 ? '' : `, ${rest} not claimed`}`;
     }
   }
 }
 
 /** `71%`, or a dot if there is no number. */
 export function percent(share: number | undefined): string {
-  return share === undefined ? NOTHING : `${Math.round(100 * share)}%`;
+  return share === undefined ? NO_VALUE : `${Math.round(100 * share)}%`;
 }
 
 /** `0.3s`, or `>5s` if some client was not served again. */
-export function recovery({ recoveryMs }: CapFigures, { afterMs }: CapReport['phases']): string {
-  if (recoveryMs === undefined) return NOTHING;
+export function formatRecovery({ recoveryMs }: CapFigures, { afterMs }: CapReport['phases']): string {
+  if (recoveryMs === undefined) return NO_VALUE;
   return recoveryMs === null ? `>${Math.round(afterMs / 1000)}s` : `${(recoveryMs / 1000).toFixed(1)}s`;
 }
 
-/** For example `10 targets, 21 families of faults, 3 runs each, seed 7, 2m 10s`. */
-export function headWords(report: CapReport): string {
+/** For example `10 targets, 21 fault types, 3 runs each, seed 7, 2m 10s`. */
+export function describeEffort(report: CapReport): string {
   const { targets, runsEach, seed, elapsedMs, interrupted } = report;
   const families = new Set(targets.flatMap(({ cells }) => cells.map(({ family }) => family)));
   families.delete('none');
@@ -273,28 +259,30 @@ export function headWords(report: CapReport): string {
 }
 
 /** The verdicts that keep a table from passing, with their labels. */
-const OPEN = { broken: 'Broken', unknown: 'Undecided', 'not tested': 'Not tested' } as const;
+const PROBLEM_LABELS = { broken: 'Broken', unknown: 'Undecided', 'not tested': 'Not tested' } as const;
 
-export interface OpenCell {
+export interface ProblemCell {
   readonly label: string;
   readonly target: string;
   readonly cell: CapCell;
 }
 
-/** Cells whose promises were not all kept, the broken ones first. */
-export function openCells({ targets }: CapReport): OpenCell[] {
-  const all = targets.flatMap(({ name, cells }) => cells.map((cell) => ({ target: name, cell })));
-  return Object.entries(OPEN).flatMap(([verdict, label]) =>
-    all.filter(({ cell }) => cell.verdict === verdict).map((one) => ({ label, ...one })),
+/** The cells that keep the table from passing. Those with violated claims come first. */
+export function listProblemCells({ targets }: CapReport): ProblemCell[] {
+  const targetCells = targets.flatMap(({ name, cells }) => cells.map((cell) => ({ target: name, cell })));
+  return Object.entries(PROBLEM_LABELS).flatMap(([verdict, label]) =>
+    targetCells
+      .filter(({ cell }) => cell.verdict === verdict)
+      .map((targetCell) => ({ label, ...targetCell })),
   );
 }
 
-function openLines(report: CapReport, room: number): string[] {
-  const open = openCells(report);
-  const more = open.length - OPEN_SHOWN;
+function problemLines(report: CapReport, room: number): string[] {
+  const problems = listProblemCells(report);
+  const more = problems.length - PROBLEMS_SHOWN;
   return [
-    ...open
-      .slice(0, OPEN_SHOWN)
+    ...problems
+      .slice(0, PROBLEMS_SHOWN)
       .flatMap(({ label, target, cell }) => [
         ...labelled(label, wrap(`${target}, ${familyWords(cell)}: ${cell.finding ?? ''}`, room, 2)),
         ...labelled('Repeat', cell.repeat === undefined ? [] : wrapCommand(cell.repeat, room)),

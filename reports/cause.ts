@@ -1,6 +1,6 @@
 /**
- * The faults behind a problem. Only an experiment makes a fault a cause: the original run had it, and the shrunk run
- * passes without it. All others are merely the faults at the time.
+ * Finds and describes the faults behind a problem. A fault is called a cause only if the original run had it and the
+ * shrunk run passes without it. All others are only suspects.
  */
 import { findResponder } from '../harness/history/external/exchange.ts';
 import type { Call } from '../harness/history/operation.ts';
@@ -17,6 +17,7 @@ import {
   familyInLabel,
   listDeaths,
 } from '../harness/store/fault-record.ts';
+import { compact } from './compact.ts';
 import { type Period, type Scene, findServingNode, periodOf } from './scene.ts';
 import { describeLostBytes } from './words.ts';
 
@@ -25,34 +26,53 @@ const FAMILIES_MAX = 4;
 const NEEDS_MAX = 4;
 const DEATHS_MAX = 3;
 const LOSSES_MAX = 1;
-/** A quicker restart is not worth a clause. */
+/** The text mentions only restarts that took longer than this. */
 const SLOW_RESTART_NS = 5e8;
+const FAULT_NOUNS = new Map([
+  [PROGRESS, 'the progress check'],
+  ['partition', 'a partition'],
+]);
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
- * The faults that may have caused a problem, the likeliest first. These are the faults active during the scene. A fault
- * that had ended counts only if shrinking has left a fault of its family, or if none was active and no write was
- * missed.
- *
- * A scene can span a whole run, from a write to the final read that misses it. So the faults that met its calls come
- * first, and those that followed a call next, which may have destroyed what it wrote.
+ * The faults that may have caused a problem, the likeliest first. These are the faults that were active at the time. A
+ * fault that had ended counts only if shrinking has kept its family, or if none was active and no write was missed.
  */
 export function findSuspects(scene: Scene, { results, repro }: RunRecord): FaultRecord[] {
-  const { missed, culprit } = scene;
-  const calls = missed && culprit ? [missed, culprit] : scene.calls;
-  const writer = missed && findServingNode(missed, scene);
-  const nodes = writer === undefined ? scene.nodes : [...scene.nodes, writer];
-  const period = findExposure(scene);
+  const period = findRiskPeriod(scene);
   if (period === undefined) return [];
   const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
   const shrunkFamilies = repro?.shrunk?.faults.map(familyInLabel) ?? [];
   const isNeeded = ({ family }: FaultRecord): boolean => shrunkFamilies.includes(family);
-  const during = begun.filter((fault) => isDuring(fault, period));
-  const families = [...Map.groupBy(during, ({ family }) => family).values()];
-  const next = new Set(
-    calls.flatMap(({ invoke }) => families.map((own) => own.find(({ start }) => start >= invoke.time))),
+  const active = begun.filter((fault) => isDuring(fault, period));
+  const ended = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => faultEnd(b) - faultEnd(a));
+  const endedButNeeded = active.some(isNeeded) ? undefined : ended.find(isNeeded);
+  const lastResort = active.length === 0 && scene.missed === undefined ? ended.at(0) : undefined;
+  return compact([endedButNeeded ?? lastResort, ...rankFaults(active, scene, isNeeded)]).slice(
+    0,
+    SUSPECTS_MAX,
   );
-  /** Each criterion outweighs all later ones. */
+}
+
+/**
+ * A scene can span a whole run, from a write to the final read that misses it. So a fault ranks higher if it overlaps
+ * one of the calls, or is the next of its family after a call, whose write it may have destroyed.
+ */
+function rankFaults(
+  faults: readonly FaultRecord[],
+  scene: Scene,
+  isNeeded: (fault: FaultRecord) => boolean,
+): FaultRecord[] {
+  const { missed, culprit } = scene;
+  const calls = missed && culprit ? [missed, culprit] : scene.calls;
+  const nodes = compact([...scene.nodes, missed && findServingNode(missed, scene)]);
+  const byFamily = [...Map.groupBy(faults, ({ family }) => family).values()];
+  const nextAfterCall = new Set(
+    calls.flatMap(({ invoke }) => byFamily.map((group) => group.find(({ start }) => start >= invoke.time))),
+  );
+  const overlappingCalls = (fault: FaultRecord): Call[] =>
+    calls.filter((call) => isDuring(fault, callPeriod(call)));
+  // Each criterion outweighs all later ones.
   const criteria: ((fault: FaultRecord) => boolean | number)[] = [
     isNeeded,
     (fault) => interrupts(fault, calls),
@@ -63,33 +83,27 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
     // A node that acknowledges a write or serves a read during its own fault is the likeliest to be wrong.
     (fault) =>
       missed !== undefined &&
-      calls.some(
-        (call) => isDuring(fault, spanOfCall(call)) && strikes(fault, findServingNode(call, scene) ?? ''),
-      ),
-    (fault) => next.has(fault) || calls.some((call) => isDuring(fault, spanOfCall(call))),
-    (fault) => nodes.some((node) => strikes(fault, node)),
+      overlappingCalls(fault).some((call) => affects(fault, findServingNode(call, scene) ?? '')),
+    (fault) => nextAfterCall.has(fault) || overlappingCalls(fault).length > 0,
+    (fault) => nodes.some((node) => affects(fault, node)),
     (fault) => (readEffect(fault).stops === true ? fault.nodes.length : 0),
     ({ start }) => (calls.length > 1 ? -start : start),
   ];
-  const before = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => endOf(b) - endOf(a));
-  const needed = during.some(isNeeded) ? undefined : before.find(isNeeded);
-  const past = needed ?? (during.length === 0 && missed === undefined ? before.at(0) : undefined);
-  const ranked = during.toSorted(
+  return faults.toSorted(
     (a, b) => criteria.map((rate) => Number(rate(b)) - Number(rate(a))).find((order) => order !== 0) ?? 0,
   );
-  return (past === undefined ? ranked : [past, ...ranked]).slice(0, SUSPECTS_MAX);
 }
 
 const hasFailed = ({ completion }: Call): boolean => completion?.type !== 'ok';
-const spanOfCall = ({ invoke, completion = invoke }: Call): Period => [invoke.time, completion.time];
+const callPeriod = ({ invoke, completion = invoke }: Call): Period => [invoke.time, completion.time];
 
-/** Whether the fault stopped a node inside a call that failed. One that waits for a step begins before that call. */
+/** Whether the fault stopped a node during a call that failed. A fault that waits for a trigger may start earlier. */
 function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
   if (fault.family === PROGRESS || readEffect(fault).by === undefined) return false;
   return calls.some(
     (call) =>
       hasFailed(call) &&
-      isDuring(fault, spanOfCall(call)) &&
+      isDuring(fault, callPeriod(call)) &&
       (fault.start >= call.invoke.time || fault.nodes.includes(nodeOf(call) ?? '')),
   );
 }
@@ -99,13 +113,13 @@ function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
  * one: others may see half of a transaction before its client learns that it has failed. For a missed write, it is the
  * time from that write to the read. The other calls only show where the old value came from.
  */
-function findExposure({ period, calls, missed, culprit }: Scene): Period | undefined {
+function findRiskPeriod({ period, calls, missed, culprit }: Scene): Period | undefined {
   if (period === undefined) return undefined;
-  if (missed && culprit) return periodOf([missed.invoke.time, ...spanOfCall(culprit)]);
+  if (missed && culprit) return periodOf([missed.invoke.time, ...callPeriod(culprit)]);
   const begun = calls.filter(({ invoke }) => invoke.time <= period[1]);
   return periodOf([
     ...period,
-    ...begun.flatMap((call) => (hasFailed(call) ? spanOfCall(call) : call.invoke.time)),
+    ...begun.flatMap((call) => (hasFailed(call) ? callPeriod(call) : call.invoke.time)),
   ]);
 }
 
@@ -118,21 +132,26 @@ export function describeSuspects(
   const { period, lasted, nodes } = scene;
   if (period === undefined) return [];
   const where = nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `;
-  const exposure = findExposure(scene) ?? period;
-  const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, exposure));
+  const riskPeriod = findRiskPeriod(scene) ?? period;
+  const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, riskPeriod));
   // A fault that was still being injected, or being healed, was not active.
-  const more = during.filter((fault) => !suspects.includes(fault) && isDuring(narrowToHeld(fault), exposure));
-  const hasBegun = results.faults.some(({ start, masked }) => start <= exposure[1] && masked !== true);
-  return [
-    describeResponse(scene) ??
-      (lasted === undefined
-        ? `It happened ${where}${periodWords(period)}.`
-        : `It began ${where}${periodWords([lasted[0], lasted[0]])}.`),
-    ...(during.length > 0 ? [] : [hasBegun ? 'No fault was active then.' : 'No fault had begun by then.']),
-    ...suspects.map((fault) => (isDuring(fault, exposure) ? '' : 'Earlier: ') + faultSentence(fault, nodes)),
+  const more = during.filter(
+    (fault) => !suspects.includes(fault) && isDuring(narrowToHeld(fault), riskPeriod),
+  );
+  const hasBegun = results.faults.some(({ start, masked }) => start <= riskPeriod[1] && masked !== true);
+  const when =
+    lasted === undefined
+      ? `It happened ${where}${periodWords(period)}.`
+      : `It began ${where}${periodWords([lasted[0], lasted[0]])}.`;
+  return compact([
+    describeResponse(scene) ?? when,
+    during.length === 0 && (hasBegun ? 'No fault was active then.' : 'No fault had begun by then.'),
+    ...suspects.map(
+      (fault) => (isDuring(fault, riskPeriod) ? '' : 'Earlier: ') + faultSentence(fault, nodes),
+    ),
     ...suspects.flatMap((fault) => describeLostBytes(fault, LOSSES_MAX)),
-    ...(more.length === 0 ? [] : [describeOtherFaults(more, scene, exposure)]),
-  ];
+    more.length > 0 && describeOtherFaults(more, scene, riskPeriod),
+  ]);
 }
 
 /** Undefined unless the culprit has succeeded at a known node. */
@@ -147,23 +166,23 @@ function describeResponse(scene: Scene): string | undefined {
 }
 
 /** Minutes and a hundred faults may lie between a write and a read, so the faults of one family are only counted. */
-function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene, exposure: Period): string {
+function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene, riskPeriod: Period): string {
   const count = `${plural(faults.length, 'more fault')} ${faults.length === 1 ? 'was' : 'were'} active`;
   // The viewer lists only the faults of one operation, so the sentence must name its own period.
   if (missed === undefined)
-    return `${count} ${periodWords(exposure).replace(/^from (.*) to /, 'between $1 and ')}.`;
+    return `${count} ${periodWords(riskPeriod).replace(/^from (.*) to /, 'between $1 and ')}.`;
   const families = [...Map.groupBy(faults, ({ family }) => family)].map(([family, members]) => {
     if (family === PROGRESS) return 'the progress check';
     if (members.length > 1) return `${family} (${members.length} times)`;
     const [fault] = members;
-    const victims = fault.nodes.filter((node) => strikes(fault, node)).toSorted();
+    const victims = fault.nodes.filter((node) => affects(fault, node)).toSorted();
     return victims.length === 0 ? family : `${family} (${victims.join(' ')})`;
   });
   const named = families.length > FAMILIES_MAX ? [...families.slice(0, FAMILIES_MAX), 'others'] : families;
   return `${count} between the write and the read: ${formatList(named)}.`;
 }
 
-/** The faults that the small run needs. Undefined unless experiments have proved each of them. */
+/** Describes the faults that the shrunk run needs. Undefined unless reruns have proved each of them. */
 export function describeNeeds({ needs, faults, certain, added = [] }: Diagnosis): string[] | undefined {
   if (needs === undefined) return undefined;
   if (needs.length === 0) return ['The run fails without any fault.'];
@@ -196,30 +215,26 @@ function describeNeededFault(
   const { family, nodes, start, confirmed } = narrowToHeld(fault);
   const noun = readEffect(fault).by;
   const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
-  // The period of a crash point is not that of the crash.
-  if (listDeaths(fault).length > 0) return `a crash: ${faultClause(fault, concerned)}.`;
-  const when =
-    between === undefined
-      ? ''
-      : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
+  // A crash point's record has the period in which it was set, which does not say when the node died.
+  if (listDeaths(fault).length > 0) return `a crash: ${describeFault(fault, concerned)}.`;
+  const next = between?.[0] === between?.[1] ? 'the next one' : `its ${between?.[1]}`;
+  const when = between === undefined ? '' : `, between ${whose} ${between[0]} and ${next}`;
   if (noun !== undefined && confirmed)
     return `the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
-  const what =
-    family === PROGRESS ? 'the progress check' : family === 'partition' ? 'a partition' : 'a fault';
-  const clause = faultClause(fault, concerned).replace(/^The /, 'the ');
-  return `${what} ${spanOf(fault)}: ${clause}${when}${doubtWords(fault)}.`;
+  const what = FAULT_NOUNS.get(family) ?? 'a fault';
+  const clause = describeFault(fault, concerned).replace(/^The /, 'the ');
+  return `${what} ${describeFaultPeriod(fault)}: ${clause}${when}${noteIfUnconfirmed(fault)}.`;
 }
 
-function doubtWords({ confirmed }: FaultRecord): string {
+function noteIfUnconfirmed({ confirmed }: FaultRecord): string {
   return confirmed ? '' : ', but no probe confirmed that';
 }
 
-function spanOf(fault: FaultRecord): string {
+function describeFaultPeriod(fault: FaultRecord): string {
   const { start, end } = narrowToHeld(fault);
   return end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
 }
 
-/** Says which faults the failure needs, according to shrinking. */
 export function describeShrunk({ faults, settings = [], finished }: NonNullable<RunRepro['shrunk']>): string {
   if (faults.length === 0) return 'Shrinking showed that the check fails without any fault.';
   const injected = faults.filter((label) => !settings.includes(label));
@@ -231,21 +246,21 @@ export function describeShrunk({ faults, settings = [], finished }: NonNullable<
     : `Shrinking left ${needs}, but the failure may need fewer.`;
 }
 
-const endOf = ({ end }: FaultRecord): number => end ?? Number.MAX_SAFE_INTEGER;
+const faultEnd = ({ end }: FaultRecord): number => end ?? Number.MAX_SAFE_INTEGER;
 
 export function isDuring(fault: FaultRecord, [from, to]: Period): boolean {
-  return fault.start <= to && endOf(fault) >= from;
+  return fault.start <= to && faultEnd(fault) >= from;
 }
 
 /** Whether the fault affects the node. A partition lists all nodes, but affects only those left without a majority. */
-function strikes(fault: FaultRecord, node: string): boolean {
+function affects(fault: FaultRecord, node: string): boolean {
   const { sides } = readEffect(fault);
   if (sides === undefined) return fault.nodes.includes(node);
   return sides.some((side) => side.includes(node) && 2 * side.length <= sides.flat().length);
 }
 
 /** The fault as seen from these nodes: `n5 was cut off from the other four`, or else its description. */
-export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
+export function describeFault(fault: FaultRecord, concerned: readonly string[]): string {
   const { nodes, description } = fault;
   const { sides = [], links, flaps = false, state } = readEffect(fault);
   const were = (names: readonly string[]): string =>
@@ -260,12 +275,14 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
   }
   if (sides.length === 2) {
     const side =
-      bySize.find((one) => one.some((node) => concerned.includes(node) && strikes(fault, node))) ?? bySize[0];
-    const others = sides.filter((one) => one !== side).flat();
+      bySize.find((candidate) =>
+        candidate.some((node) => concerned.includes(node) && affects(fault, node)),
+      ) ?? bySize[0];
+    const others = sides.filter((candidate) => candidate !== side).flat();
     const rest = others.length === 1 ? others[0] : `the other ${countWords(others.length)}`;
     return `${were(side)} cut off from ${rest}${again}`;
   }
-  // Its description suggests one change of members, and figures show two.
+  // A replacement is two changes of membership, and figures show both, so the text must name both.
   if (fault.family === 'membership' && fault.kind.startsWith('replace') && nodes.length === 2)
     return `${nodes[0]} was killed, ${nodes[1]} joined, and ${nodes[0]} was removed`;
   const deaths = listDeaths(fault);
@@ -281,11 +298,11 @@ function countWords(count: number): string {
 }
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
-  const clause = faultClause(fault, concerned) + (readEffect(fault).by === 'kill' ? ' and down' : '');
-  const when = spanOf(fault) + describeRestart(fault);
+  const clause = describeFault(fault, concerned) + (readEffect(fault).by === 'kill' ? ' and down' : '');
+  const when = describeFaultPeriod(fault) + describeRestart(fault);
   const isOwnSentence = clause === fault.description || listDeaths(fault).length > 0;
-  const told = isOwnSentence ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
-  return `${told}${doubtWords(fault)}.`;
+  const sentence = isOwnSentence ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
+  return `${sentence}${noteIfUnconfirmed(fault)}.`;
 }
 
 /** A node stays down while it starts, which takes seconds in a container. */

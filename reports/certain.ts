@@ -27,7 +27,7 @@ export function describeCertain({ event, futures }: Certain): string {
   return `${when}, ${describeEvent(event)}${place}. Once this has happened, ${share} reruns fail.`;
 }
 
-/** Follows `describeCertain`. */
+/** The share of reruns that fail without the event. The sentence follows that of `describeCertain`. */
 export function describeFutures({ futures: { drawn, before } }: Certain): string {
   return `Just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.`;
 }
@@ -35,9 +35,9 @@ export function describeFutures({ futures: { drawn, before } }: Certain): string
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */
 export function describeStatusChange({ event, states }: Certain): string {
   const { status = {}, before = {} } = states.find(({ node }) => node === event.node) ?? {};
-  const shown = (text = ''): string => cut(text || 'nothing', VALUE_MAX);
+  const formatValue = (text = ''): string => cut(text || 'nothing', VALUE_MAX);
   const changes = Object.entries(before).map(
-    ([name, was]) => `${name} ${shown(was)} → ${shown(status[name])}`,
+    ([name, oldValue]) => `${name} ${formatValue(oldValue)} → ${formatValue(status[name])}`,
   );
   const more = changes.length > CHANGES_MAX ? [`${changes.length - CHANGES_MAX} more`] : [];
   return changes.length === 0

@@ -10,7 +10,7 @@ import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { narrowToHeld } from '../harness/store/fault-record.ts';
-import { NANOS_PER_MS } from '../harness/base/time.ts';
+import { NANOS_PER_MS, NANOS_PER_SECOND } from '../harness/base/time.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
@@ -64,7 +64,7 @@ class Tracks {
   }));
   readonly #known = new Map<string, Track>();
 
-  of(pid: number, name: string): Track {
+  get(pid: number, name: string): Track {
     const known = this.#known.get(name);
     if (known !== undefined) return known;
     // Perfetto treats a thread whose tid equals its pid as the main thread, so the two must differ.
@@ -81,24 +81,23 @@ function render(record: RunRecord): string {
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);
   const logged = lines.map(({ node, ms, level, event, fields }): TraceEvent => {
-    const track = tracks.of(GROUPS.Nodes, `${node} log`);
-    return {
-      ph: 'i',
-      cat: 'log',
-      name: event,
-      ...track,
-      ts: Math.round(ms * NANOS_PER_MS),
-      args: { level, fields },
-    };
+    const track = tracks.get(GROUPS.Nodes, `${node} log`);
+    const ts = Math.round(ms * NANOS_PER_MS);
+    return { ph: 'i', cat: 'log', name: event, ...track, ts, args: { level, fields } };
   });
-  const events = [...periods(record), ...operations(record, tracks), ...logged, ...messages(trace, tracks)];
+  const events = [
+    ...periodEvents(record),
+    ...operationEvents(record, tracks),
+    ...logged,
+    ...messageEvents(trace, tracks),
+  ];
   // Perfetto drops events before time 0, and nodes boot before the test begins. Whole seconds keep times comparable.
   const earliest = events.reduce((least, { ts }) => Math.min(least, ts), 0);
-  const shift = Math.ceil(-earliest / 1e9) * 1e9;
+  const shift = Math.ceil(-earliest / NANOS_PER_SECOND) * NANOS_PER_SECOND;
   const timed = events.map(({ ts, dur, ...event }) => ({
     ...event,
     ts: (ts + shift) / NANOS_PER_MICRO,
-    ...(dur === undefined ? {} : { dur: dur / NANOS_PER_MICRO }),
+    dur: dur && dur / NANOS_PER_MICRO,
   }));
   const metadata = {
     summary: results.summary,
@@ -111,7 +110,7 @@ function render(record: RunRecord): string {
 }
 
 /** The test itself, its faults, and the problems that have a place in time. */
-function periods(record: RunRecord): TraceEvent[] {
+function periodEvents(record: RunRecord): TraceEvent[] {
   const { results } = record;
   const { durationNs, summary } = results;
   const test = {
@@ -129,8 +128,8 @@ function periods(record: RunRecord): TraceEvent[] {
     window: [start, end],
     args,
   }));
-  const all = groupProblems(results).flatMap((group) => group.problems);
-  const problems = all.flatMap((problem) => {
+  const found = groupProblems(results).flatMap((group) => group.problems);
+  const problems = found.flatMap((problem) => {
     const window = buildScene(problem, record).period;
     const args = { title: problem.title, explanation: problem.explanation };
     return window === undefined
@@ -146,25 +145,25 @@ function periods(record: RunRecord): TraceEvent[] {
 }
 
 /** A slice for each call. A client goes on under a new process number after an unknown outcome, on the same track. */
-function operations({ plan, results, history }: RunRecord, tracks: Tracks): TraceEvent[] {
+function operationEvents({ plan, results, history }: RunRecord, tracks: Tracks): TraceEvent[] {
   return pairCalls(history).map((call) => {
     const { index, process, time, f, key } = call.invoke;
     const { type: outcome = 'info', time: end = results.durationNs, error } = call.completion ?? {};
-    const track = tracks.of(GROUPS.Clients, `client ${Number(process) % plan.concurrency}`);
+    const track = tracks.get(GROUPS.Clients, `client ${Number(process) % plan.concurrency}`);
     const args = { index, process, f, key, outcome, error, node: nodeOf(call) };
     return { ph: 'X', cat: 'operation', name: callWords(call), ...track, ts: time, dur: end - time, args };
   });
 }
 
 /** A flow needs a slice at each end, so sending and arrival take one nanosecond. A lost message has no flow. */
-function messages(trace: TracePart | undefined, tracks: Tracks): TraceEvent[] {
+function messageEvents(trace: TracePart | undefined, tracks: Tracks): TraceEvent[] {
   return (trace?.items ?? []).flatMap(
     ({ kind, node, to, type, time, end, fate, content }, place): TraceEvent[] => {
       if (kind !== 'message') return [];
       const at = (where: string, ts: number): Omit<TraceEvent, 'ph'> => ({
         cat: 'message',
         name: type,
-        ...tracks.of(GROUPS.Nodes, `${where} messages`),
+        ...tracks.get(GROUPS.Nodes, `${where} messages`),
         ts,
       });
       const sent: TraceEvent = { ph: 'X', ...at(node, time), dur: 1, args: { to, fate, content } };

@@ -40,18 +40,18 @@ export interface CoverageReport extends Shares {
 
 const NAMED_MAX = 3;
 
-function sharesOf(points: FileCoverage['points']): Shares {
-  const shareOf = (kind: PointKind): Share => {
-    const own = points.filter(({ point }) => point[0] === kind);
-    return { reached: own.filter(({ runs }) => runs > 0).length, all: own.length };
+function countShares(points: FileCoverage['points']): Shares {
+  const countKind = (kind: PointKind): Share => {
+    const ofKind = points.filter(({ point }) => point[0] === kind);
+    return { reached: ofKind.filter(({ runs }) => runs > 0).length, all: ofKind.length };
   };
-  return { lines: shareOf('line'), functions: shareOf('function'), branches: shareOf('branch') };
+  return { lines: countKind('line'), functions: countKind('function'), branches: countKind('branch') };
 }
 
 export function coverageReport(coverage: readonly FileCoverage[]): CoverageReport {
   const files = coverage.map(({ file, points }) => ({
     file,
-    ...sharesOf(points),
+    ...countShares(points),
     unreached: points
       .filter(({ runs }) => runs === 0)
       .map(({ point: [kind, line, column, name] }) =>
@@ -59,12 +59,12 @@ export function coverageReport(coverage: readonly FileCoverage[]): CoverageRepor
       ),
   }));
   return {
-    ...sharesOf(coverage.flatMap(({ points }) => points)),
-    files: files.sort((left, right) => missed(right.lines) - missed(left.lines)),
+    ...countShares(coverage.flatMap(({ points }) => points)),
+    files: files.sort((left, right) => countMissed(right.lines) - countMissed(left.lines)),
   };
 }
 
-function missed({ reached, all }: Share): number {
+function countMissed({ reached, all }: Share): number {
   return all - reached;
 }
 
@@ -77,28 +77,29 @@ export function lcovText(coverage: readonly FileCoverage[]): string {
 }
 
 function formatLcovRecord({ file, points }: FileCoverage): string[] {
+  // A point is a tuple of its kind, line, column and name.
   const { function: defined = [], line = [], branch = [] } = Object.groupBy(points, ({ point }) => point[0]);
-  const alike = Map.groupBy(defined, ({ point }) => point[3]);
+  const byName = Map.groupBy(defined, ({ point }) => point[3]);
   // Readers know a function by its name, so the name must be unique in its file.
   const functions = defined.map(({ point: [, number, column, name], runs }) => ({
     number,
     runs,
-    name: alike.get(name)?.length === 1 ? name : `${name}@${number}:${column}`,
+    name: byName.get(name)?.length === 1 ? name : `${name}@${number}:${column}`,
   }));
   // genhtml requires a line record for every branch, also on a line without other code, such as `} else {`.
-  const lines = [...Map.groupBy([...line, ...branch], ({ point }) => point[1])].map(([number, own]) => ({
+  const lines = [...Map.groupBy([...line, ...branch], ({ point }) => point[1])].map(([number, onLine]) => ({
     number,
-    runs: Math.max(...own.map(({ runs }) => runs)),
-    taken: own.filter(({ point }) => point[0] === 'branch').map(({ runs }) => runs),
+    runs: Math.max(...onLine.map(({ runs }) => runs)),
+    taken: onLine.filter(({ point }) => point[0] === 'branch').map(({ runs }) => runs),
   }));
   const branches = lines.flatMap(({ number, runs, taken }) => {
     // genhtml also requires that a line that ran took a branch. If it took no written one, it took the implicit `else`.
-    const all = runs > 0 && Math.max(...taken) === 0 ? [...taken, runs] : taken;
-    return all.map((count, index) => ({ number, index, runs: count }));
+    const counted = runs > 0 && Math.max(...taken) === 0 ? [...taken, runs] : taken;
+    return counted.map((count, index) => ({ number, index, runs: count }));
   });
-  const totals = (prefix: string, all: readonly { readonly runs: number }[]): string[] => [
-    `${prefix}F:${all.length}`,
-    `${prefix}H:${all.filter(({ runs }) => runs > 0).length}`,
+  const totals = (prefix: string, counted: readonly { readonly runs: number }[]): string[] => [
+    `${prefix}F:${counted.length}`,
+    `${prefix}H:${counted.filter(({ runs }) => runs > 0).length}`,
   ];
   return [
     'TN:',
@@ -117,7 +118,7 @@ function formatLcovRecord({ file, points }: FileCoverage): string[] {
 /** Every unreached place on a line of its own, in the form that editors follow. */
 export function unreachedText({ files }: CoverageReport): string {
   return files
-    .flatMap(({ file, unreached }) => unreached.map((one) => `${placeWords(file, one)}\n`))
+    .flatMap(({ file, unreached }) => unreached.map((point) => `${placeWords(file, point)}\n`))
     .join('');
 }
 
@@ -128,7 +129,7 @@ function placeWords(file: string, { kind, line, column, name = '' }: Unreached):
 /** `93.1% of 1,204 lines, 97.0% of 301 functions, 88.4% of 512 branches`. */
 export function sharesWords({ lines, functions, branches }: Shares): string {
   const words = ({ reached, all }: Share, noun: string, nouns?: string): string[] =>
-    // Rounds down, so that only all of them are 100%.
+    // Rounds down, so that 100% means that nothing was missed.
     all === 0
       ? []
       : [`${(Math.floor((1000 * reached) / all) / 10).toFixed(1)}% of ${plural(all, noun, nouns)}`];
@@ -137,43 +138,33 @@ export function sharesWords({ lines, functions, branches }: Shares): string {
     .join(', ');
 }
 
-/**
- * Paths are not cut, so that editors can follow them.
- *
- * @param isBrief leaves the screen to a failure
- */
+/** Paths are not cut, so that editors can follow them. `isBrief` leaves out the list of unreached places. */
 export function coverageLines(report: CoverageReport, room: number, isBrief: boolean): string[] {
   const files = isBrief ? [] : report.files;
   const worst = files
-    .filter(({ lines }) => missed(lines) > 0)
+    .filter(({ lines }) => countMissed(lines) > 0)
     .slice(0, NAMED_MAX)
-    .map(({ file, lines }) => `${formatCount(missed(lines))} of ${plural(lines.all, 'line')} in ${file}`);
+    .map(
+      ({ file, lines }) => `${formatCount(countMissed(lines))} of ${plural(lines.all, 'line')} in ${file}`,
+    );
   const places = (['function', 'branch'] as const).flatMap((wanted) =>
     files.flatMap(({ file, unreached }) =>
-      unreached.filter(({ kind }) => kind === wanted).map((one) => placeWords(file, one)),
+      unreached.filter(({ kind }) => kind === wanted).map((point) => placeWords(file, point)),
     ),
   );
   return [
     ...labelled('Coverage', wrap(sharesWords(report), room, 2)),
     ...labelled('Unreached', [...worst, ...places.slice(0, NAMED_MAX)].map(printable)),
-    ...labelled(
-      'Written',
-      report.written === undefined ? [] : [`${report.written.lcov}, ${report.written.list}`],
-    ),
+    ...labelled('Written', report.written && `${report.written.lcov}, ${report.written.list}`),
   ];
 }
 
 /** The `sometimes` that were never true, and the `always` that never ran. */
 export function assertionLines(counts: readonly AssertionCount[], room: number): string[] {
-  return (
-    [
-      ['sometimes', 'Never true'],
-      ['always', 'Never ran'],
-    ] as const
-  ).flatMap(([wanted, label]) => {
-    const all = counts.filter(({ kind }) => kind === wanted);
-    const never = all.filter(({ runs }) => runs === 0).map(formatAssertionName);
-    const words = `${never.length} of ${all.length} ${wanted}: ${never.join(', ')}`;
+  return Object.entries({ sometimes: 'Never true', always: 'Never ran' }).flatMap(([wanted, label]) => {
+    const ofKind = counts.filter(({ kind }) => kind === wanted);
+    const never = ofKind.filter(({ runs }) => runs === 0).map(formatAssertionName);
+    const words = `${never.length} of ${ofKind.length} ${wanted}: ${never.join(', ')}`;
     return labelled(label, never.length === 0 ? [] : wrap(words, room, NAMED_MAX));
   });
 }

@@ -8,10 +8,11 @@
  * - `applied`, with `index`: the last index that the node has applied.
  */
 import type { LogEntry } from '../harness/history/checker.ts';
-import { isJsonObject, type Json } from '../harness/base/json.ts';
+import { isJsonObject, type Json, asList } from '../harness/base/json.ts';
+import { sum } from '../harness/base/collections.ts';
 
 /** Commands of one kind of round that took the same number of message delays. */
-export interface DecidedAlike {
+export interface DelayBucket {
   readonly delays: number;
   readonly commands: number;
   readonly meanMs: number;
@@ -21,7 +22,7 @@ export interface RoundKind {
   readonly round: string;
   readonly commands: number;
   /** Fewest message delays first. */
-  readonly byDelays: readonly DecidedAlike[];
+  readonly byDelays: readonly DelayBucket[];
 }
 
 export interface Decisions {
@@ -49,25 +50,27 @@ interface Decided {
   readonly ms: number;
 }
 
-export function decisionsIn(logs: Logs): Decisions | undefined {
+export function readDecisions(logs: Logs): Decisions | undefined {
   const decided = Object.values(logs).flatMap((entries) =>
     entries
       .filter(({ event }) => event === 'decisions')
-      .flatMap(({ decided: list = null }) => decidedIn(list)),
+      .flatMap(({ decided: list = null }) => parseDecided(list)),
   );
   if (decided.length === 0) return undefined;
-  const kinds = [...Map.groupBy(decided, ({ round }) => round)].map(([round, own]) => kindOf(round, own));
-  const place = ({ round }: RoundKind): number =>
-    (ORDER.indexOf(round) + ORDER.length + 1) % (ORDER.length + 1);
-  const collisions = collisionsIn(logs);
+  const kinds = [...Map.groupBy(decided, ({ round }) => round)].map(([round, ofRound]) =>
+    summarizeRound(round, ofRound),
+  );
+  const rank = ({ round }: RoundKind): number =>
+    ORDER.includes(round) ? ORDER.indexOf(round) : ORDER.length;
+  const collisions = countCollisions(logs);
   const couldCollide = collisions.collided > 0 || kinds.some(({ round }) => round === 'fast');
   return {
-    kinds: kinds.sort((a, b) => place(a) - place(b) || (a.round < b.round ? -1 : 1)),
+    kinds: kinds.sort((a, b) => rank(a) - rank(b) || (a.round < b.round ? -1 : 1)),
     collisions: couldCollide ? collisions : undefined,
   };
 }
 
-export function collisionsIn(logs: Logs): Collisions {
+export function countCollisions(logs: Logs): Collisions {
   const collided = new Set<Json>();
   let slots = 0;
   for (const entry of Object.values(logs).flat()) {
@@ -78,24 +81,24 @@ export function collisionsIn(logs: Logs): Collisions {
 }
 
 /** The quantile `share` of the message delays: 0.5 gives the median. */
-export function quantileOf(
+export function delayQuantile(
   { commands, byDelays }: Pick<RoundKind, 'commands' | 'byDelays'>,
   share: number,
 ): number {
   let seen = 0;
-  for (const alike of byDelays) {
-    seen += alike.commands;
-    if (seen >= share * commands) return alike.delays;
+  for (const bucket of byDelays) {
+    seen += bucket.commands;
+    if (seen >= share * commands) return bucket.delays;
   }
   return 0;
 }
 
-function kindOf(round: string, decided: readonly Decided[]): RoundKind {
-  const total = (own: readonly Decided[], field: 'commands' | 'ms'): number =>
-    own.reduce((sum, each) => sum + each[field], 0);
-  const byDelays = [...Map.groupBy(decided, ({ delays }) => delays)].map(([delays, own]): DecidedAlike => {
-    const commands = total(own, 'commands');
-    return { delays, commands, meanMs: total(own, 'ms') / commands };
+function summarizeRound(round: string, decided: readonly Decided[]): RoundKind {
+  const total = (items: readonly Decided[], field: 'commands' | 'ms'): number =>
+    sum(items.map((item) => item[field]));
+  const byDelays = [...Map.groupBy(decided, ({ delays }) => delays)].map(([delays, items]): DelayBucket => {
+    const commands = total(items, 'commands');
+    return { delays, commands, meanMs: total(items, 'ms') / commands };
   });
   return {
     round,
@@ -104,9 +107,8 @@ function kindOf(round: string, decided: readonly Decided[]): RoundKind {
   };
 }
 
-function decidedIn(list: Json): Decided[] {
-  if (!Array.isArray(list)) return [];
-  return (list as readonly Json[]).flatMap((item): Decided[] => {
+function parseDecided(list: Json): Decided[] {
+  return asList(list).flatMap((item): Decided[] => {
     const { round, delays, commands, ms } = isJsonObject(item) ? item : {};
     const isNumbered = [delays, commands, ms].every((value) => typeof value === 'number' && value >= 0);
     if (typeof round !== 'string' || !isNumbered || commands === 0) return [];

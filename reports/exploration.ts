@@ -1,7 +1,4 @@
-/**
- * The output of `splitbrain explore`: a status line during the search, and a summary that fits on a screen (24 lines).
- * Pure functions of small states, like the output of a single test in terminal/.
- */
+/** The result of `splitbrain explore`, its status line, and its summary, which fits on a screen of 24 lines. */
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import {
@@ -22,7 +19,9 @@ import { type CoverageReport, assertionLines, coverageLines } from './coverage.t
 import type { FoundFailure, SearchFinding } from './findings/finding.ts';
 import { listFailures } from './findings/failure-lines.ts';
 import { listFindings } from './findings/list-lines.ts';
-import { cut, describeLeaderChanges, describeUnder, targetWords } from './words.ts';
+import { cut, describeLeaderChanges, describeUnder, targetWords, quoteClaims } from './words.ts';
+import { sum } from '../harness/base/collections.ts';
+import { compact } from './compact.ts';
 
 export interface ExplorationState {
   /** The number of runs that the search has finished. */
@@ -39,7 +38,7 @@ export interface ExplorationState {
   readonly unknown: number;
 }
 
-interface SomeRuns {
+interface RunGroup {
   /** The number of runs in this group. */
   readonly runs: number;
   /** Seeds of the first few runs. */
@@ -116,11 +115,11 @@ export interface ExplorationReport extends ExplorationState {
   /** Why runs are unknown, most frequent reason first. */
   readonly unknownReasons: readonly string[];
   /** The unknown runs, grouped by reason. The most frequent reason comes first. */
-  readonly notJudged: readonly (SomeRuns & { readonly reason: string })[];
+  readonly notJudged: readonly (RunGroup & { readonly reason: string })[];
   /** The workloads and fault types whose runs were all unknown, although the search tried them many times. */
   readonly untested: readonly string[];
   /** The items of `untested`, each with the number and the first seeds of its runs. */
-  readonly neverJudged: readonly (SomeRuns & { readonly part: string })[];
+  readonly neverJudged: readonly (RunGroup & { readonly part: string })[];
   /** The command that repeats an unknown run. */
   readonly repeat?: string;
   /**
@@ -157,14 +156,14 @@ export function explorationLine(
   leftMs: number | undefined,
   columns: number,
 ): string {
-  const line = [
+  const line = compact([
     plural(state.runs, 'run'),
     speedWords(state),
     plural(state.behaviours, 'behaviour'),
     failureWords(state.failures),
-    ...(state.unknown === 0 ? [] : [`${formatCount(state.unknown)} unknown`]),
-    ...(leftMs === undefined ? [] : [`${formatDuration(Math.max(0, leftMs))} left`]),
-  ].join(' · ');
+    state.unknown > 0 && `${formatCount(state.unknown)} unknown`,
+    leftMs !== undefined && `${formatDuration(Math.max(0, leftMs))} left`,
+  ]).join(' · ');
   return cut(line, columns);
 }
 
@@ -191,12 +190,13 @@ export function explorationSummary(
     ...labelled('Note', hasFailed ? [] : noteLines(report.notes ?? [], room, LINES_MAX.notes)),
     ...(hasFailed ? [] : assertionLines(report.assertions ?? [], room)),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, hasFailed)),
-    ...labelled('Not counted', unjudgedLines(report, hasFailed, room)),
+    ...labelled('Not counted', unknownRunLines(report, hasFailed, room)),
     ...failures,
-    ...labelled('Findings', findingsPage === undefined ? [] : [plain(findingsPage)]),
-    ...labelled('Find more', keepGoing === undefined ? [] : [plain(keepGoing)]),
-    ...(hasFailed ? [] : nextLines(report, room)),
+    ...labelled('Findings', findingsPage && plain(findingsPage)),
+    ...labelled('Find more', keepGoing && plain(keepGoing)),
+    ...(hasFailed ? [] : nextStepLines(report, room)),
   ];
+  // The failures get the lines that the rest of the summary leaves free.
   const linesMax = LINES_MAX.screen - linesWith([]).length;
   const failures =
     findings.length > 0
@@ -205,7 +205,7 @@ export function explorationSummary(
   return linesWith(failures).join('\n');
 }
 
-/** A pass without `--verbose`: what was tested, what the user has asked for, and one line for its limits. */
+/** The lines of a pass without `--verbose`. */
 function passLines(report: ExplorationReport, room: number): string[] {
   const { claims = [], assertions = [], notJudged, notes, pairs, real, coverage } = report;
   const limits = {
@@ -214,7 +214,7 @@ function passLines(report: ExplorationReport, room: number): string[] {
     leftOutFaults: report.leftOutFaults,
     pairs: pairs === undefined ? 0 : pairs.all - pairs.tested,
     assertions: assertions.filter(({ runs }) => runs === 0).length,
-    unknownRuns: notJudged.reduce((sum, { runs }) => sum + runs, 0),
+    unknownRuns: sum(notJudged.map(({ runs }) => runs)),
     notes,
   };
   return [
@@ -240,12 +240,10 @@ function testedLines({ claims = [] }: ExplorationReport, room: number, countsRun
     const faults = isLong ? `under ${plural(under.length, 'fault type')}` : describeUnder(under);
     return `${countsRuns ? ` in ${plural(runs, 'run')}` : ''} ${faults}`.trimEnd();
   });
-  const clauses = [...groups].map(([evidence, alike]) => quoteClaims(alike) + evidence);
+  const clauses = [...groups].map(
+    ([evidence, alike]) => quoteClaims(alike.map(({ property }) => property)) + evidence,
+  );
   return wrap(clauses.join('; '), room, countsRuns ? LINES_MAX.summary : LINES_MAX.tested);
-}
-
-function quoteClaims(claims: readonly { readonly property: string }[]): string {
-  return claims.map(({ property }) => `"${property}"`).join(', ');
 }
 
 function headWords(report: ExplorationReport): string {
@@ -266,7 +264,7 @@ function searchedWords(report: ExplorationReport): string {
 }
 
 function claimLines(report: ExplorationReport, room: number): string[] {
-  const untested = report.claims?.filter(({ runs }) => runs === 0) ?? [];
+  const untested = report.claims?.filter(({ runs }) => runs === 0).map(({ property }) => property) ?? [];
   return [
     ...labelled('Tested', testedLines(report, room, true)),
     ...labelled('NOT TESTED', wrap(quoteClaims(untested), room, LINES_MAX.summary)),
@@ -283,11 +281,11 @@ function familyLines({ real, leftOut = real?.leftOut }: ExplorationReport, room:
   ];
 }
 
-/** On real clusters, `familyLines` has named the families that no workload has met. */
+/** Leaves out the fault types that no run has confirmed, because `familyLines` names them. */
 function pairLines({ pairs, real }: ExplorationReport, room: number): string[] {
   const missed = Object.entries(pairs?.missed ?? {}).flatMap(([workload, families]) => {
-    const own = families.filter((family) => real?.unconfirmed.includes(family) !== true);
-    return own.length === 0 ? [] : `${workload} under ${own.join(', ')}`;
+    const unreported = families.filter((family) => real?.unconfirmed.includes(family) !== true);
+    return unreported.length === 0 ? [] : `${workload} under ${unreported.join(', ')}`;
   });
   if (pairs === undefined || missed.length === 0) return [];
   const words = `${pairs.all - pairs.tested} of ${pairs.all} pairs of workload and fault: ${missed.join('; ')}`;
@@ -304,23 +302,26 @@ function knownWords({ known = {} }: ExplorationReport): string {
 }
 
 /** Lists why runs have no verdict, with their first seeds. If there are failures, only the first reason fits. */
-function unjudgedLines(
+function unknownRunLines(
   { notJudged, clientBug }: ExplorationReport,
   hasFailed: boolean,
   room: number,
 ): string[] {
-  // The line "Unknown" tells that bug.
+  // The line "Unknown" already describes the client's bug.
   if (clientBug !== undefined && !hasFailed) return [];
-  const [most, reason] = hasFailed ? [1, 1] : [LINES_MAX.reasons, LINES_MAX.reason];
-  const others = notJudged.slice(most).reduce((sum, { runs }) => sum + runs, 0);
+  const reasonsMax = hasFailed ? 1 : LINES_MAX.reasons;
+  const linesEach = hasFailed ? 1 : LINES_MAX.reason;
+  const others = sum(notJudged.slice(reasonsMax).map(({ runs }) => runs));
   return [
-    ...notJudged.slice(0, most).flatMap((one) => wrap(`${runsWords(one)}: ${one.reason}`, room, reason)),
+    ...notJudged
+      .slice(0, reasonsMax)
+      .flatMap((group) => wrap(`${runsWords(group)}: ${group.reason}`, room, linesEach)),
     ...(others === 0 || hasFailed ? [] : [`… and ${plural(others, 'run')} for other reasons`]),
   ];
 }
 
 /** `7 runs, seeds 4, 9, 12, 13, 20 and 2 more`. */
-function runsWords({ runs, seeds }: SomeRuns): string {
+function runsWords({ runs, seeds }: RunGroup): string {
   const more = runs > seeds.length ? ` and ${formatCount(runs - seeds.length)} more` : '';
   return `${plural(runs, 'run')}, ${seeds.length === 1 ? 'seed' : 'seeds'} ${seeds.join(', ')}${more}`;
 }
@@ -339,19 +340,18 @@ function unknownWords(report: ExplorationReport): string {
   const logs = report.real === undefined ? ". Repeat one alone to get its nodes' logs" : '';
   if (2 * harnessFailures > runs) return `The harness failed${runs === 1 ? '' : ` in most runs${logs}`}.`;
   const notJudged = thin + unknown;
-  if (report.missing !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
-    return `Too little was tested: ${report.missing}.`;
-  if (report.unmet !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
+  const hasEnoughVerdicts = neverJudged.length === 0 && 2 * notJudged <= runs;
+  if (hasEnoughVerdicts && report.missing !== undefined) return `Too little was tested: ${report.missing}.`;
+  if (hasEnoughVerdicts && report.unmet !== undefined)
     return (
       'Search longer, or with the workload and faults that reach these required states: ' +
       `${report.unmet.map(formatAssertionName).join(', ')}.`
     );
-  const which =
-    neverJudged.length === 0
-      ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} unknown.`
-      : neverJudged
-          .map(({ part, ...some }) => `No run with ${part} passed or failed (${runsWords(some)}).`)
-          .join(' ');
+  const subject = runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`;
+  const gaps = neverJudged.map(
+    (group) => `No run with ${group.part} passed or failed (${runsWords(group)}).`,
+  );
+  const which = gaps.length === 0 ? `${subject} unknown.` : gaps.join(' ');
   const remedy =
     2 * thin >= notJudged
       ? 'Fewer faults (--nemesis) or a longer --time-limit let more operations succeed.'
@@ -360,11 +360,11 @@ function unknownWords(report: ExplorationReport): string {
 }
 
 /** For a search without failures: why it is unknown, and the command to continue with. */
-function nextLines(report: ExplorationReport, room: number): string[] {
+function nextStepLines(report: ExplorationReport, room: number): string[] {
   const { valid, repeat, goOn, kept } = report;
   return [
     ...labelled('Unknown', valid === 'unknown' ? wrap(unknownWords(report), room, LINES_MAX.unknown) : []),
-    ...labelled('Kept', kept === undefined ? [] : [kept]),
+    ...labelled('Kept', kept),
     ...(goOn === undefined
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))
       : labelled('Continue', wrapCommand(goOn, room))),

@@ -1,8 +1,5 @@
-/**
- * The registry of reports. To add one, write a file that exports a `Reporter` and add a line here.
- */
+/** The registry of reports. To add one, write a file that exports a `Reporter` and add a line here. */
 import type { Reporter } from '../harness/store/reporter.ts';
-export { capPage } from './html/cap-page.ts';
 import { chromeTrace } from './chrome-trace.ts';
 import { html } from './html/report.ts';
 import { junit } from './junit.ts';
@@ -26,6 +23,7 @@ export {
   type CapTarget,
   type Kept,
 } from './cap.ts';
+export { capPage } from './html/cap-page.ts';
 export type { TerminalOptions } from './terminal/layout.ts';
 export { liveLine, type LiveState } from './terminal/live-line.ts';
 export { terminalSummary } from './terminal/summary.ts';

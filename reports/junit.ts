@@ -14,6 +14,7 @@ import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/
 import { defined } from '../harness/base/json.ts';
 import { nameFault, narrowToHeld } from '../harness/store/fault-record.ts';
 import { plural, printable } from '../harness/base/words.ts';
+import { compact } from './compact.ts';
 import { type DescribedFinding, type RunDescription, describeRun } from './run-kinds.ts';
 import {
   faultWords,
@@ -57,28 +58,26 @@ export interface TestCase {
 }
 
 /** A check with the history file that its problems refer to. */
-type ToldCheck = CheckResult & { readonly file: string };
+type ReportedCheck = CheckResult & { readonly file: string };
 
 function renderJunit(record: RunRecord): string {
   const { plan, results } = record;
   const search = describeRun(record);
   const model = buildRunModel(record);
+  const story = search === undefined && results.valid === false ? buildStory(record) : undefined;
   return junitText({
     name: `splitbrain.${plan.targetName}.${plan.workload}`,
     started: plan.started,
     seconds: results.durationNs / 1e9,
-    cases: testCases(
-      results,
-      model,
-      search,
-      search === undefined && results.valid === false ? buildStory(record) : undefined,
-    ),
+    cases: testCases(results, model, search, story),
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
       ...(search?.properties ?? { nemesis: plan.nemesis, ...listRunProperties(model) }),
-      ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
-      ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
+      ...defined({
+        stopped: results.stopped && stoppedWords(results.stopped),
+        notes: results.notes?.join(' '),
+      }),
       command: plan.command,
       runId: plan.runId,
       splitbrain: plan.versions.splitbrain,
@@ -126,14 +125,17 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
   ].join('\n');
 }
 
-/** The cases are those of the original run, which has judged every claim. The story tells the check that decides. */
+/**
+ * The cases are those of the original run, because only it has tested every claim. The deciding check gets the sentence
+ * and the problems of the story, which may come from the shrunk run.
+ */
 function testCases(
   results: RunResults,
   model: RunModel,
   search: RunDescription | undefined,
   story: Story | undefined,
 ): TestCase[] {
-  const tellCheck = (check: CheckResult): ToldCheck => {
+  const toReportedCheck = (check: CheckResult): ReportedCheck => {
     const isShrunk = story?.run.original !== undefined;
     if (check.checker !== story?.group.foundBy)
       return {
@@ -149,7 +151,7 @@ function testCases(
       file: isShrunk ? `${RUN_FILES.shrunk}/${RUN_FILES.history}` : RUN_FILES.history,
     };
   };
-  const told = results.checks.map(tellCheck);
+  const reported = results.checks.map(toReportedCheck);
   const claims = results.claims.map((claim): TestCase => {
     const { property, checker, valid } = claim;
     const { decides, note } = claimWords(claim);
@@ -157,22 +159,22 @@ function testCases(
     const found = claim.untested
       ? `"${property}" was not tested`
       : `"${property}" is ${state}, says the check "${checker}"`;
-    const evidence = told.find((check) => check.checker === checker)?.summary ?? note;
-    const outcome = outcomeOf(valid, decides, found, evidence, note);
+    const evidence = reported.find((check) => check.checker === checker)?.summary ?? note;
+    const outcome = toOutcome(valid, decides, found, evidence, note);
     return { name: `claim: ${property}`, seconds: 0, outcome };
   });
-  const checks = told.map((check): TestCase => {
+  const checks = reported.map((check): TestCase => {
     const problems = check.problems.map((problem) => problemText(problem, check.file));
     // The summary is the message, and often a sentence of the first problem too.
     const text = (problems.length === 0 ? [check.summary] : problems).join('\n\n');
-    const outcome = outcomeOf(check.valid, isDecisive(check, results), check.summary, text);
+    const outcome = toOutcome(check.valid, isDecisive(check, results), check.summary, text);
     const place = check.problems.find((problem) => problem.place !== undefined)?.place;
     return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
   });
-  const doubts = search?.doubts.map(({ sentence }) => sentence) ?? [];
+  const unknownReasons = search?.doubts.map(({ sentence }) => sentence) ?? [];
   const lines =
-    story === undefined ? [...new Set([results.summary, ...doubts])] : listStoryLines(story, model);
-  const verdict = outcomeOf(results.valid, true, lines[0], lines.join('\n'));
+    story === undefined ? [...new Set([results.summary, ...unknownReasons])] : listStoryLines(story, model);
+  const verdict = toOutcome(results.valid, true, lines[0], lines.join('\n'));
   return [
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
     ...claims,
@@ -187,24 +189,22 @@ function testCases(
 function listStoryLines(story: Story, model: RunModel): string[] {
   const { sentence, mismatch, cause, run } = story;
   const others = describeOtherViolations(story);
-  return [
+  return compact([
     `${describeBrokenClaim(run)} ${describeSource(model)}${sentence}`,
-    ...(mismatch === undefined ? [] : [mismatch]),
-    ...(cause.length === 0
-      ? []
-      : [`${causeTitle(story)}: ${[...cause, ...describeDecidingEvent(story)].join(' ')}`]),
-    ...(others === '' ? [] : [`Also ${others}.`]),
-  ];
+    mismatch,
+    cause.length > 0 && `${causeTitle(story)}: ${[...cause, ...describeDecidingEvent(story)].join(' ')}`,
+    others !== '' && `Also ${others}.`,
+  ]);
 }
 
 /** A warning passes, with its text as the output. */
 function findingCase({ name, sentence, remarks, place, fails }: DescribedFinding): TestCase {
   const text = [sentence, ...placeLines(place), ...remarks].join('\n');
   const output = fails ? undefined : `Warning: ${text}`;
-  return { name, seconds: 0, outcome: outcomeOf(!fails, true, sentence, text), place, output };
+  return { name, seconds: 0, outcome: toOutcome(!fails, true, sentence, text), place, output };
 }
 
-function outcomeOf(
+function toOutcome(
   valid: Validity,
   decisive: boolean,
   message: string,
@@ -217,26 +217,23 @@ function outcomeOf(
 }
 
 function faultsOutcome(faults: readonly FaultRecord[]): Outcome {
-  const unseen = faults.filter((fault) => confirmationWords(fault) === 'no' || !fault.healed);
-  if (unseen.length === 0) return { kind: 'passed' };
-  const text = unseen.map((fault) => {
+  const unconfirmed = faults.filter((fault) => confirmationWords(fault) === 'no' || !fault.healed);
+  if (unconfirmed.length === 0) return { kind: 'passed' };
+  const text = unconfirmed.map((fault) => {
     const start = (narrowToHeld(fault).start / 1e9).toFixed(3);
     const { done, how } = faultWords(fault);
     const seen = `injected: ${fault.evidence}; healed: ${fault.healEvidence}`;
     return `${nameFault(fault)} at ${start} s (${done}; ${how}): ${seen}`;
   });
-  const message = `${unseen.length} of ${plural(faults.length, 'fault')}: no probe confirmed the start or the end`;
+  const message = `${unconfirmed.length} of ${plural(faults.length, 'fault')}: no probe confirmed the start or the end`;
   return { kind: 'error', message, text: text.join('\n') };
 }
 
 function harnessOutcome(problems: readonly Problem[]): Outcome {
   const first = problems.at(0);
   if (first === undefined) return { kind: 'passed' };
-  return {
-    kind: 'error',
-    message: first.title,
-    text: problems.map((problem) => problemText(problem, RUN_FILES.history)).join('\n\n'),
-  };
+  const text = problems.map((problem) => problemText(problem, RUN_FILES.history)).join('\n\n');
+  return { kind: 'error', message: first.title, text };
 }
 
 function problemText(problem: Problem, file: string): string {
@@ -250,9 +247,9 @@ function renderCase(suite: string, { name, seconds, outcome, place, output }: Te
   const printed = output === undefined ? '' : `      <system-out>${escapeXml(output)}</system-out>\n`;
   if (outcome.kind === 'passed') return printed === '' ? `${head}/>` : `${head}>\n${printed}    </testcase>`;
   const { kind, message, text } = outcome;
-  const at = place === undefined ? '' : ` file="${escapeXml(place.file)}" line="${place.line}"`;
-  const told = `      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n`;
-  return `${head}${at}>\n${told}${printed}    </testcase>`;
+  const location = place === undefined ? '' : ` file="${escapeXml(place.file)}" line="${place.line}"`;
+  const element = `      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n`;
+  return `${head}${location}>\n${element}${printed}    </testcase>`;
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };

@@ -4,6 +4,7 @@ import { placeLines } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { type RunModel, buildRunModel, describeRunSize } from '../harness/store/run-model.ts';
+import { compact } from './compact.ts';
 import { ROWS_MAX, TEXT_MAX, escaped, paragraph } from './markdown-text.ts';
 import { describeRun } from './run-kinds.ts';
 import {
@@ -64,7 +65,8 @@ function testBlocks(record: RunRecord): string[] {
     return [word, claim.property, note];
   });
   const isShrunk = story?.run.original !== undefined;
-  // The story stands for the first group of problems.
+  const reasons = reasonsToBelieve(record, story).map(({ words }) => words);
+  // The story already describes the first group of problems.
   const others = groupProblems(results)
     .filter(({ decides }) => decides)
     .slice(story === undefined ? 0 : 1)
@@ -76,11 +78,8 @@ function testBlocks(record: RunRecord): string[] {
       `Other problems${isShrunk ? ' of the original run' : ''}`,
       results.valid === true ? [] : others.slice(0, ROWS_MAX),
     ),
-    paragraph(
-      'Evidence',
-      reasonsToBelieve(record, story).map(({ words }) => words),
-    ),
-    paragraph('Name of the failure', model.failure === undefined ? [] : [model.failure]),
+    paragraph('Evidence', reasons),
+    paragraph('Name of the failure', compact([model.failure])),
     paragraph(model.shrunk === undefined ? 'The run' : 'The original run', [`${describeCounts(model)}.`]),
     paragraph('The shrunk run', model.shrunk === undefined ? [] : [`${describeRunSize(model.shrunk)}.`]),
     paragraph('Notes', results.notes ?? []),

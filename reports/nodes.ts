@@ -37,16 +37,17 @@ export function listNodeRows(record: RunRecord, audit: AuditModel | undefined): 
   const history = withoutFalseSuccesses(record.history, results.misreports);
   const successes = countSuccesses(history, results.faults);
   const audited = countSuccesses(history.slice(audit?.calls.at(0)?.invoke.index ?? history.length), []);
-  const describeRecovery = createRecoveryWords({ ...record, history }, audit);
+  const describeRecovery = createRecoveryDescriber({ ...record, history }, audit);
   return [...new Set([...plan.nodes, ...(plan.spares ?? []), ...successes.keys()])].map((node) => {
-    const own = successes.get(node) ?? createSuccesses();
+    const nodeSuccesses = successes.get(node) ?? createSuccesses();
     const stored = audit?.result.nodes.find((service) => service.node === node);
     const repeated = results.repeats?.nodes.find((repeats) => repeats.node === node)?.ok ?? 0;
-    // An older run has its repeats only in the audit's own count.
-    const hasServedSince = own.after + repeated + (results.repeats ? 0 : (stored?.after ?? 0)) > 0;
+    // Runs stored by older versions count their repeats only in the audit's result.
+    const storedRepeats = results.repeats ? 0 : (stored?.after ?? 0);
+    const hasServedSince = nodeSuccesses.after + repeated + storedRepeats > 0;
     return {
       node,
-      successes: own,
+      successes: nodeSuccesses,
       audited: audited.get(node)?.before ?? 0,
       repeated,
       readBack: stored?.readBack ?? 0,
@@ -56,7 +57,7 @@ export function listNodeRows(record: RunRecord, audit: AuditModel | undefined): 
   });
 }
 
-function createRecoveryWords(
+function createRecoveryDescriber(
   { history, results }: RunRecord,
   audit: AuditModel | undefined,
 ): (node: string, hasServedSince: boolean) => string {
@@ -64,23 +65,24 @@ function createRecoveryWords(
   const healedNs = faults.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
   const failures = countFailuresSince(history, healedNs);
   const down = unhealthyIn(history)?.value.nodes ?? [];
-  const wait = waitsIn(history).find(({ value }) => value.stuck !== undefined)?.value;
+  const stuckWait = waitsIn(history).find(({ value }) => value.stuck !== undefined)?.value;
   const { outages = [], result } = audit ?? {};
-  const shared = outages.find(({ node }) => node === undefined)?.functions ?? wait?.stuck ?? [];
+  const failingEverywhere =
+    outages.find(({ node }) => node === undefined)?.functions ?? stuckWait?.stuck ?? [];
   const lastLeader = results.leaders?.at(-1)?.node;
   return (node, hasServedSince) => {
     if (down.includes(node)) return 'No: it was down or cut off at the end';
-    const outage = outages.find((one) => one.node === node);
+    const outage = outages.find((entry) => entry.node === node);
     if (outage !== undefined)
       return `No: ${formatList(outage.functions)} failed from ${seconds(outage.fromNs)} on`;
-    const lag = wait?.lags?.find((one) => one.node === node);
+    const lag = stuckWait?.lags?.find((entry) => entry.node === node);
     if (lag !== undefined) return `No: it ${lag.symptom}`;
     const isFollower =
       result?.nodes.find((service) => service.node === node)?.isFollower ??
       (lastLeader !== undefined && lastLeader !== node);
     if (faults.length === 0) return isFollower ? 'Follower' : 'No fault to come back from';
-    if (hasServedSince && shared.length > 0 && wait?.lags === undefined)
-      return `In part: ${formatList(shared)} kept failing`;
+    if (hasServedSince && failingEverywhere.length > 0 && stuckWait?.lags === undefined)
+      return `In part: ${formatList(failingEverywhere)} kept failing`;
     if (hasServedSince) return isFollower ? 'Yes, and a follower at the end' : 'Yes';
     if (isFollower) return 'Follower';
     const failed = failures.get(node);

@@ -22,23 +22,23 @@ export function formatProofTable(scene: Scene, room: number, linesMax: number): 
   return lines.map((line) => cut(line.trimEnd(), room));
 }
 
-/** A write to an HTTP service that a fault has broken, and its next copy. One operation hides both. */
+/** The lines of an HTTP write that a fault has broken, and of its retry. Both are inside one operation. */
 function formatRetry(figure: Figure, room: number): string[] {
   if (figure.shape !== 'table') return [];
   const writes = figure.rows.flatMap(([first, ...cells]) => {
-    const cell = cells.find((each) => each !== '');
+    const cell = cells.find((content) => content !== '');
     const isBroken = typeof cell === 'object' && 'wrong' in cell;
     const text = isBroken ? cell.wrong : cell;
     const isTimed = typeof first === 'object' && 'at' in first && typeof first.at === 'number';
     if (!isTimed || typeof text !== 'string' || !isHttpWrite({ text })) return [];
-    // The figure has only the words: the request, an arrow, its outcome, and a place that there is no room for.
+    // The cell reads `request → outcome at file:line`. The terminal has no room for the file and line.
     const [request] = text.split(' → ');
     const outcome = printable(text.slice(request.length).replace(/ at \S+:\d+$/, ''));
     const line = cut(`${seconds(first.at)}  ${printable(request)}`, room - outcome.length) + outcome;
     return [{ request, isBroken, line }];
   });
-  for (const [at, { request, isBroken, line }] of writes.entries()) {
-    const copy = writes.slice(at + 1).find((later) => later.request === request);
+  for (const [index, { request, isBroken, line }] of writes.entries()) {
+    const copy = writes.slice(index + 1).find((later) => later.request === request);
     if (isBroken && copy !== undefined) return [line, copy.line];
   }
   return [];
@@ -50,7 +50,8 @@ function formatCalls(scene: Scene, linesMax: number): string[] {
   if (calls.length === 0 || !hasRoom) return [];
   // The impossible operation and the last ones matter most, because they contradict the earlier ones.
   const ranked = calls.toSorted((a, b) => Number(a === culprit) - Number(b === culprit));
-  const kept = calls.length < linesMax ? calls : ranked.slice(2 - linesMax);
+  // If rows are left out, the heading and the count of the rest take two lines.
+  const kept = calls.length < linesMax ? calls : ranked.slice(-(linesMax - 2));
   const rows = calls.filter((call) => kept.includes(call)).map((call) => listCells(call, scene));
   const columns = HEADINGS.flatMap((heading, index) => {
     const width = Math.max(...rows.map((row) => row[index].length));

@@ -1,6 +1,5 @@
 /**
- * What the reports tell of a search with its own findings, in place of the story of a test (story.ts). Each report
- * keeps its frame, such as the verdict and the commands.
+ * A search for races has findings in place of the story of a test. This file gives each report the parts that differ.
  */
 import { listExcused } from '../harness/history/external/races.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';

@@ -49,15 +49,9 @@ export function buildScene(problem: Problem, run: Run): Scene {
     ({ invoke, completion }) =>
       index !== undefined && (invoke.index === index || completion?.index === index),
   );
-  // Shrinking has left only operations that the failure needs, so a few of them are all worth drawing.
-  const { problem: shrunk, operations: left = Infinity } = run.results.diagnosis ?? {};
-  const isFew = left <= DRAWN_MAX && culprit !== undefined && shrunk?.culprit === index;
-  const others = isFew
-    ? pairCalls(run.history).filter(
-        ({ invoke }) => invoke.index < culprit.invoke.index && !calls.some((call) => call.invoke === invoke),
-      )
-    : [];
-  const figures = problem.figures ?? drawn([...others, ...calls], culprit, labels);
+  const figures =
+    problem.figures ??
+    drawDefaultFigure([...listContext(problem, calls, culprit, run), ...calls], culprit, labels);
   const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
@@ -65,7 +59,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
   const keys = new Set(calls.flatMap(({ invoke }) => listKeys(invoke)).map(canonical));
   const missed = problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0);
   const responders = mapResponders(missed === undefined ? calls : [...calls, missed], run);
-  const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
+  const servingNodes = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
     (call) => findServingNode(call, { responders }) ?? [],
   );
   return {
@@ -76,12 +70,22 @@ export function buildScene(problem: Problem, run: Run): Scene {
     missed,
     labels,
     key: problem.key ?? (keys.size === 1 ? listKeys(calls[0].invoke).at(0) : undefined),
-    nodes: problem.nodes ?? [...new Set(answering)],
-    period: periodOf(times) ?? periodOf(timesOf(calls)),
+    nodes: problem.nodes ?? [...new Set(servingNodes)],
+    period: periodOf(times) ?? periodOf(listCallTimes(calls)),
     lasted: culprit === undefined ? findLastingState(figures.at(0), window.at(1)) : undefined,
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
     remark: problem.remark,
   };
+}
+
+/** A shrunk run has only operations that the failure needs. If they are few, the figure also shows the earlier ones. */
+function listContext(problem: Problem, calls: readonly Call[], culprit: Call | undefined, run: Run): Call[] {
+  const { diagnosis } = run.results;
+  if (diagnosis === undefined || culprit === undefined) return [];
+  if (diagnosis.operations > DRAWN_MAX || diagnosis.problem.culprit !== problem.culprit) return [];
+  return pairCalls(run.history).filter(
+    ({ invoke }) => invoke.index < culprit.invoke.index && !calls.some((call) => call.invoke === invoke),
+  );
 }
 
 /** The period of the figure's wrong bars, if the first of them begins where the problem's window ends. */
@@ -96,8 +100,8 @@ function findLastingState(figure: Figure | undefined, windowEnd: Moment | undefi
 function mapResponders(calls: readonly Call[], { exchanges }: Run): Map<number, string> {
   return new Map(
     (exchanges === undefined ? [] : calls).flatMap((call) => {
-      const own = findExchanges(exchanges, call.invoke.index)?.exchanges ?? [];
-      const responder = findResponder(own);
+      const callExchanges = findExchanges(exchanges, call.invoke.index)?.exchanges ?? [];
+      const responder = findResponder(callExchanges);
       return responder === undefined || responder === nodeOf(call) ? [] : [[call.invoke.index, responder]];
     }),
   );
@@ -128,7 +132,7 @@ export function timeOf(moment: Moment, { plan, results }: Pick<Run, 'plan' | 're
   return (moment.logged - (results.startedMs ?? Date.parse(plan.started))) * NANOS_PER_MS;
 }
 
-export function timesOf(calls: readonly Call[]): number[] {
+export function listCallTimes(calls: readonly Call[]): number[] {
   return calls.flatMap(({ invoke, completion }) => [invoke.time, completion?.time ?? invoke.time]);
 }
 
@@ -139,7 +143,11 @@ export function periodOf(times: readonly number[]): Period | undefined {
 }
 
 /** The default figure. It shows the culprit and the last calls, because they contradict the earlier ones. */
-function drawn(calls: readonly Call[], culprit: Call | undefined, labels: Problem['labels']): Figure[] {
+function drawDefaultFigure(
+  calls: readonly Call[],
+  culprit: Call | undefined,
+  labels: Problem['labels'],
+): Figure[] {
   if (calls.length === 0) return [];
   const others = calls.filter((call) => call !== culprit);
   const few = (culprit === undefined ? others : [...others, culprit]).slice(-DRAWN_MAX);

@@ -1,16 +1,16 @@
 /**
- * A failure that was shrunk has two runs, whose nodes, times and faults differ. A story that mixed them would
- * contradict itself, so reports take one run from here, and name the other where they mention it.
+ * A shrunk failure has two runs, whose nodes, times and faults differ. A report that mixed them would contradict
+ * itself, so each report describes the one run that this file selects.
  */
-import { getOrInsert } from '../harness/base/collections.ts';
 import { defined } from '../harness/base/json.ts';
 import { countOutcomes, type Operation } from '../harness/history/operation.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
 import { type RunFaults, type RunModel, buildRunModel, sumOperations } from '../harness/store/run-model.ts';
 import { SIM, isSimulator } from '../harness/base/simulators.ts';
+import { NANOS_PER_MS } from '../harness/base/time.ts';
 
-export interface ToldRun extends RunRecord {
+export interface ReportedRun extends RunRecord {
   /** Present if this is a shrunk run: the run in which the failure was found. */
   readonly original?: RunRecord;
   /** Present if this is that original run. */
@@ -26,14 +26,14 @@ export function isLarge({ operations, faults }: typeof SMALL): boolean {
   return operations > SMALL.operations || faults > SMALL.faults;
 }
 
-/** Each part of a page asks, and compares problems by identity. */
-const toldRuns = new WeakMap<RunRecord, ToldRun>();
+/** Cached, because the sections of a page compare problems by identity. */
+const reportedRuns = new WeakMap<RunRecord, ReportedRun>();
 
-/** The shrunk run if there is one, and otherwise the given run. The result has a diagnosis only if it is about it. */
-export function selectToldRun(record: ToldRun): ToldRun {
+/** The shrunk run if there is one, or else the given run. The result keeps a diagnosis only if that describes it. */
+export function selectReportedRun(record: ReportedRun): ReportedRun {
   const { diagnosis, valid } = record.results;
   if (diagnosis === undefined || record.original !== undefined) return record;
-  return getOrInsert(toldRuns, record, () => {
+  return reportedRuns.getOrInsertComputed(record, () => {
     // Shrinking a real run in the simulator may find another failure.
     const isSameFailure =
       valid === false && diagnosis.checker === findDecidingCheck(record.results, false)?.kind;
@@ -46,7 +46,7 @@ export function selectToldRun(record: ToldRun): ToldRun {
 }
 
 /** The run in which a shrunk failure was found, as its own page shows it. */
-export function selectOriginalRun(record: RunRecord): ToldRun {
+export function selectOriginalRun(record: RunRecord): ReportedRun {
   return { ...withoutDiagnosis(record), isOriginal: true };
 }
 
@@ -55,13 +55,13 @@ function withoutDiagnosis({ shrunk: _shrunk, results, ...record }: RunRecord): R
   return { ...record, results: rest };
 }
 
-/** The model of the run that the user started, also if the report tells its shrunk run. */
-export function modelStartedRun(run: ToldRun): RunModel {
+/** The model of the run that the user started, even if the report describes its shrunk run. */
+export function buildOriginalModel(run: ReportedRun): RunModel {
   return buildRunModel(run.original ?? run);
 }
 
-/** The faults of the run that is told. The repro lists the settings that a shrunk run still has. */
-export function countToldFaults(run: ToldRun): RunFaults {
+/** A shrunk run takes its fault settings from the repro, because its own results do not list them. */
+export function countReportedFaults(run: ReportedRun): RunFaults {
   const { faults } = buildRunModel(run);
   const shrunk = run.original && buildRunModel(run.original).shrunk;
   return shrunk === undefined ? faults : { ...faults, settings: shrunk.faults.settings };
@@ -81,8 +81,8 @@ function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boo
   );
 }
 
-/** What the results alone know of a shrunk run, whose own files may be missing or damaged. */
-function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): ToldRun {
+/** Rebuilds a shrunk run from the diagnosis, for when the run's own files are missing or damaged. */
+function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): ReportedRun {
   const { checker, problem, history, faults, startedMs, concurrency, nodes } = diagnosis;
   const runtime = diagnosis.runtime ?? (isSimulator(plan.runtime) ? plan.runtime : SIM);
   const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];
@@ -90,7 +90,13 @@ function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): ToldRun 
   const summary = problem.explanation;
   const { rate: _rate, ...rest } = plan;
   return {
-    plan: { ...rest, runtime, concurrency, nodes: plan.nodes.slice(0, nodes), timeLimitMs: durationNs / 1e6 },
+    plan: {
+      ...rest,
+      runtime,
+      concurrency,
+      nodes: plan.nodes.slice(0, nodes),
+      timeLimitMs: durationNs / NANOS_PER_MS,
+    },
     results: {
       valid: false,
       summary,
@@ -109,7 +115,7 @@ function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): ToldRun 
 }
 
 /** A few operations cannot support a pass, so only the failed checks of the shrunk run are shown. */
-function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord): ToldRun {
+function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord): ReportedRun {
   const { claims, replays, canSimulate } = original.results;
   const failed = shrunk.results.checks.filter(
     ({ checker, valid }) => valid === false && decides(checker, claims),
@@ -119,18 +125,11 @@ function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord):
   // Some signs of a bug in the client show only among many operations.
   const { clientHint } =
     original.results.checks.find(({ checker }) => checker === diagnosis.checker)?.problems.at(0) ?? {};
-  const checks = failed.map((check) =>
-    check.checker === diagnosis.checker && check.problems.length > 0
-      ? {
-          ...check,
-          problems: check.problems.with(0, {
-            ...defined({ clientHint }),
-            ...check.problems[0],
-            ...diagnosed,
-          }),
-        }
-      : check,
-  );
+  const checks = failed.map((check) => {
+    if (check.checker !== diagnosis.checker || check.problems.length === 0) return check;
+    const problem = { ...defined({ clientHint }), ...check.problems[0], ...diagnosed };
+    return { ...check, problems: check.problems.with(0, problem) };
+  });
   const results: RunResults = {
     ...shrunk.results,
     checks,

@@ -23,9 +23,16 @@ import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { explainRecipe } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
-import { type ToldRun, countToldFaults, isLarge, modelStartedRun, selectToldRun } from './shrunk-run.ts';
+import {
+  type ReportedRun,
+  countReportedFaults,
+  isLarge,
+  buildOriginalModel,
+  selectReportedRun,
+} from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive } from './words.ts';
 import { isSimulator } from '../harness/base/simulators.ts';
+import { compact } from './compact.ts';
 
 /** A node may log its times in whole milliseconds. */
 const LOG_RESOLUTION_NS = 1e6;
@@ -53,7 +60,7 @@ export interface Story {
   /** Whether experiments have proved the cause. If not, it only lists the faults at the time. */
   readonly isProved: boolean;
   /** The run that the problem and its scene belong to. */
-  readonly run: ToldRun;
+  readonly run: ReportedRun;
   /** Present if that run is the result of shrinking. */
   readonly diagnosis?: Diagnosis;
   /** `Also seen on 4 other keys`. */
@@ -78,13 +85,16 @@ export function groupProblems(results: RunResults): ProblemGroup[] {
     problems: check.problems,
   }));
   found.push({ foundBy: 'harness', valid: 'unknown', decides: true, problems: results.harnessProblems });
-  // An operation that never succeeded is the usual reason why other checks cannot decide.
-  const rank = ({ decides, valid, foundBy }: Omit<ProblemGroup, 'kind'>): number =>
-    !decides ? 3 : valid === false ? 0 : foundBy === 'stats' ? 1 : 2;
+  const rank = ({ decides, valid, foundBy }: Omit<ProblemGroup, 'kind'>): number => {
+    if (!decides) return 3;
+    if (valid === false) return 0;
+    // An operation that never succeeded, which `stats` reports, is the usual reason why other checks cannot decide.
+    return foundBy === 'stats' ? 1 : 2;
+  };
   found.sort((a, b) => rank(a) - rank(b));
-  return found.flatMap((all) =>
-    [...Map.groupBy(all.problems, problemKind)].map(([kind, problems]) => ({
-      ...all,
+  return found.flatMap((source) =>
+    [...Map.groupBy(source.problems, problemKind)].map(([kind, problems]) => ({
+      ...source,
       kind: problems[0].kind ?? kind,
       problems,
     })),
@@ -93,34 +103,37 @@ export function groupProblems(results: RunResults): ProblemGroup[] {
 
 /** The story behind the verdict. Undefined for a pass, and if no problem explains the verdict. */
 export function buildStory(record: RunRecord): Story | undefined {
-  const run = selectToldRun(record);
+  const run = selectReportedRun(record);
   const { results, repro } = run;
   const group = groupProblems(results).find(({ decides, valid }) => decides && valid === results.valid);
   if (group === undefined) return undefined;
-  // The deciding check may name no problem, and that of another check must not stand under its claim.
+  // If the deciding check names no problem, another check's problem must not be shown as the evidence for it.
   if (group.valid === false && group.foundBy !== findDecidingCheck(results, false)?.kind) return undefined;
   const story = buildGroupStory(group, run);
   const { diagnosis } = results;
   // The page of the original run links to the shrunk run, whose nodes and faults are not its own.
   if (run.isOriginal) return story;
   if (diagnosis === undefined) return addReproCause(story, repro);
-  const told = diagnosis.runtime === undefined ? addNeeds(story, diagnosis) : addReproCause(story, repro);
-  return { ...told, diagnosis, cause: [describeShrinking(run, diagnosis), ...told.cause] };
+  const explained =
+    diagnosis.runtime === undefined ? addNeeds(story, diagnosis) : addReproCause(story, repro);
+  return { ...explained, diagnosis, cause: [describeShrinking(run, diagnosis), ...explained.cause] };
 }
 
-/** Without experiments, the cause is what shrinking has left. */
+/** Without reruns that prove each fault, the cause is the list of faults that shrinking has left. */
 function addReproCause(story: Story, repro: RunRepro | undefined): Story {
   if (repro?.shrunk === undefined) return story;
   const { finished, faults, unchanged, recipe } = repro.shrunk;
   if (unchanged && !finished) return story;
   const added = describeAdded(repro.shrunk.added ?? []);
   const isProved = added.length === 0 && (finished || faults.length === 0);
-  const cause = [
-    ...story.cause.slice(0, isProved ? 1 : undefined),
+  // The first sentence says when the problem happened. A proved cause replaces the suspects that follow it.
+  const kept = isProved ? story.cause.slice(0, 1) : story.cause;
+  const cause = compact([
+    ...kept,
     added.at(0) ?? describeShrunk(repro.shrunk),
-    ...(recipe ? [explainRecipe(recipe)] : []),
-  ];
-  return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
+    recipe && explainRecipe(recipe),
+  ]);
+  return { ...story, cause, isProved, suspects: faults.length === 0 ? [] : story.suspects };
 }
 
 function addNeeds(story: Story, diagnosis: Diagnosis): Story {
@@ -133,26 +146,22 @@ function addNeeds(story: Story, diagnosis: Diagnosis): Story {
   const added = known.length > 0 ? known : absent;
   const needs = describeNeeds({ ...diagnosis, added });
   if (needs === undefined) {
-    // Trouble such as lost messages lasts for the whole run, and only the repro lists it.
+    // Fault settings, such as lost messages, last for the whole run, and only the repro lists them.
     const { shrunk } = repro ?? {};
-    const hasTrouble = shrunk?.settings !== undefined;
-    const cause = hasTrouble ? [...story.cause.slice(0, 1), describeShrunk(shrunk)] : story.cause;
+    const hasSettings = shrunk?.settings !== undefined;
+    const cause = hasSettings ? [...story.cause.slice(0, 1), describeShrunk(shrunk)] : story.cause;
     return { ...story, cause: [...describeAdded(added), ...cause] };
   }
   return { ...story, cause: needs, isProved: added.length === 0, suspects: diagnosis.faults };
 }
 
-function describeShrinking(run: ToldRun, { operations, nodes, faults }: Diagnosis): string {
+function describeShrinking(run: ReportedRun, { operations, nodes, faults }: Diagnosis): string {
   const { plan, repro, original = run } = run;
   if (repro?.shrunk?.unchanged) return 'Not shrunk: no smaller run failed.';
-  const where =
-    plan.runtime === original.plan.runtime
-      ? ''
-      : plan.runtime === 'sim'
-        ? ' in the simulator'
-        : ` on ${plan.runtime}`;
+  const place = plan.runtime === 'sim' ? ' in the simulator' : ` on ${plan.runtime}`;
+  const where = plan.runtime === original.plan.runtime ? '' : place;
   const verb =
-    operations < modelStartedRun(run).operations.all ? `Shrunk${where} to` : `Shrinking${where} kept all`;
+    operations < buildOriginalModel(run).operations.all ? `Shrunk${where} to` : `Shrinking${where} kept all`;
   const isEarly = repro?.shrunk?.stoppedEarly === true && isLarge({ operations, faults: faults.length });
   const remedy = isEarly ? ' Time ran out; "splitbrain shrink" continues.' : '';
   return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.${remedy}`;
@@ -170,7 +179,7 @@ export function describeDecidingEvent(story: Story | undefined): string[] {
   return certain === undefined || certain.event.time > endNs ? [] : [describeCertain(certain)];
 }
 
-/** The story's line of code, or else that of another problem, such as a crash. `lead` then tells that problem. */
+/** The story's line of code, or else that of another problem, such as a crash, which `lead` then describes. */
 export function findCode({ problem, group, run, scene }: Story): { place?: CodePlace; lead?: string } {
   if (problem.place !== undefined) return { place: problem.place };
   for (const { foundBy, valid, decides, problems } of groupProblems(run.results)) {
@@ -222,7 +231,7 @@ function describeOtherOccurrences(
   const more = countProblems(problems) - 1;
   if (more === 0) return undefined;
   const keys = new Set(
-    problems.map((one) => canonical(one.key ?? buildScene(one, record).key ?? key ?? null)),
+    problems.map((problem) => canonical(problem.key ?? buildScene(problem, record).key ?? key ?? null)),
   );
   if (keys.size > more) return `Also seen on ${plural(more, 'other key')}`;
   // The keys of unlisted problems are not known.
@@ -249,10 +258,11 @@ export function reasonsToBelieve(record: RunRecord, story: Story | undefined): R
   if (results.valid !== false)
     return [...describeEvidence(record), describeProbes(record), ...describeOpenClaims(results)];
   if (story === undefined) return [describeProbes(record)];
-  const told = story.run.results;
+  const reportedResults = story.run.results;
   // The cause says so already if a shrunk run has no fault.
-  const probes = told.faults.length === 0 && story.diagnosis !== undefined ? [] : [describeProbes(story.run)];
-  return [...probes, describeSecondOpinion(story, told), describeReplays(results)];
+  const probes =
+    reportedResults.faults.length === 0 && story.diagnosis !== undefined ? [] : [describeProbes(story.run)];
+  return [...probes, describeSecondOpinion(story, reportedResults), describeReplays(results)];
 }
 
 function describeEvidence(record: RunRecord): Reason[] {
@@ -274,14 +284,14 @@ function describeOpenClaims(results: RunResults): Reason[] {
   });
 }
 
-function describeProbes(run: ToldRun): Reason {
-  const { injected, confirmed, masked, settings } = countToldFaults(run);
+function describeProbes(run: ReportedRun): Reason {
+  const { injected, confirmed, masked, settings } = countReportedFaults(run);
   const besides =
     settings.length === 0 ? '' : ` The run ${injected === 0 ? '' : 'also '}had ${formatList(settings)}.`;
   if (injected === 0) return { holds: 'unknown', words: `No fault was injected.${besides}` };
   const where = run.original === undefined ? '' : ' in the shrunk run';
   const rest = masked === 0 ? '' : `; other faults masked ${formatCount(masked)}`;
-  // Failovers support a pass, and a violation needs none.
+  // Changes of leader are evidence for a pass. They add nothing to a violation.
   const changes = run.results.valid === false ? [] : describeLeaderChanges(countLeaderChanges(run.results));
   const probes = `Probes confirmed ${formatCount(confirmed)} of ${plural(injected, 'fault')}${where}${rest}`;
   return { holds: confirmed + masked === injected, words: `${[probes, ...changes].join('; ')}.${besides}` };
@@ -318,7 +328,7 @@ function describeReplays({ replays }: RunResults): Reason {
 }
 
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
-export function buildRepeatCommand(run: ToldRun): {
+export function buildRepeatCommand(run: ReportedRun): {
   readonly command: string;
   readonly needsRepro: boolean;
   readonly caveats: readonly string[];
@@ -329,18 +339,17 @@ export function buildRepeatCommand(run: ToldRun): {
   const readsFile = invocation?.name === 'replay' || invocation?.schedule === true;
   const needsRepro = repro !== undefined && readsFile;
   const command = needsRepro ? repro.command : plan.command;
+  const isRepeatable = isSimulator(runtime) || findRunTraits(plan).isExhaustive;
   // Accept only hex digits: the plan may come from a file, and the reader pastes the command into a shell.
   const commit = /^[\da-f]{7,12}/.exec(checkout?.commit ?? '')?.[0];
   return {
     command: commit === undefined ? command : `git checkout ${commit} && ${command}`,
     needsRepro,
-    caveats: [
-      ...(needsRepro ? ['Download repro.json from the report first.'] : []),
-      ...(run.original !== undefined && !needsRepro ? ['It repeats the original run.'] : []),
-      ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
-      ...(isSimulator(runtime) || findRunTraits(plan).isExhaustive
-        ? []
-        : ['Real nodes behave differently each time, so the result may differ.']),
-    ],
+    caveats: compact([
+      needsRepro && 'Download repro.json from the report first.',
+      run.original !== undefined && !needsRepro && 'It repeats the original run.',
+      checkout?.dirty === true && 'The checkout had changes that were not committed.',
+      !isRepeatable && 'Real nodes behave differently each time, so the result may differ.',
+    ]),
   };
 }

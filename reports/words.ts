@@ -1,7 +1,4 @@
-/**
- * The wording that all reports share: the verdict, the setup, the counts of operations and faults, and the order of
- * claims. Reports differ only in form, so two of them never contradict each other.
- */
+/** The wording that all reports share, so that two of them never contradict each other. */
 import { formatCount, plural } from '../harness/base/words.ts';
 import { describeFaultCount } from '../harness/store/fault-count.ts';
 import type { RunModel } from '../harness/store/run-model.ts';
@@ -18,7 +15,7 @@ import {
   type RunResults,
   type TestPlan,
 } from '../harness/store/results.ts';
-import { formatDuration, NANOS_PER_MS } from '../harness/base/time.ts';
+import { formatDuration, NANOS_PER_MS, NANOS_PER_SECOND } from '../harness/base/time.ts';
 
 /** The last operation of a whole run may come a little before its time limit. */
 const WHOLE_RUN_SHARE = 0.9;
@@ -92,9 +89,9 @@ export function describeSource({ isSentenceShrunk }: Pick<RunModel, 'isSentenceS
   return isSentenceShrunk ? 'In the shrunk run: ' : '';
 }
 
-/** Whether a probe saw the fault's effect. */
 export function confirmationWords({ confirmed, masked }: FaultRecord): 'yes' | 'no' | 'masked' {
-  return confirmed ? 'yes' : masked === true ? 'masked' : 'no';
+  if (confirmed) return 'yes';
+  return masked === true ? 'masked' : 'no';
 }
 
 /** Empty if no node was seen to lead. */
@@ -149,10 +146,7 @@ function describeLoss({ node, file, offset, length, kept, zeros }: LostBytes): s
   return `tore a write to ${place}: it kept ${bytes(offset - kept, kept)}, and dropped ${dropped}${empty}`;
 }
 
-/**
- * Whether the check's verdict counts for the run. It does not count if the target makes the claims that rest on this
- * check only under other faults.
- */
+/** Whether the check counts for the run's verdict. It does not if its claims apply only under other faults. */
 export function isDecisive(check: CheckResult, results: RunResults): boolean {
   return decides(check.checker, results.claims);
 }
@@ -174,22 +168,27 @@ export function claimWords({ valid, claimed, untested, why, under }: ClaimResult
   return { word: 'NOT CLAIMED', decides: false, note: `not claimed under these faults; ${seen}` };
 }
 
+export function quoteClaims(names: readonly string[]): string {
+  return names.map((name) => `"${name}"`).join(', ');
+}
+
 /** The faults under which a claim held. Empty if they are not known. */
 export function describeUnder(families: readonly string[] | undefined): string {
   if (families === undefined) return '';
   return families.length === 0 ? 'without faults' : `under ${families.join(', ')}`;
 }
 
-/** Claims in the order of the reports: broken, undecided, kept; after them the claims that do not decide. */
+/** Violated claims come first, then unknown ones, then those that held. Claims that do not count come last. */
 export function claimsInOrder({ claims }: Pick<RunResults, 'claims'>): ClaimResult[] {
+  const order = [false, 'unknown', true];
   const rank = (claim: ClaimResult): number =>
-    (claimWords(claim).decides ? 0 : 3) + (claim.valid === false ? 0 : claim.valid === 'unknown' ? 1 : 2);
+    order.indexOf(claim.valid) + (claimWords(claim).decides ? 0 : order.length);
   return claims.toSorted((left, right) => rank(left) - rank(right));
 }
 
 /** `12.345 s`. */
 export function seconds(nanos: number): string {
-  return `${(nanos / 1e9).toFixed(3)} s`;
+  return `${(nanos / NANOS_PER_SECOND).toFixed(3)} s`;
 }
 
 /** Shortens the text to `room` characters, after a whole word if one fits. An ellipsis marks the cut. */

@@ -17,38 +17,45 @@ export function listFailures(found: readonly FoundFailure[], linesMax: number, r
   const shown = found.slice(0, LINES_MAX.failures);
   const others = found.length - shown.length;
   const linesWith = (spare: number): string[] => [
-    ...shown.flatMap((failure, at) =>
-      foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
+    ...shown.flatMap((failure, index) =>
+      failureLines(failure, shown.length === 1, Math.ceil((spare - index) / shown.length), room),
     ),
     ...labelled('', others === 0 ? [] : [`… and ${plural(others, 'failure')} of other kinds`]),
     ...shown.slice(0, 1).flatMap(({ repro, command }) => (repro === undefined ? [] : debugLines(command))),
   ];
-  // The code, the faults and the settings get the spare lines, in equal shares. The first failures get the odd ones.
+  // The failures share the spare lines equally. The first ones get the remainder.
   return linesWith(linesMax - linesWith(0).length);
 }
 
+/** Hands out the spare lines to the optional details, the most important first. */
+function fitDetails(found: FoundFailure, isOnly: boolean, spare: number, room: number) {
+  const { place, evidence = [], exchanges = [], drawn = [] } = found;
+  let free = spare;
+  const take = (lines: readonly string[]): readonly string[] => {
+    free -= lines.length;
+    return lines;
+  };
+  const takeIfWhole = (lines: readonly string[]): readonly string[] =>
+    lines.length < free ? take(lines.map((line) => cut(line, room))) : [];
+  const code = take(placeLines(place, room, Math.min(free, isOnly ? LINES_MAX.code : 1)));
+  const cause = take(wrap(found.cause?.join(' ') ?? '', room, Math.max(0, Math.min(free, LINES_MAX.cause))));
+  const table = isOnly ? takeIfWhole(evidence) : [];
+  const requests = table.length > 0 ? takeIfWhole(exchanges) : [];
+  // One line is reserved for the settings. The event is left out unless it can have two lines.
+  const eventMax = Math.min(free - 1, LINES_MAX.event);
+  const event = isOnly && eventMax > 1 ? take(wrap(found.certain ?? '', room, eventMax)) : [];
+  const settings = free > 0 ? take(wrap(drawn.join('; '), room, Math.min(free, LINES_MAX.drawn))) : [];
+  const name = free > 0 ? found.names?.at(0) : undefined;
+  return { code, cause, table, requests, event, settings, name };
+}
+
 /** A failure gets fewer lines if it is not the only one. */
-function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
-  const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
+function failureLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
+  const { kind, summary, seed, after, directory, report, command, shrunk, further } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
-  const recipe = shrunk?.recipe
-    ? wrap(`${describeRecipe(shrunk.recipe)}. ${explainRecipe(shrunk.recipe)}`, room, 2)
-    : [];
-  const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
-  const { evidence = [] } = found;
-  const causeMax = Math.max(0, Math.min(spare - code.length, LINES_MAX.cause));
-  const cause = wrap(found.cause?.join(' ') ?? '', room, causeMax);
-  const tableMax = spare - code.length - cause.length;
-  const table = isOnly && evidence.length < tableMax ? evidence.map((row) => cut(row, room)) : [];
-  const exchanges = table.length === 0 ? [] : (found.exchanges ?? []).map((line) => cut(line, room));
-  const requests = exchanges.length < tableMax - table.length ? exchanges : [];
-  const left = tableMax - table.length - requests.length;
-  // One line stays for what was drawn, and an event does not fit on a single one.
-  const eventMax = Math.min(left - 1, LINES_MAX.event);
-  const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
-  const drawnMax = left - certain.length;
-  const settings = drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [];
-  const name = drawnMax > settings.length ? found.names?.at(0) : undefined;
+  const recipe =
+    shrunk?.recipe && wrap(`${describeRecipe(shrunk.recipe)}. ${explainRecipe(shrunk.recipe)}`, room, 2);
+  const { code, cause, table, requests, event, settings, name } = fitDetails(found, isOnly, spare, room);
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
     ...labelled('Client', wrap(found.clientHint ?? '', room, isOnly ? LINES_MAX.cause : 1)),
@@ -59,23 +66,23 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled(
       shrunk?.unchanged ? 'Not shrunk' : 'Shrunk',
-      shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason),
+      shrunk && wrap(shrunkWords(shrunk), room, LINES_MAX.reason),
     ),
     ...labelled('Recipe', recipe),
-    ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
-    ...labelled('Event', certain),
+    ...labelled('Faults', wrap(listFaults(shrunk?.broken ?? []), room, 1)),
+    ...labelled('Event', event),
     ...labelled('Settings', settings),
-    ...labelled('Name', name === undefined ? [] : [plain(name)]),
-    ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
-    ...labelled('Repeat', [command]),
-    ...labelled('Continue', isOnly && further !== undefined ? [further] : []),
+    ...labelled('Name', name && plain(name)),
+    ...labelled(report === undefined ? 'Kept' : 'Report', report ?? directory),
+    ...labelled('Repeat', command),
+    ...labelled('Continue', isOnly ? further : undefined),
   ];
 }
 
 /** `n2 killed; n1 | n2 n3 cut both ways; 28 more`. */
-function brokenWords(broken: readonly string[]): string {
-  const more = broken.length - FAULTS_NAMED;
-  return [...broken.slice(0, FAULTS_NAMED), ...(more > 0 ? [`${formatCount(more)} more`] : [])].join('; ');
+function listFaults(faults: readonly string[]): string {
+  const more = faults.length - FAULTS_NAMED;
+  return [...faults.slice(0, FAULTS_NAMED), ...(more > 0 ? [`${formatCount(more)} more`] : [])].join('; ');
 }
 
 function shrunkWords(shrunk: NonNullable<FoundFailure['shrunk']>): string {

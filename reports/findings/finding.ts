@@ -101,7 +101,7 @@ export function describeNeeds(finding: NeededFaults): string {
   if (needs.length === 0) {
     if (isProved) return 'needs no fault';
     if (smallest === undefined) return 'may need no fault (not proved)';
-    // The runs had no fault in common, so only the repro tells anything.
+    // The runs had no fault in common, so only the smallest repro says which faults are needed.
     return smallest.faults.length > 0
       ? `its repro needs ${formatList(smallest.faults)}`
       : 'needs no injected fault';
@@ -110,7 +110,7 @@ export function describeNeeds(finding: NeededFaults): string {
   return isProved ? `needs ${faults}` : `may need ${faults} (not proved)`;
 }
 
-/** The sentence of the finding's run. That is a rerun, in which another check may have failed first. */
+/** The sentence of the saved run. It names its check if another check failed first in that rerun. */
 export function describeExample({ failure, example }: SearchSymptom): string | undefined {
   return example && attribute(example.sentence ?? example.summary, example.kind, parseName(failure).check);
 }
@@ -157,9 +157,11 @@ export function describeShare({ runs }: Pick<Sightings, 'runs'>, runCount: numbe
 /** `finding 2`, `findings 2 and 3`. Undefined if no other finding may be the same bug. */
 export function nameSimilar(
   { mayBeOneWith }: SearchFinding,
-  all: readonly SearchFinding[],
+  findings: readonly SearchFinding[],
 ): string | undefined {
-  const numbers = all.flatMap(({ name }, index) => (mayBeOneWith.includes(name) ? String(index + 1) : []));
+  const numbers = findings.flatMap(({ name }, index) =>
+    mayBeOneWith.includes(name) ? String(index + 1) : [],
+  );
   return numbers.length === 0
     ? undefined
     : `${numbers.length === 1 ? 'finding' : 'findings'} ${formatList(numbers)}`;

@@ -1,8 +1,9 @@
 /**
- * The findings of a search in the terminal. A single one is shown in full. The more there are, the less is said about
- * each: first the sentence goes, then the path of the report, and then the last ones are only counted.
+ * The findings of a search in the terminal. A single finding is shown in full. If the list does not fit, it drops the
+ * sentences, then the paths, and finally only counts the last findings.
  */
 import { plural } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import { labelled, plain, wrap } from '../terminal/layout.ts';
 import { listFailures } from './failure-lines.ts';
 import {
@@ -25,7 +26,8 @@ export interface ListItem {
   readonly path: string | undefined;
 }
 
-const DETAILS = ['sentence', 'path', 'facts'] as const;
+/** From the most detailed to the shortest. Each level includes the later ones. */
+const DETAIL_LEVELS = ['sentence', 'path', 'facts'] as const;
 
 export function listFindings(
   findings: readonly SearchFinding[],
@@ -33,20 +35,20 @@ export function listFindings(
   linesMax: number,
   room: number,
 ): string[] {
-  const items = findings.map((finding, at): ListItem => {
+  const items = findings.map((finding, index): ListItem => {
     const { name, example, symptoms } = finding;
     const similar = nameSimilar(finding, findings);
     const size = example === undefined ? 'no run was saved' : `repro: ${describeSize(example)}`;
     return {
-      label: `Finding ${at + 1}`,
+      label: `Finding ${index + 1}`,
       name,
       sentence: describeExample(finding),
-      facts: [
+      facts: compact([
         describeShare(finding, runCount),
         describeNeeds(finding),
         size,
-        ...(similar === undefined ? [] : [`may be the same bug as ${similar}`]),
-      ],
+        similar && `may be the same bug as ${similar}`,
+      ]),
       symptoms: symptoms.slice(1).map((symptom) => symptom.name),
       path: example?.report ?? example?.directory,
     };
@@ -58,7 +60,7 @@ export function listFindings(
 }
 
 export function fitList(items: readonly ListItem[], linesMax: number, room: number): string[] {
-  const lists = DETAILS.map((detail) => items.map((item) => formatItem(item, detail, room)));
+  const lists = DETAIL_LEVELS.map((detail) => items.map((item) => formatItem(item, detail, room)));
   const shown = lists.find((list) => list.flat().length <= linesMax) ?? lists[lists.length - 1];
   if (shown.length === 1 || shown.flat().length <= linesMax) return shown.flat();
   while (shown.length > 1 && shown.flat().length >= linesMax) shown.pop();
@@ -66,7 +68,7 @@ export function fitList(items: readonly ListItem[], linesMax: number, room: numb
 }
 
 /** The name and the path are never cut, so that they can be pasted. */
-function formatItem(item: ListItem, detail: (typeof DETAILS)[number], room: number): string[] {
+function formatItem(item: ListItem, detail: (typeof DETAIL_LEVELS)[number], room: number): string[] {
   const { label, name, sentence = '', facts, symptoms = [], path } = item;
   const others = symptoms.length === 1 ? 'Also shows as' : `Also shows in ${symptoms.length} other ways`;
   return labelled(label, [

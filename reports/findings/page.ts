@@ -11,6 +11,7 @@ import { fromHere } from '../../harness/base/shell.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { version } from '../../harness/base/version.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import type { ExplorationReport } from '../exploration.ts';
 import { codeFrame } from '../html/code-frame.ts';
 import { framedPage } from '../html/frame.ts';
@@ -46,21 +47,17 @@ tbody td { min-width: 130px; } tbody .number { min-width: 0; } h2 { font-size: 1
 section:target { outline: 2px solid var(--doubt); } .facts button { font-size: 12px; padding: 0 8px; }
 @media (max-width: 640px) { dl.facts { grid-template-columns: minmax(0, 1fr); } }`;
 
-/**
- * Writes the HTML page of a search's findings, and returns its relative path. Throws if it cannot be written.
- *
- * @param directory the results directory
- */
+/** Writes the page of a search's findings into the results directory, and returns its relative path. */
 export function writeFindingsPage(report: ListedSearch, directory: string): string {
-  const home = join(directory, 'findings');
+  const pageDirectory = join(directory, 'findings');
   const stamp = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
   const name = `${stamp}-${randomBytes(3).toString('hex')}.html`;
-  mkdirSync(home, { recursive: true });
-  writeRunFile(home, name, renderPage(report, home));
-  return fromHere(join(home, name));
+  mkdirSync(pageDirectory, { recursive: true });
+  writeRunFile(pageDirectory, name, renderPage(report, pageDirectory));
+  return fromHere(join(pageDirectory, name));
 }
 
-function renderPage(report: ListedSearch, home: string): string {
+function renderPage(report: ListedSearch, pageDirectory: string): string {
   const { valid, runs, seeds, elapsedMs, interrupted, findings = [] } = report;
   const headline = `${targetWords(report)}: ${plural(findings.length, 'finding')}`;
   const effort = `${plural(runs, 'run')} in ${formatDuration(elapsedMs)}, seeds ${seeds.first} to ${seeds.last}`;
@@ -73,7 +70,7 @@ function renderPage(report: ListedSearch, home: string): string {
       earlier findings, so the counts do not compare how likely the bugs are.</p></div>`,
     main: [
       section('findings', 'Findings', drawIndex(findings, runs)),
-      findings.map((finding, at) => drawFinding(finding, at + 1, report, home)),
+      findings.map((finding, index) => drawFinding(finding, index + 1, report, pageDirectory)),
     ],
     style: STORY_STYLE + STYLE,
     footer: `Made by splitbrain ${version()}. Run the commands in the directory in which the search was started.`,
@@ -85,8 +82,8 @@ function drawIndex(findings: readonly SearchFinding[], runCount: number): Markup
   const rows = findings.map(
     (
       finding,
-      at,
-    ) => markup`<tr><th scope="row"><a href="#finding-${at + 1}">${at + 1}. ${finding.name}</a></th>
+      index,
+    ) => markup`<tr><th scope="row"><a href="#finding-${index + 1}">${index + 1}. ${finding.name}</a></th>
       <td>${describeShare(finding, runCount)}</td><td class="number">${formatCount(finding.symptoms.length)}</td>
       <td>${describeNeeds(finding)}</td>
       <td>${finding.example === undefined ? 'not saved' : describeSize(finding.example)}</td></tr>`,
@@ -98,7 +95,7 @@ function drawFinding(
   finding: SearchFinding,
   number: number,
   { runs, findings = [] }: ListedSearch,
-  home: string,
+  pageDirectory: string,
 ): Markup {
   const { name, afterMs, example, symptoms } = finding;
   const similar = nameSimilar(finding, findings);
@@ -106,17 +103,12 @@ function drawFinding(
   const facts = factList({
     'Seen in': `${describeShare(finding, runs)}, first after ${formatDuration(afterMs)}`,
     Faults: capitalized(describeNeeds(finding)),
-    ...(similar !== undefined && {
-      'May be the same bug as': `${capitalized(similar)}; the evidence does not decide`,
-    }),
+    'May be the same bug as': similar && `${capitalized(similar)}; the evidence does not decide`,
     'Smallest repro': example === undefined ? 'No run was saved' : describeRepro(example),
-    ...(example && {
-      [example.report === undefined ? 'Files' : 'Report']: drawLink(
-        example.report ?? example.directory,
-        home,
-      ),
-      Repeat: drawCopyable(`${id}-command`, example.command, `Copy the command of finding ${number}`),
-    }),
+    [example?.report === undefined ? 'Files' : 'Report']:
+      example && drawLink(example.report ?? example.directory, pageDirectory),
+    Repeat:
+      example && drawCopyable(`${id}-command`, example.command, `Copy the command of finding ${number}`),
     'Search past it': drawCopyable(
       `${id}-flag`,
       formatKnownFlags(finding),
@@ -128,13 +120,13 @@ function drawFinding(
     sentence,
     codeFrame(example?.place),
     facts,
-    symptoms.length > 1 ? drawSymptoms(symptoms, number, home) : '',
+    symptoms.length > 1 ? drawSymptoms(symptoms, number, pageDirectory) : '',
   ]);
 }
 
-function drawSymptoms(symptoms: readonly SearchSymptom[], number: number, home: string): Markup {
+function drawSymptoms(symptoms: readonly SearchSymptom[], number: number, pageDirectory: string): Markup {
   const rows = symptoms.map(({ name, runs, evidence, example }) => {
-    const title = example?.report === undefined ? name : drawLink(example.report, home, name);
+    const title = example?.report === undefined ? name : drawLink(example.report, pageDirectory, name);
     const reason = evidence === undefined ? 'Described above' : capitalized(describeEvidence(evidence));
     return markup`<tr><th scope="row">${title}</th><td class="number">${formatCount(runs)}</td><td>${reason}</td></tr>`;
   });
@@ -147,16 +139,16 @@ function drawSymptoms(symptoms: readonly SearchSymptom[], number: number, home: 
 
 function describeRepro(example: FoundFailure): string {
   const { shrunk, seed, unrepeatable } = example;
-  return [
+  return compact([
     `${capitalized(describeSize(example))}, from seed ${seed}`,
     ...(shrunk?.broken ?? []).slice(0, 3),
-    ...(shrunk?.fails === undefined ? [] : [describeFailureRate(shrunk.fails)]),
-    ...(unrepeatable === true ? ['it did not fail when it was repeated'] : []),
-  ].join('; ');
+    shrunk?.fails && describeFailureRate(shrunk.fails),
+    unrepeatable === true && 'it did not fail when it was repeated',
+  ]).join('; ');
 }
 
-function drawLink(path: string, home: string, text = path): Markup {
-  const address = relative(home, path).split(sep).map(encodeURIComponent).join('/');
+function drawLink(path: string, pageDirectory: string, text = path): Markup {
+  const address = relative(pageDirectory, path).split(sep).map(encodeURIComponent).join('/');
   return markup`<a href="${address}">${text}</a>`;
 }
 

@@ -1,18 +1,17 @@
 /**
- * The page of `splitbrain cap`: consistency against availability. It begins with partitions, where the trade-off shows,
- * then compares all targets under all faults, and then has the runs of each target. It needs no script: the theme
- * follows the reader's system, and details open by themselves.
+ * The page of `splitbrain cap`. It begins with partitions, which show the trade-off between consistency and
+ * availability best. It needs no script.
  */
 import { formatDuration } from '../../harness/base/time.ts';
 import {
-  NOTHING,
+  NO_VALUE,
   SIGNS,
   familyWords,
-  headWords,
-  openCells,
+  describeEffort,
+  listProblemCells,
   percent,
-  promiseWords,
-  recovery,
+  describeClaims,
+  formatRecovery,
   type CapCell,
   type CapReport,
   type CapTarget,
@@ -23,7 +22,7 @@ import { markup, numberCells, scrolling, tableHead, scrollingTable, type Markup 
 import { framedPage } from './frame.ts';
 import { verdictClass } from './sections.ts';
 
-const OWN_STYLE = `
+const STYLE = `
 .kept { color: var(--good); } .broken { color: var(--bad); } .unknown, .not-tested { color: var(--doubt); }
 .not-claimed { color: var(--muted); } .sign { font-weight: 700; }
 .compare th:first-child, .own th { font-weight: 600; white-space: nowrap; }
@@ -36,6 +35,12 @@ dl.guide dt { font-weight: 600; } dl.guide dd { margin: 0 0 8px; max-width: 88ch
 .own td.number, .own th.number { padding-right: 12px; } .own + details { margin-top: 8px; }
 `;
 
+const MEANINGS = {
+  true: 'Every claim that was tested holds.',
+  false: 'A target violated a claim.',
+  unknown: 'Some claims are unknown or were not tested, which is not a pass.',
+};
+
 /** Returns the HTML report of `splitbrain cap`. */
 export function capPage(report: CapReport): string {
   const { targets, started, version } = report;
@@ -44,7 +49,7 @@ export function capPage(report: CapReport): string {
     about: started,
     banner: banner(report),
     main: [
-      openSection(report),
+      problemsSection(report),
       partitionSection(report),
       comparison(report),
       guide(report),
@@ -52,31 +57,26 @@ export function capPage(report: CapReport): string {
       markup`<section id="again"><h2>Run it again</h2><pre>${report.command}</pre></section>`,
     ],
     footer: `Made by splitbrain ${version}. Works offline.`,
-    style: OWN_STYLE,
+    style: STYLE,
   });
 }
 
 function banner(report: CapReport): Markup {
   const { valid } = report;
   const { word, exitCode } = verdictWords(valid);
-  const meaning =
-    valid === true
-      ? 'Every claim that was tested holds.'
-      : valid === false
-        ? 'A target violated a claim.'
-        : 'Some claims are unknown or were not tested, which is not a pass.';
+  const meaning = MEANINGS[`${valid}`];
   return markup`
     <div class="verdict ${verdictClass(valid)}" role="status">
       <span class="word">${word}</span>
       <h1>Consistency versus availability</h1>
-      <p>${meaning} Exit code ${exitCode}. ${headWords(report)}.</p>
+      <p>${meaning} Exit code ${exitCode}. ${describeEffort(report)}.</p>
     </div>`;
 }
 
-function openSection(report: CapReport): Markup | undefined {
-  const open = openCells(report);
-  if (open.length === 0) return undefined;
-  const items = open.map(
+function problemsSection(report: CapReport): Markup | undefined {
+  const problems = listProblemCells(report);
+  if (problems.length === 0) return undefined;
+  const items = problems.map(
     ({ label, target, cell }) => markup`
       <div class="problem ${cell.verdict === 'broken' ? 'is-fail' : 'is-unknown'}">
         <h3>${label}: ${target}, ${familyWords(cell)}</h3>
@@ -99,8 +99,8 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
     <tbody>${rows.map(
       ({ name, cell }) => markup`<tr>
         <th scope="row"><a href="#${name}">${name}</a></th>
-        ${shareCell(cell.minority)}${shareCell(cell.majority)}${numberCells(recovery(cell, phases))}
-        ${givenUp(cell)}<td>${promises(cell)}<div class="hint">${namesOf(cell, 'kept')}</div></td></tr>`,
+        ${shareCell(cell.minority)}${shareCell(cell.majority)}${numberCells(formatRecovery(cell, phases))}
+        ${costCell(cell)}<td>${drawClaims(cell)}<div class="hint">${listClaims(cell, 'kept')}</div></td></tr>`,
     )}</tbody>
   </table>`;
   return markup`
@@ -125,20 +125,20 @@ function shareCell(share: number | undefined): Markup {
   return markup`<td class="number">${percent(share)}${bar}</td>`;
 }
 
-const classOf = (verdict: Kept): string => verdict.replace(' ', '-');
+const cellClass = (verdict: Kept): string => verdict.replace(' ', '-');
 
-function promises(cell: CapCell): Markup {
-  const style = cell.notApplicable === undefined ? classOf(cell.verdict) : 'not-claimed';
-  return markup`<span class="${style}">${promiseWords(cell)}</span>`;
+function drawClaims(cell: CapCell): Markup {
+  const style = cell.notApplicable === undefined ? cellClass(cell.verdict) : 'not-claimed';
+  return markup`<span class="${style}">${describeClaims(cell)}</span>`;
 }
 
-/** Shares from this one on count as full service, because chance moves the share of a short run. */
+/** A share of at least this counts as full service, because the share of a short run varies by chance. */
 const FULL_SERVICE = 0.85;
 /** Names of the consistency that no system can keep while it serves both sides of a partition. */
-const STRONG = /lineariz|strict.*serializ/i;
+const STRONG_CONSISTENCY = /lineariz|strict.*serializ/i;
 
-/** The price of a fault for the target: service, and promises that it violated or does not make. */
-function givenUp(cell: CapCell): Markup {
+/** What the target gave up under a fault: service, and the claims that it violated or does not make. */
+function costCell(cell: CapCell): Markup {
   const { family, served, minority, majority, claims, verdict } = cell;
   const sides =
     minority === undefined ? { clients: served } : { 'the minority': minority, 'the majority': majority };
@@ -146,31 +146,32 @@ function givenUp(cell: CapCell): Markup {
     family === 'none' || share >= FULL_SERVICE ? [] : `${percent(1 - share)} less for ${who}`,
   );
   const isWeak =
-    (minority ?? 0) > 1 / 2 && !claims.some(({ property, checker }) => STRONG.test(`${property} ${checker}`));
-  const prices = Object.entries({
+    (minority ?? 0) > 1 / 2 &&
+    !claims.some(({ property, checker }) => STRONG_CONSISTENCY.test(`${property} ${checker}`));
+  const costs = Object.entries({
     Service: lost.join(', '),
     Consistency: isWeak ? 'it serves the minority, and does not claim linearizability in this workload' : '',
-    Broken: namesOf(cell, 'broken'),
-    'Not claimed': namesOf(cell, 'not claimed'),
+    Broken: listClaims(cell, 'broken'),
+    'Not claimed': listClaims(cell, 'not claimed'),
   }).flatMap(([what, words]) => (words === '' ? [] : markup`<div><b>${what}:</b> ${words}</div>`));
   const none = verdict === 'kept' && served !== undefined ? 'nothing' : 'not known';
-  return markup`<td class="wide">${prices.length === 0 ? none : prices}</td>`;
+  return markup`<td class="wide">${costs.length === 0 ? none : costs}</td>`;
 }
 
-function namesOf({ claims }: CapCell, wanted: Kept): string {
+function listClaims({ claims }: CapCell, wanted: Kept): string {
   return claims
     .filter(({ verdict }) => verdict === wanted)
     .map(({ property, failedUnclaimed }) => (failedUnclaimed ? `${property} (it did not hold)` : property))
     .join('; ');
 }
 
-/** All targets beside each other: the sign for the promises, and the share of requests served. */
+/** All targets side by side, with the sign of their verdict and the share of requests served. */
 function comparison({ targets }: CapReport): Markup | undefined {
   if (targets.length === 1) return undefined;
   const heads = targets.map(({ name }) => markup`<th scope="col"><a href="#${name}">${name}</a></th>`);
-  const rows = targets[0].cells.map(({ family }, place) => {
-    const cells = targets.map(({ cells: own }) => own[place]);
-    return markup`<tr><th scope="row">${familyWords({ family })}</th>${cells.map(compared)}</tr>`;
+  const rows = targets[0].cells.map(({ family }, row) => {
+    const cells = targets.map((target) => target.cells[row]);
+    return markup`<tr><th scope="row">${familyWords({ family })}</th>${cells.map(comparisonCell)}</tr>`;
   });
   const table = markup`<table class="compare">
     <thead><tr><th>Faults</th>${heads}</tr></thead><tbody>${rows}</tbody>
@@ -179,55 +180,43 @@ function comparison({ targets }: CapReport): Markup | undefined {
     <section id="all">
       <h2>All targets, all faults</h2>
       <p class="hint">${SIGNS.kept} claims hold, ${SIGNS.broken} violated, ${SIGNS.unknown} unknown,
-        ${SIGNS['not tested']} not tested, ${SIGNS['not claimed']} not claimed, ${NOTHING} cannot happen. The number is
+        ${SIGNS['not tested']} not tested, ${SIGNS['not claimed']} not claimed, ${NO_VALUE} cannot happen. The number is
         the share of requests served during the fault.</p>
       ${scrolling('Targets side by side', table)}
     </section>`;
 }
 
-function compared(cell: CapCell): Markup {
-  if (cell.notApplicable !== undefined) return markup`<td title="${cell.notApplicable}">${NOTHING}</td>`;
+function comparisonCell(cell: CapCell): Markup {
+  if (cell.notApplicable !== undefined) return markup`<td title="${cell.notApplicable}">${NO_VALUE}</td>`;
   const { verdict } = cell;
-  return markup`<td title="${promiseWords(cell)}">
-    <span class="sign ${classOf(verdict)}">${SIGNS[verdict]}</span> ${percent(cell.served)}</td>`;
+  return markup`<td title="${describeClaims(cell)}">
+    <span class="sign ${cellClass(verdict)}">${SIGNS[verdict]}</span> ${percent(cell.served)}</td>`;
 }
 
 function guide({ phases, operationTimeoutMs, runsEach, runtime }: CapReport): Markup {
   const { quietMs, faultMs, afterMs } = phases;
-  const entries: [string, string][] = [
-    [
-      'Claims',
+  const entries = Object.entries({
+    Claims:
       'What the target claims under this fault type, and what the checks of the recorded operations say. A ' +
-        'claim holds only if a probe confirmed the fault and enough requests succeeded.',
-    ],
-    [
-      'Gave up',
+      'claim holds only if a probe confirmed the fault and enough requests succeeded.',
+    'Gave up':
       `What the target gave up: availability, if less than ${percent(FULL_SERVICE)} was served, and the claims ` +
-        'that it violated or does not make under this fault.',
-    ],
-    [
-      'Served',
+      'that it violated or does not make under this fault.',
+    Served:
       'Share of requests that succeeded during the fault, where 100% is as many as before the fault. A ' +
-        `request that took longer than ${formatDuration(operationTimeoutMs)} was not served. A client that waits ` +
-        'sends nothing, so each request is weighted by the time until the next request of its client.',
-    ],
-    [
-      'Minority, majority',
+      `request that took longer than ${formatDuration(operationTimeoutMs)} was not served. A client that waits ` +
+      'sends nothing, so each request is weighted by the time until the next request of its client.',
+    'Minority, majority':
       'The share served on each side of a partition. Each client runs next to a node and is partitioned with ' +
-        'it. A side with at most half of the nodes is a minority.',
-    ],
-    [
-      'Recovery time',
+      'it. A side with at most half of the nodes is a minority.',
+    'Recovery time':
       'How long the slowest client was kept waiting once the fault was over. Median of the runs. Compare it with the ' +
-        'line "no fault": some requests, such as those for a lock, always take a while.',
-    ],
-    [
-      'Runs',
+      'line "no fault": some requests, such as those for a lock, always take a while.',
+    Runs:
       `Each number comes from ${runsEach} runs (${runtime}): ${formatDuration(quietMs)} without faults, ` +
-        `${formatDuration(faultMs)} of one fault, ${formatDuration(afterMs)} after it. All targets get the same ` +
-        'faults. They are injected into the largest minority of the nodes, if the fault type allows that.',
-    ],
-  ];
+      `${formatDuration(faultMs)} of one fault, ${formatDuration(afterMs)} after it. All targets get the same ` +
+      'faults. They are injected into the largest minority of the nodes, if the fault type allows that.',
+  });
   return markup`
     <section id="guide"><h2>What the columns mean</h2>
       <dl class="guide">${entries.map(([name, text]) => markup`<dt>${name}</dt><dd>${text}</dd>`)}</dl>
@@ -238,9 +227,9 @@ function targetSection({ name, summary, workload, nodes, cells }: CapTarget, { p
   const rows = cells.map((cell) =>
     cell.notApplicable === undefined
       ? markup`<tr><th scope="row">${familyWords(cell)}</th>
-          ${numberCells(...[cell.served, cell.minority, cell.majority].map(percent), recovery(cell, phases))}
-          ${givenUp(cell)}<td>${promises(cell)}</td></tr>`
-      : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="6">${promises(cell)}</td></tr>`,
+          ${numberCells(...[cell.served, cell.minority, cell.majority].map(percent), formatRecovery(cell, phases))}
+          ${costCell(cell)}<td>${drawClaims(cell)}</td></tr>`
+      : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="6">${drawClaims(cell)}</td></tr>`,
   );
   const table = markup`<table class="own">
     ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Recovery time', 'Gave up', 'Claims')}
@@ -260,7 +249,7 @@ function claimTable(cells: readonly CapCell[]): Markup {
     cell.claims.map(
       ({ property, checker, verdict, failedUnclaimed }) => markup`<tr>
         <td>${familyWords(cell)}</td><td class="wide">${property}</td><td>${checker}</td>
-        <td class="${classOf(verdict)}">${SIGNS[verdict]} ${verdict}${
+        <td class="${cellClass(verdict)}">${SIGNS[verdict]} ${verdict}${
           failedUnclaimed === true ? ', and it did not hold' : ''
         }</td></tr>`,
     ),
@@ -273,7 +262,7 @@ function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Marku
     cell.runs.map(
       (run) => markup`<tr><td>${familyWords(cell)}</td><td>${run.seed}</td>
         <td class="wide">${run.fault}</td><td class="wide">${run.why ?? run.evidence}</td>
-        ${numberCells(percent(run.served), recovery(run, phases))}</tr>`,
+        ${numberCells(percent(run.served), formatRecovery(run, phases))}</tr>`,
     ),
   );
   const columns = ['Faults', 'Seed', 'What happened', 'Observed effect', '#Served', '#Recovery time'];

@@ -1,10 +1,7 @@
-/**
- * The section "How commands were decided": message delays by kind of round, and how often votes collided. Only for
- * runs whose nodes log their decisions (../decisions.ts).
- */
+/** The section "How commands were decided", for runs whose nodes log their decisions (../decisions.ts). */
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { formatDuration } from '../../harness/base/time.ts';
-import { quantileOf, type Collisions, type Decisions, type RoundKind } from '../decisions.ts';
+import { delayQuantile, type Collisions, type Decisions, type RoundKind } from '../decisions.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { distributionChart, percent, type Row } from './distribution.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
@@ -24,8 +21,8 @@ export function decisionsSection(
   { plan }: { readonly plan: Pick<RunRecord['plan'], 'runtime'> },
 ): Markup {
   const rows = kinds.map((kind): Row => ({
-    ...rowOf(kind),
-    ...(collisions !== undefined && kind.round === 'fast' ? { beside: besideOf(collisions) } : {}),
+    ...toRow(kind),
+    ...(collisions !== undefined && kind.round === 'fast' ? { beside: collisionBar(collisions) } : {}),
   }));
   const meanings = kinds.flatMap(({ round }) => MEANINGS[round] ?? []).join(' ');
   const clock = plan.runtime === 'sim' ? 'in simulated time' : "by the nodes' monotonic clocks";
@@ -49,23 +46,23 @@ function collisionWords({ collided, slots }: Collisions): string {
   return `Votes collided in ${formatCount(collided)} of ${plural(slots, 'slot')} (${share}).`;
 }
 
-function besideOf({ collided, slots }: Collisions): NonNullable<Row['beside']> {
+function collisionBar({ collided, slots }: Collisions): NonNullable<Row['beside']> {
   const share = collided / Math.max(1, slots);
   return { share, words: `${percent(share)} of the slots collided` };
 }
 
-function rowOf(kind: RoundKind): Row {
+function toRow(kind: RoundKind): Row {
   const { round, commands, byDelays } = kind;
   return {
     series: SERIES[round] ?? OTHER_SERIES,
     label: `${round} rounds`,
-    note: `${plural(commands, 'command')}, median ${quantileOf(kind, 0.5)}, 95% ${quantileOf(kind, 0.95)}`,
-    bars: byDelays.map(({ delays, commands: own, meanMs }) => ({
+    note: `${plural(commands, 'command')}, median ${delayQuantile(kind, 0.5)}, 95% ${delayQuantile(kind, 0.95)}`,
+    bars: byDelays.map(({ delays, commands: count, meanMs }) => ({
       at: delays,
-      share: own / commands,
+      share: count / commands,
       words:
-        `${round} rounds: ${plural(own, 'command')} took ${plural(delays, 'message delay')} ` +
-        `(${percent(own / commands)}), ${formatDuration(meanMs)} on average`,
+        `${round} rounds: ${plural(count, 'command')} took ${plural(delays, 'message delay')} ` +
+        `(${percent(count / commands)}), ${formatDuration(meanMs)} on average`,
     })),
   };
 }
@@ -73,9 +70,9 @@ function rowOf(kind: RoundKind): Row {
 function table(kinds: readonly RoundKind[], clock: string): Markup {
   const rows = kinds.flatMap(({ round, commands, byDelays }) =>
     byDelays.map(
-      ({ delays, commands: own, meanMs }) => markup`<tr>
-        <th scope="row">${round}</th>${numberCells(delays, formatCount(own))}
-        ${numberCells(percent(own / commands), formatDuration(meanMs))}</tr>`,
+      ({ delays, commands: count, meanMs }) => markup`<tr>
+        <th scope="row">${round}</th>${numberCells(delays, formatCount(count))}
+        ${numberCells(percent(count / commands), formatDuration(meanMs))}</tr>`,
     ),
   );
   const columns = ['Round', '#Message delays', '#Commands', '#Share of this round type', '#Mean time'];

@@ -10,6 +10,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import { timeOf } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { formatCount } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import { cut, seconds } from '../words.ts';
 import { lanesPicture } from './lanes.ts';
 import { markup, scrolling, type Child, type Markup } from './markup.ts';
@@ -20,14 +21,15 @@ const RING_ACROSS_MAX = 4;
 const TEXT_MAX = 300;
 
 export function drawFigure(figure: Figure, story: Story, record: RunRecord): Markup {
-  const notes = [
-    ...(figure.shape === 'lanes' ? ['Time runs left to right, not to scale.'] : []),
-    ...(momentsIn(figure).some((moment) => typeof moment !== 'number') ? [clockWords(record)] : []),
-  ];
+  const usesLogTimes = momentsIn(figure).some((moment) => typeof moment !== 'number');
+  const notes = compact([
+    figure.shape === 'lanes' && 'Time runs left to right, not to scale.',
+    usesLogTimes && clockWords(record),
+  ]);
   return markup`
     <figure class="figure-${figure.shape}" data-title="${figure.title}">
       <figcaption>${figure.title} <span class="hint">${notes.join(' ')}</span></figcaption>
-      ${pictureOf(figure, story, record)}
+      ${drawPicture(figure, story, record)}
     </figure>`;
 }
 
@@ -36,19 +38,19 @@ function clockWords({ results }: RunRecord): string {
   return `Times from logs come from the nodes' own clocks${isSkewed ? ', which a fault may have skewed' : ''}.`;
 }
 
-function pictureOf(figure: Figure, story: Story, record: RunRecord): Markup {
+function drawPicture(figure: Figure, story: Story, record: RunRecord): Markup {
   switch (figure.shape) {
     case 'lanes':
       return lanesPicture(figure, story, record);
     case 'ring':
-      return ring(figure, story);
+      return drawRing(figure, story);
     case 'table':
-      return table(figure, record);
+      return drawTable(figure, record);
   }
 }
 
 /** The members in a row with arrows between them. The last arrow leads back to the first member. */
-function ring({ members }: RingFigure, { scene }: Story): Markup {
+function drawRing({ members }: RingFigure, { scene }: Story): Markup {
   const parts = members.map(({ name, lines, arrow, reason }, place) => {
     const next = (place + 1) % members.length;
     const call = findMemberCall(name, scene);
@@ -61,7 +63,7 @@ function ring({ members }: RingFigure, { scene }: Story): Markup {
   return markup`<div class="ring ${members.length > RING_ACROSS_MAX ? 'down' : 'across'}">${parts}</div>`;
 }
 
-function table({ title, columns, rows }: TableFigure, record: RunRecord): Markup {
+function drawTable({ title, columns, rows }: TableFigure, record: RunRecord): Markup {
   const content = (cell: Cell): Child => {
     if (typeof cell !== 'object') return typeof cell === 'number' ? formatCount(cell) : cut(cell, TEXT_MAX);
     if ('wrong' in cell) return markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;

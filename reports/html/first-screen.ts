@@ -21,7 +21,7 @@ import {
   type Story,
 } from '../story.ts';
 import { describeFailureRate, describeRecipe } from '../recipe.ts';
-import { type ToldRun, modelStartedRun } from '../shrunk-run.ts';
+import { type ReportedRun, buildOriginalModel } from '../shrunk-run.ts';
 import { cut, setupWords, verdictWords } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
@@ -35,7 +35,7 @@ export const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
 
-export function firstScreen(record: ToldRun): Markup {
+export function firstScreen(record: ReportedRun): Markup {
   const { plan, results } = record;
   const { word, meaning, exitCode } = verdictWords(results.valid);
   const story = buildStory(record);
@@ -49,47 +49,47 @@ export function firstScreen(record: ToldRun): Markup {
         <h1>${cut(headline, SENTENCE_MAX)}</h1>
         <p><strong>${hasFailed ? describeBrokenClaim(record) : meaning}</strong>
           ${capitalized(`${variant}${describeSetup(record)}`)}. Exit code ${exitCode}.
-          ${otherRun(record)}</p>
+          ${linkToOtherRun(record)}</p>
       </div>
-      ${clientHint(story)}${caution(record)}
-      ${story === undefined ? '' : [drawEvidence(story), code(story)]}
-      <div class="answers">${cause(story, record)}${belief(story, record)}${repeatAnswer(record)}</div>
+      ${clientHint(story)}${drawCaution(record)}
+      ${story === undefined ? '' : [drawEvidence(story), drawCode(story)]}
+      <div class="answers">${drawCause(story, record)}${drawReasons(story, record)}${repeatAnswer(record)}</div>
       <div class="elsewhere">${story === undefined ? '' : linkToOthers(story, record)}
         ${record.repro !== undefined && isDebuggable(record) ? debugHint(record) : ''}</div>
     </div>`;
 }
 
 /** The operations of a shrunk run are listed, so its time limit and its seed say little. */
-function describeSetup({ plan, results, original }: ToldRun): string {
+function describeSetup({ plan, results, original }: ReportedRun): string {
   if (original === undefined) return setupWords(plan, results);
   const spares = plan.spares?.length ? ` and ${plural(plan.spares.length, 'spare')}` : '';
   return `workload ${plan.workload}, ${plural(plan.nodes.length, 'node')}${spares} on ${plan.runtime}`;
 }
 
 /** What the reader must know before trusting the rest: the run was cut short, or the page leaves something out. */
-function caution({ results, original }: ToldRun): Child {
+function drawCaution({ results, original }: ReportedRun): Child {
   const { valid, notes = [], harnessProblems } = original?.results ?? results;
-  const troubles = valid === false ? harnessProblems.slice(0, 1).map(problemSentence) : [];
-  const words = [...troubles, ...notes.slice(0, 1)].join(' ');
+  const harnessFailure = valid === false ? harnessProblems.slice(0, 1).map(problemSentence) : [];
+  const words = [...harnessFailure, ...notes.slice(0, 1)].join(' ');
   const lead = original === undefined ? '' : 'In the original run: ';
   return words === '' ? '' : markup`<p class="caution">${lead}${cut(words, SENTENCE_MAX)}</p>`;
 }
 
 function clientHint(story: Story | undefined): Child {
   const { clientHint: hint, explanation } = story?.problem ?? {};
-  // The headline of a bug in the client has no room for the remedy.
+  // For a bug in the client, the headline has no room for the remedy, so the explanation is shown here.
   const words = story !== undefined && findClientBug({ problems: [story.problem] }) ? explanation : hint;
   return words && markup`<p class="caution" id="client-hint">${cut(words, EXPLANATION_MAX)}</p>`;
 }
 
 /** Says which of the two runs of a shrunk failure the page shows, and links to the other. */
-function otherRun(run: ToldRun): Child {
+function linkToOtherRun(run: ReportedRun): Child {
   const { original, isOriginal, isSketch } = run;
   if (isOriginal)
     return markup`<span id="other-run">This is the original run. <a href="${PAGES.main}">The shrunk run</a> is easier
       to read.</span>`;
   if (original === undefined) return '';
-  const { seed, operations, faults } = modelStartedRun(run);
+  const { seed, operations, faults } = buildOriginalModel(run);
   const size = `${plural(operations.all, 'operation')} and ${describeFaultCount(faults)}`;
   const gap = isSketch ? ', without its logs and perhaps some operations' : '';
   return markup`<span id="other-run">This page shows the shrunk run${gap}.
@@ -109,16 +109,16 @@ export function drawEvidence(story: Story): Markup {
 }
 
 /** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
-function code(story: Story): Child {
+function drawCode(story: Story): Child {
   const { place, lead } = findCode(story);
   if (lead === undefined || place === undefined) return codeFrame(place);
   const lines = place.source?.lines.slice(place.line - place.source.firstLine) ?? [];
-  // The first line of a long call says nothing.
+  // A line that only opens a call says little, so the next line is shown too.
   const linesMax = lines.at(0)?.endsWith('(') ? 2 : 1;
   return codeFrame({ ...place, source: { firstLine: place.line, lines } }, linesMax, cut(lead, SENTENCE_MAX));
 }
 
-function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
+function drawCause(story: Story | undefined, { plan, results }: RunRecord): Child {
   const sentences = story?.cause ?? [];
   const mistake = results.valid === false ? plan.mistake : undefined;
   if (sentences.length === 0 && mistake === undefined) return '';
@@ -129,7 +129,7 @@ function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
     ${mistake === undefined ? '' : markup`<p class="hint">This variant is broken on purpose: ${mistake}</p>`}</div>`;
 }
 
-function belief(story: Story | undefined, record: RunRecord): Child {
+function drawReasons(story: Story | undefined, record: RunRecord): Child {
   if (record.results.valid === 'unknown') return '';
   const items = reasonsToBelieve(record, story).map(
     ({ holds, words }) => markup`<li class="${holds === 'unknown' ? 'is-aside' : verdictClass(holds)}"
@@ -148,11 +148,11 @@ export function repeatAnswer(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro, needsRepro, size)}</div>`;
+    ${record.repro === undefined ? '' : drawDownloadLink(record.repro, needsRepro, size)}</div>`;
 }
 
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
-function download(repro: RunRepro, isCommandShown: boolean, size = describeRepro(repro)): Markup {
+function drawDownloadLink(repro: RunRepro, isCommandShown: boolean, size = describeRepro(repro)): Markup {
   const { text, command } = repro;
   if (repro.hasSecrets)
     return markup`<p class="hint">This page omits repro.json, because it has secrets.</p>`;

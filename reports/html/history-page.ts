@@ -33,6 +33,20 @@ export interface CheckedFile {
   readonly isTimed: boolean;
 }
 
+/** The viewer needs a plan, which a history file does not have. */
+const BLANK_PLAN = {
+  runId: '',
+  workload: '',
+  seed: '',
+  runtime: '',
+  nemesis: 'none',
+  command: '',
+  nodes: [],
+  concurrency: 0,
+  timeLimitMs: 0,
+  operationTimeoutMs: 0,
+  intervalMs: 0,
+};
 const UNTIMED = 'this page draws the entries one millisecond apart, because the file has no times';
 
 export function renderHistoryPage(file: CheckedFile): string {
@@ -85,33 +99,23 @@ function toRecord({ path, adjective, verdict, history, isTimed }: CheckedFile): 
   });
   const shown = history.map((entry) => ({ ...entry, time: convert(entry.time) }));
   const { valid, summary, notes = [] } = verdict;
+  const problems = verdict.problems.map(convertProblem);
   return {
     isHistoryFile: true,
     plan: {
-      ...{
-        runId: '',
-        target: path,
-        targetName: path,
-        workload: '',
-        seed: '',
-        runtime: '',
-        nemesis: 'none',
-        command: '',
-      },
-      ...{ nodes: [], concurrency: 0, timeLimitMs: 0, operationTimeoutMs: 0, intervalMs: 0 },
+      ...BLANK_PLAN,
+      target: path,
+      targetName: path,
       started: new Date(0).toISOString(),
       versions: { splitbrain: version(), node: process.versions.node, engine: 0 },
     },
     results: {
-      ...{ valid, summary, claims: [], faults: [], harnessProblems: [] },
-      checks: [
-        {
-          ...verdict,
-          checker: `the check "${adjective}"`,
-          problems: verdict.problems.map(convertProblem),
-          tookMs: 0,
-        },
-      ],
+      valid,
+      summary,
+      claims: [],
+      faults: [],
+      harnessProblems: [],
+      checks: [{ ...verdict, checker: `the check "${adjective}"`, problems, tookMs: 0 }],
       counts: countOutcomes(history),
       durationNs: shown.at(-1)?.time ?? 0,
       notes: isTimed ? notes : [...notes, UNTIMED],

@@ -8,13 +8,15 @@ import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord, TraceEntry } from '../../harness/store/results.ts';
 import { listDeaths, readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
-import { faultClause, isDuring } from '../cause.ts';
+import { describeFault, isDuring } from '../cause.ts';
 import { periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { markup, scrolling, type Markup } from './markup.ts';
 import { faultName } from './page/fault-rows.ts';
 import { findCall, linkTo, type Link } from './viewer/links.ts';
+import { ownField } from '../../harness/base/json.ts';
+import { compact } from '../compact.ts';
 
 const BARS_MAX = 48;
 /** The style sheet has a class for each line of the grid, because the page's policy forbids style attributes. */
@@ -23,7 +25,7 @@ const LABEL_MAX = 110;
 const FAULT_LABEL_MAX = 50;
 /** How many of the longest gaps the axis labels with their length. */
 const GAPS_NAMED = 12;
-const CRASHES_A_LANE = 2;
+const CRASHES_PER_LANE = 2;
 const CRASH_EVENTS = new Map([
   ['died-at-fail-point', 'crashed'],
   ['started', 'restarted'],
@@ -47,17 +49,18 @@ interface Row {
 export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecord): Markup {
   const period = periodOf(momentsIn(figure).map((moment) => timeOf(moment, record)));
   if (period === undefined) return markup``;
-  const rows = rowsOf(figure, period, story, record);
-  const all = rows.flatMap(({ bars }) => bars);
+  const rows = buildRows(figure, period, story, record);
+  const allBars = rows.flatMap(({ bars }) => bars);
+  // If there are too many bars, the wrong ones and the last ones are kept.
   const drawn = new Set(
-    all.toSorted((a, b) => Number(a.look === 'wrong') - Number(b.look === 'wrong')).slice(-BARS_MAX),
+    allBars.toSorted((a, b) => Number(a.look === 'wrong') - Number(b.look === 'wrong')).slice(-BARS_MAX),
   );
-  const overlaps = figure.overlap === undefined ? [] : [barOf(figure.overlap, record)];
+  const overlaps = figure.overlap === undefined ? [] : [markBar(figure.overlap, record)];
   const axis = new Axis([...drawn, ...overlaps]);
   const lanes = rows.map(({ name, bars }) => {
-    const own = bars.filter((bar) => drawn.has(bar)).sort((a, b) => a.from - b.from);
-    if (own.length === 0 && bars.length > 0) return '';
-    return markup`<div class="lane"><b>${cut(name, LABEL_MAX)}</b>${own.map((bar) => shape(bar, axis))}</div>`;
+    const laneBars = bars.filter((bar) => drawn.has(bar)).sort((a, b) => a.from - b.from);
+    if (laneBars.length === 0 && bars.length > 0) return '';
+    return markup`<div class="lane"><b>${cut(name, LABEL_MAX)}</b>${laneBars.map((bar) => drawBar(bar, axis))}</div>`;
   });
   const bands = overlaps.map((bar) => {
     const place = axis.place(bar);
@@ -65,14 +68,14 @@ export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecor
       <div class="lane"><span class="overlap ${place}">${bar.label}</span></div>`;
   });
   const grid = markup`<div class="time-grid lines-${axis.lastLine}">${lanes}${bands}${axis.ruler()}</div>`;
-  const left = all.length - drawn.size;
+  const hidden = allBars.length - drawn.size;
   return markup`
     ${scrolling(figure.title, grid)}
-    ${left === 0 ? '' : markup`<p class="hint">Not shown: ${plural(left, 'bar')}. See results.json for all.</p>`}`;
+    ${hidden === 0 ? '' : markup`<p class="hint">Not shown: ${plural(hidden, 'bar')}. See results.json for all.</p>`}`;
 }
 
 /** The figure's lanes with the crashes of their nodes, and a lane for the other faults that the story names. */
-function rowsOf(
+function buildRows(
   { lanes }: LanesFigure,
   period: Period,
   { suspects, scene }: Story,
@@ -97,38 +100,39 @@ function rowsOf(
     const { name, node = '', marks } = lane;
     const bars = marks.map((mark): Bar => {
       const call = findCall(mark, scene);
-      return { ...barOf(mark, record), link: call && { operation: call.invoke.index } };
+      return { ...markBar(mark, record), link: call && { operation: call.invoke.index } };
     });
-    const own = lanes.find((first) => first.node === node) === lane ? crashes.get(node) : undefined;
-    const stopped = (own?.faults ?? []).map((fault) =>
+    // A node may have several lanes. Only the first one shows its crashes.
+    const laneCrashes = lanes.find((first) => first.node === node) === lane ? crashes.get(node) : undefined;
+    const stopped = (laneCrashes?.faults ?? []).map((fault) =>
       faultBar(fault, `${node} ${readEffect(fault).state}`, widened, record),
     );
-    return { name, bars: [...bars, ...(own?.outages ?? []), ...stopped] };
+    return { name, bars: [...bars, ...(laneCrashes?.outages ?? []), ...stopped] };
   });
   const bars = others.map((fault) => faultBar(fault, labelFault(fault, scene.nodes), widened, record));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
 }
 
-/** The faults that stopped the node in this period, and its outages that only the trace or its log tells. */
+/** The faults that stopped the node in this period, and the other outages that its trace or log records. */
 function findCrashes(
   node: string,
   stops: readonly FaultRecord[],
   period: Period,
   record: RunRecord,
 ): { readonly faults: FaultRecord[]; readonly outages: Bar[] } {
-  const faults = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
+  const faults = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_PER_LANE);
   if (record.trace === undefined)
     return { faults, outages: loggedCrash(node, [period[0], faults.at(0)?.start ?? period[1]], record) };
   const isUnexplained = ({ from }: Bar): boolean => !faults.some((fault) => isDuring(fault, [from, from]));
   return {
     faults,
-    outages: tracedCrashes(node, period, record.trace).filter(isUnexplained).slice(0, CRASHES_A_LANE),
+    outages: tracedCrashes(node, period, record.trace).filter(isUnexplained).slice(0, CRASHES_PER_LANE),
   };
 }
 
 /** The bar of a crash point covers the time in which it was set, and its nodes die at some moment of that time. */
 function labelFault(fault: FaultRecord, concerned: readonly string[]): string {
-  if (listDeaths(fault).length === 0) return faultClause(fault, concerned);
+  if (listDeaths(fault).length === 0) return describeFault(fault, concerned);
   return `crash point set on ${formatList(fault.nodes.toSorted())}`;
 }
 
@@ -136,11 +140,11 @@ function labelFault(fault: FaultRecord, concerned: readonly string[]): string {
 function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEntry>): Bar[] {
   const outages: { from: number; to: number }[] = [];
   for (const entry of trace) {
-    const last = outages.at(-1);
-    if (entry.time > to && last?.to !== Infinity) break;
+    const ongoing = outages.at(-1)?.to === Infinity ? outages.at(-1) : undefined;
+    if (entry.time > to && ongoing === undefined) break;
     if (entry.what !== 'life' || entry.node !== node) continue;
-    if (entry.change === 'down' && last?.to !== Infinity) outages.push({ from: entry.time, to: Infinity });
-    else if (entry.change === 'up' && last?.to === Infinity) last.to = entry.time;
+    if (entry.change === 'down' && ongoing === undefined) outages.push({ from: entry.time, to: Infinity });
+    else if (entry.change === 'up' && ongoing !== undefined) ongoing.to = entry.time;
   }
   return outages
     .filter((outage) => outage.to >= from)
@@ -153,17 +157,18 @@ function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEn
 
 /** The node's first crash in this period, from its log. The record of a crash point does not say when the node died. */
 function loggedCrash(node: string, [from, to]: Period, record: RunRecord): Bar[] {
-  const log = Object.hasOwn(record.logs, node) ? record.logs[node] : [];
+  const log = ownField(record.logs, node) ?? [];
   const boot = log.find(({ event }) => event === 'started');
   for (const entry of log) {
-    const [label, time] = [CRASH_EVENTS.get(entry.event), timeOf({ logged: entry.time }, record)];
+    const label = CRASH_EVENTS.get(entry.event);
+    const time = timeOf({ logged: entry.time }, record);
     if (label !== undefined && entry !== boot && time >= from && time <= to)
       return [{ from: time, to: time, label: `${node} ${label}`, look: 'struck' }];
   }
   return [];
 }
 
-function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
+function markBar({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
   const time = (moment: Moment): number => timeOf(moment, record);
   // A node's clock may have jumped back in between.
   const end = to === 'open' ? Infinity : Math.max(time(from), time(to));
@@ -184,16 +189,14 @@ function faultBar(fault: FaultRecord, words: string, [from, to]: Period, { resul
   };
 }
 
-function shape(bar: Bar, axis: Axis): Markup {
+function drawBar(bar: Bar, axis: Axis): Markup {
   const { from, to, label, look } = bar;
-  const form = [from === to && 'event', from === -Infinity && 'begun', to === Infinity && 'open'].filter(
-    Boolean,
-  );
-  const ends = [
+  const form = compact([from === to && 'event', from === -Infinity && 'begun', to === Infinity && 'open']);
+  const ends = compact([
     Number.isFinite(from) && `from ${seconds(from)}`,
     Number.isFinite(to) && `until ${seconds(to)}`,
-  ];
-  const when = from === to ? `at ${seconds(from)}` : ends.filter(Boolean).join(' ');
+  ]);
+  const when = from === to ? `at ${seconds(from)}` : ends.join(' ');
   const link = bar.link ?? { from, to: Number.isFinite(to) ? to : from, words: cut(label, LABEL_MAX) };
   return markup`<span class="${['mark', look, ...form].join(' ')} ${axis.place(bar)}"${linkTo(link)} title="${when}"
     >${look === 'wrong' ? '✗ ' : ''}${cut(label, LABEL_MAX)}<span class="visually-hidden"> ${when}</span></span>`;

@@ -1,20 +1,20 @@
 /**
- * The sections beside the viewer that the page's script fills: linearization and charts. This file writes their frames:
- * controls, legends, and the text and tables for readers who cannot see the pictures.
+ * The frames of the sections for linearization and charts: controls, legends and text alternatives. The page's script
+ * draws the pictures.
  */
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
 import { OUTCOMES } from './page/call-table.ts';
 import { placeCalls } from './page/calls.ts';
 import { byCompletion, tabulate } from './page/stats.ts';
-import { walksOf } from './payload.ts';
+import { listWalks } from './payload.ts';
 import { filterNote } from './viewer/viewer.ts';
 
 /** With fewer operations, quantiles and rates say nothing that the timeline does not show. */
 const CHARTED_OPERATIONS_MIN = 50;
 
 export function walkSection(record: RunRecord): Markup | undefined {
-  if (walksOf(record).length === 0) return undefined;
+  if (listWalks(record).length === 0) return undefined;
   return markup`
     <section id="walk" aria-labelledby="walk-title">
       <h2 id="walk-title">Step by step<span id="walk-subject"></span></h2>

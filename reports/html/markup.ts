@@ -1,11 +1,11 @@
 /**
- * HTML that is safe from injection: a template tag that escapes every value that is not markup itself. All text on the
- * page that comes from a target, a node or a user goes through it. Also the elements that several sections need.
+ * A template tag that escapes every value that is not markup itself, and the elements that several sections need. All
+ * text from a target, a node or a user must go through it.
  */
 import { createHash } from 'node:crypto';
 import { printableLines } from '../../harness/base/words.ts';
 
-/** A piece of HTML that is safe to put into a page. */
+/** HTML that is already escaped. */
 export interface Markup {
   readonly html: string;
 }
@@ -31,12 +31,12 @@ export function trusted(html: string): Markup {
   return { html };
 }
 
-/** JSON for the script of a page, which shows its texts: they are as safe to show as those that `markup` escapes. */
+/** JSON for a page's script. Control characters become visible escapes, as they do in `markup`. */
 export function pageJson(data: unknown): string {
   // JSON itself escapes the control characters below the space, and these do no harm on a page.
   return JSON.stringify(data).replaceAll(
     /[\u007f-\u009f\p{Bidi_Control}]/gu,
-    (one) => `\\${printableLines(one)}`,
+    (character) => `\\${printableLines(character)}`,
   );
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Call, History, Operation } from '../../harness/history/operation.ts';
 import { nodeOf, showKey } from '../../harness/history/words.ts';
-import { canonical, type Json } from '../../harness/base/json.ts';
+import { canonical, type Json, asList } from '../../harness/base/json.ts';
 import type { Scene } from '../scene.ts';
 import { seconds } from '../words.ts';
 import { markup, numberCells, scrolling, tableHead, type Child, type Markup } from './markup.ts';
@@ -14,11 +14,11 @@ import { findCulprits, linkTo } from './viewer/links.ts';
 /** Rows of the visible table. A second, collapsed table has up to `ROWS_MAX`; results.json has all operations. */
 const ROWS_SHOWN = 12;
 const ROWS_MAX = 200;
-const REPEATED_MAX = 5;
+const DUPLICATES_MAX = 5;
 /** Characters at each end of a long value. The timeline shows all of it. */
 const VALUE_ENDS = 150;
 
-/** Not by `pairCalls`, which would make an object for each of millions of successful calls too. */
+/** Does not use `pairCalls`, which would also make an object for each of millions of successful calls. */
 export function failedCalls(history: History): Call[] {
   const open = new Map<Operation['process'], Operation | undefined>();
   const failed: Call[] = [];
@@ -33,19 +33,23 @@ export function failedCalls(history: History): Call[] {
 export function operationsTable(scene: Scene, failures: readonly Call[]): Child {
   const { calls: named } = scene;
   if (named.length === 0) return undefined;
-  const beside = failedMeanwhile(scene, failures);
-  const all = [...named, ...beside].sort((left, right) => left.invoke.index - right.invoke.index);
-  const failed = beside.length === 0 ? '' : ', and operations on the same key that failed meanwhile';
-  if (all.length <= ROWS_SHOWN) return table(`The operations to look at${failed}, by start time`, all, scene);
+  const concurrentFailures = failedMeanwhile(scene, failures);
+  const calls = [...named, ...concurrentFailures].sort(
+    (left, right) => left.invoke.index - right.invoke.index,
+  );
+  const failed =
+    concurrentFailures.length === 0 ? '' : ', and operations on the same key that failed meanwhile';
+  if (calls.length <= ROWS_SHOWN)
+    return table(`The operations to look at${failed}, by start time`, calls, scene);
   // The last operations matter most: they contradict the earlier ones.
   const last = named.slice(-ROWS_SHOWN);
   const part = last.length < named.length ? `last ${last.length} of the ${named.length} ` : '';
-  const first = all.length > ROWS_MAX ? `, the first ${ROWS_MAX}` : '';
+  const first = calls.length > ROWS_MAX ? `, the first ${ROWS_MAX}` : '';
   return markup`
     ${table(`The ${part}operations to look at, by start time`, last, scene)}
     <details>
-      <summary>All ${all.length} operations${failed}</summary>
-      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), scene)}
+      <summary>All ${calls.length} operations${failed}</summary>
+      ${table(`By start time${first}`, calls.slice(0, ROWS_MAX), scene)}
     </details>`;
 }
 
@@ -70,8 +74,8 @@ function failedMeanwhile({ calls, period }: Scene, failures: readonly Call[]): C
   const named = new Set(calls.map(({ invoke }) => invoke));
   // Operations without a key all work on one object.
   const nameKeys = (invoke: Operation): string[] => {
-    const own = listKeys(invoke).map(canonical);
-    return own.length === 0 ? [''] : own;
+    const names = listKeys(invoke).map(canonical);
+    return names.length === 0 ? [''] : names;
   };
   const keys = new Set(calls.flatMap(({ invoke }) => nameKeys(invoke)));
   return failures.filter(
@@ -84,25 +88,22 @@ function failedMeanwhile({ calls, period }: Scene, failures: readonly Call[]): C
 }
 
 /** The result, unless it repeats the argument. An empty read is shown as `nil`, because it may be the error. */
-function resultOf({ invoke, completion }: Call): Child {
+function result({ invoke, completion }: Call): Child {
   if (completion?.type !== 'ok') return code(completion?.error);
   if (completion.value === null) return invoke.value === null ? markup`<code>nil</code>` : '';
   if (JSON.stringify(completion.value) === JSON.stringify(invoke.value)) return '';
-  return markup`${code(completion.value)}${repeated(completion.value)}`;
+  return markup`${code(completion.value)}${noteDuplicates(completion.value)}`;
 }
 
 /** Points out duplicates in a list. If each value is written only once, a duplicate is the bug, and is easy to miss. */
-function repeated(value: Json): Child {
-  if (!Array.isArray(value)) return undefined;
-  const items = (value as readonly Json[]).filter(
-    (item) => typeof item === 'number' || typeof item === 'string',
-  );
-  const again = [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) =>
+function noteDuplicates(value: Json): Child {
+  const items = asList(value).filter((item) => typeof item === 'number' || typeof item === 'string');
+  const duplicates = [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) =>
     length > 1 ? [item] : [],
   );
-  if (again.length === 0) return undefined;
-  const more = again.length > REPEATED_MAX ? ', …' : '';
-  return markup` <span class="hint">more than once: ${again.slice(0, REPEATED_MAX).join(', ')}${more}</span>`;
+  if (duplicates.length === 0) return undefined;
+  const more = duplicates.length > DUPLICATES_MAX ? ', …' : '';
+  return markup` <span class="hint">more than once: ${duplicates.slice(0, DUPLICATES_MAX).join(', ')}${more}</span>`;
 }
 
 function operationRow(call: Call, isCulprit: boolean, label: string | undefined): Markup {
@@ -111,7 +112,7 @@ function operationRow(call: Call, isCulprit: boolean, label: string | undefined)
   const key = keys && markup`<code>${keys}</code>`;
   return markup`<tr class="${isCulprit ? 'culprit' : ''}"${linkTo({ operation: invoke.index })}>
     <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>
-    <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}${label && markup` <strong>${label}</strong>`}</td>
+    <td class="wide">${completion?.type ?? 'info'} ${result(call)}${label && markup` <strong>${label}</strong>`}</td>
     <td>${invoke.process}</td><td>${nodeOf(call)}</td>
     ${numberCells(seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time))}</tr>`;
 }

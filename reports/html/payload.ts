@@ -1,6 +1,4 @@
-/**
- * Packs the data for the page's script into one compressed text inside the page.
- */
+/** Packs the data for the page's script into one compressed text inside the page. */
 import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
@@ -25,7 +23,7 @@ export const LOG_LINES_MAX = 100_000;
 const LENGTH_MAX = { event: 100, fields: 2000, binary: 60 } as const;
 /** Length limit for the fields of all lines together. The more lines there are, the shorter each one is cut. */
 const LOG_LENGTH_MAX = 20e6;
-/** Bytes that were no UTF-8, and characters that are invisible or change the direction of the text around them. */
+/** Invalid UTF-8, and characters that are invisible or change the direction of the text around them. */
 const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Cs}\p{Bidi_Control}\uFFFD]/gu;
 /** Times are stored as differences, so one absurd time would spoil all later ones. */
 const LOG_MS_MAX = 1e13;
@@ -34,7 +32,7 @@ const LOG_MS_MAX = 1e13;
 export function encodePayload(record: RunRecord, lines: readonly LogLine[], trace?: TracePart): string {
   releaseMemory(record.history);
   const json = pageJson(collectData(record, lines, trace));
-  // The columns are garbage now, and as large as the copies that follow.
+  // The columns are no longer needed, and take as much memory as the compressed copies that follow.
   releaseMemory(record.history);
   return gzipSync(json).toString('base64');
 }
@@ -57,15 +55,15 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
     audit: auditData(record),
-    walks: walksOf(record),
+    walks: listWalks(record),
     logs: packLogs(lines),
     exchanges: record.exchanges,
-    ...(trace === undefined ? {} : { trace: traceData(trace) }),
+    trace: trace && traceData(trace),
   };
 }
 
 /** Leaves out a linearization that does not fit the history, such as one of a history that was cut short later. */
-export function walksOf({ results, history }: RunRecord): WalkData[] {
+export function listWalks({ results, history }: RunRecord): WalkData[] {
   const isCall = (index: number): boolean => callsAt([index], history).at(0)?.invoke.index === index;
   return groupProblems(results).flatMap(({ problems: [{ linearization }] }, place) => {
     if (linearization === undefined) return [];
@@ -105,38 +103,42 @@ function findLoggedLeaders(lines: readonly LogLine[]): Leadership[] {
 
 /** The lines of all nodes in order of time, and the number of lines left out. */
 export function logLines({ plan, results, logs }: RunRecord): { lines: LogLine[]; omitted: number } {
-  const zero = results.startedMs ?? Date.parse(plan.started);
-  const all = Object.entries(logs).flatMap(([node, entries]) => entries.map((entry) => ({ node, entry })));
-  all.sort((a, b) => a.entry.time - b.entry.time);
+  const startMs = results.startedMs ?? Date.parse(plan.started);
+  const entries = Object.entries(logs).flatMap(([node, nodeLog]) =>
+    nodeLog.map((entry) => ({ node, entry })),
+  );
+  entries.sort((a, b) => a.entry.time - b.entry.time);
   const kept =
-    all.length <= LOG_LINES_MAX
-      ? all
-      : all.filter(({ entry }) => entry.level !== 'debug').slice(-LOG_LINES_MAX);
+    entries.length <= LOG_LINES_MAX
+      ? entries
+      : entries.filter(({ entry }) => entry.level !== 'debug').slice(-LOG_LINES_MAX);
   const lengthMax = Math.min(LENGTH_MAX.fields, Math.floor(LOG_LENGTH_MAX / kept.length));
   return {
-    lines: kept.map(({ node, entry }) => toLine(node, entry, zero, lengthMax)),
-    omitted: all.length - kept.length,
+    lines: kept.map(({ node, entry }) => toLine(node, entry, startMs, lengthMax)),
+    omitted: entries.length - kept.length,
   };
 }
 
-function toLine(node: string, entry: LogEntry, zero: number, lengthMax: number): LogLine {
+function toLine(node: string, entry: LogEntry, startMs: number, lengthMax: number): LogLine {
   const { time, level, event, node: _, ...rest } = entry;
   const fields = Object.entries(rest).map(([name, value]) =>
     name === 'text' && typeof value === 'string' ? value : `${name}=${JSON.stringify(value)}`,
   );
   return {
     node,
-    ms: Math.min(Math.max(-LOG_MS_MAX, time - zero), LOG_MS_MAX),
+    ms: Math.min(Math.max(-LOG_MS_MAX, time - startMs), LOG_MS_MAX),
     level,
-    event: printable(event, LENGTH_MAX.event),
-    fields: printable(fields.join(' '), lengthMax),
+    event: shortenLogText(event, LENGTH_MAX.event),
+    fields: shortenLogText(fields.join(' '), lengthMax),
   };
 }
 
 /** The beginning of a text, without a terminal's colours, and with `�` for what cannot be shown. */
-function printable(text: string, lengthMax: number): string {
+function shortenLogText(text: string, lengthMax: number): string {
   const start = (length: number): string => stripVTControlCharacters(text.slice(0, length));
-  const isBinary = (start(lengthMax).match(UNPRINTABLE)?.length ?? 0) > Math.min(text.length, lengthMax) / 5;
+  // A text counts as binary data if more than a fifth of it is unprintable.
+  const unprintable = start(lengthMax).match(UNPRINTABLE)?.length ?? 0;
+  const isBinary = unprintable > Math.min(text.length, lengthMax) / 5;
   const length = isBinary ? LENGTH_MAX.binary : lengthMax;
   const rest =
     text.length > length ? ` … (${plural(text.length - length, 'more character')} in node.log)` : '';

@@ -37,15 +37,11 @@ export function problemsSection(record: RunRecord): Markup | undefined {
 
 function card(story: Story, number: number, failures: readonly Call[], record: RunRecord): Markup {
   const { group, problem, scene, cause } = story;
-  const isTold = number === 1 && buildStory(record)?.problem === problem;
+  const isOnFirstScreen = number === 1 && buildStory(record)?.problem === problem;
   const summary = record.results.checks.find(({ checker }) => checker === group.foundBy)?.summary;
   const aside = group.decides ? '' : ', which does not affect the verdict';
-  const [sentence, explanation, outcome] = withoutRepeats([
-    problem.title,
-    isTold ? '' : problem.sentence,
-    problem.explanation,
-    summary,
-  ]).slice(1);
+  const texts = [problem.title, isOnFirstScreen ? '' : problem.sentence, problem.explanation, summary];
+  const [, sentence, explanation, outcome] = withoutRepeats(texts);
   const table = operationsTable(scene, failures);
   const isStack = problem.kind === UNCAUGHT_KIND;
   const paragraph = isStack ? markup`<pre>${problem.explanation}</pre>` : markup`<p>${explanation}</p>`;
@@ -54,25 +50,25 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
   return markup`
     <details class="problem ${group.decides ? verdictClass(group.valid) : 'is-aside'}"${number === 1 ? ' open' : ''}>
       <summary><h3 id="problem-${number}">${number}. ${problem.title}</h3></summary>
-      ${isTold ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
-      ${scene.figures.slice(isTold ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
-      ${isTold ? '' : codeFrame(problem.place)}
+      ${isOnFirstScreen ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
+      ${scene.figures.slice(isOnFirstScreen ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
+      ${isOnFirstScreen ? '' : codeFrame(problem.place)}
       ${table}
       ${isFolded ? markup`<details><summary>Full explanation</summary>${paragraph}</details>` : paragraph}
       <p class="hint">Found by ${group.foundBy}${aside}. ${outcome}</p>
       ${storyActions(story, number)}
-      ${isTold ? '' : alsoSeen(story, record)}
+      ${isOnFirstScreen ? '' : alsoSeen(story, record)}
     </details>`;
 }
 
 /** Each text without the sentences of the texts before it. A checker may give one sentence in all its fields. */
 function withoutRepeats(texts: readonly (string | undefined)[]): string[] {
-  const told = new Set<string>();
+  const seen = new Set<string>();
   const bare = (sentence: string): string => sentence.replace(/\.$/, '');
   return texts.map((text = '') => {
-    const fresh = text.split(/(?<=\.) /).filter((sentence) => !told.has(bare(sentence)));
-    for (const sentence of fresh) told.add(bare(sentence));
-    return fresh.join(' ');
+    const unseen = text.split(/(?<=\.) /).filter((sentence) => !seen.has(bare(sentence)));
+    for (const sentence of unseen) seen.add(bare(sentence));
+    return unseen.join(' ');
   });
 }
 

@@ -1,12 +1,9 @@
 /**
- * report.html: a single file that needs only a browser. Words and tables are static HTML. A script (page/) draws the
- * pictures from a compressed payload, and shows one tab at a time; both are inside the file.
- *
- * The page's security policy allows exactly this script and this style, by hash, and no connections. So the page works
- * offline, and text from a target can never run as code.
+ * report.html: a single file that works offline. Words and tables are static HTML. An embedded script (page/) draws the
+ * pictures from a compressed payload.
  */
 import type { Reporter, RunRecord } from '../../harness/store/reporter.ts';
-import { decisionsIn } from '../decisions.ts';
+import { readDecisions } from '../decisions.ts';
 import { describeRun } from '../run-kinds.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
@@ -35,7 +32,7 @@ import { VIEWER_STYLE } from './styles/viewer-style.ts';
 import { viewerSection } from './viewer/viewer.ts';
 import { type TracePart, tracePart } from './trace-part.ts';
 import { toShownRecord } from '../shown-record.ts';
-import { type ToldRun, modelStartedRun, selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
+import { type ReportedRun, buildOriginalModel, selectOriginalRun, selectReportedRun } from '../shrunk-run.ts';
 
 /** A section that the caller adds to the page. It gets a tab after that of the problems. */
 export interface ExtraSection {
@@ -52,14 +49,14 @@ export function htmlWith(extras: readonly ExtraSection[]): Reporter {
   const original: Reporter = {
     name: 'original',
     file: PAGES.original,
-    wanted: (record) => selectToldRun(record).original !== undefined,
+    wanted: (record) => selectReportedRun(record).original !== undefined,
     render: (record) => renderPage(selectOriginalRun(toShownRecord(record)), extras),
   };
   return {
     name: 'html',
     file: PAGES.main,
     companions: [original],
-    render: (record) => renderPage(selectToldRun(toShownRecord(record)), extras),
+    render: (record) => renderPage(selectReportedRun(toShownRecord(record)), extras),
   };
 }
 
@@ -69,13 +66,13 @@ export const html = htmlWith([]);
 /** A tab without content is left out. `id` is that of its first section. */
 type Tab = readonly [id: string, title: string, content: Child];
 
-function renderPage(record: ToldRun, extras: readonly ExtraSection[]): string {
+function renderPage(record: ReportedRun, extras: readonly ExtraSection[]): string {
   const description = describeRun(record);
   if (description !== undefined) return description.renderPage();
   const { plan, results } = record;
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);
-  const decisions = decisionsIn(record.logs);
+  const decisions = readDecisions(record.logs);
   const tabs: Tab[] = [
     ['viewer', 'Timeline', viewerSection(record, { shown: lines.length, omitted }, trace)],
     ['problems', results.valid === true ? 'Findings' : 'What failed', problemsSection(record)],
@@ -101,9 +98,9 @@ function renderPage(record: ToldRun, extras: readonly ExtraSection[]): string {
   });
 }
 
-function describeTitle(record: ToldRun): string {
+function describeTitle(record: ReportedRun): string {
   const { targetName, workload } = (record.original ?? record).plan;
-  const { valid, seed } = modelStartedRun(record);
+  const { valid, seed } = buildOriginalModel(record);
   const which = record.original === undefined ? '' : ' (shrunk run)';
   return `${verdictWords(valid).word}: ${targetName}, ${workload}, seed ${seed}${which}`;
 }
@@ -117,9 +114,9 @@ interface PageContent extends Pick<PageParts, 'title' | 'about' | 'banner' | 'ex
 /** A page with tabs, and with the script and the data of the viewer. */
 export function assemblePage(
   record: RunRecord,
-  { tabs: all, lines = [], trace, ...parts }: PageContent,
+  { tabs: allTabs, lines = [], trace, ...parts }: PageContent,
 ): string {
-  const tabs = all.filter(([, , content]) => content !== undefined);
+  const tabs = allTabs.filter(([, , content]) => content !== undefined);
   const links = tabs.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
   const main = tabs.map(
     ([, title, content]) =>

@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { createDerivedCache } from '../../harness/base/loading/cache.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { getOrInsert } from '../../harness/base/collections.ts';
 
 const OWN_FILE = fileURLToPath(import.meta.url);
 
@@ -20,13 +19,13 @@ const scripts = new Map<string, string>();
  */
 export function bundledScript(url: string, path: string): string {
   const entry = fileURLToPath(moduleBeside(url, path));
-  return getOrInsert(scripts, entry, () => cachedScript(entry));
+  return scripts.getOrInsertComputed(entry, cachedScript);
 }
 
 function cachedScript(entry: string): string {
   const cache = createDerivedCache<string>(`page ${entry}`);
-  const kept = cache.read();
-  if (kept !== undefined) return kept;
+  const cached = cache.read();
+  if (cached !== undefined) return cached;
   const { script, files } = bundle(entry);
   return cache.write(script, [OWN_FILE, ...files]);
 }

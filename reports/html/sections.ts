@@ -1,16 +1,13 @@
-/**
- * The sections of the page that need no script: what was tested, and the tables of claims, checks, nodes and
- * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
- */
+/** The sections of the page that need no script: what was tested, claims, checks, faults and help. */
 import type { Validity } from '../../harness/history/checker.ts';
 import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
-import { buildAuditModel } from '../../harness/store/audit-model.ts';
+import { buildAuditModel, type AuditModel } from '../../harness/store/audit-model.ts';
 import { describeFaultSettings } from '../../harness/store/fault-count.ts';
 import { sumOperations } from '../../harness/store/run-model.ts';
-import { type ToldRun, countToldFaults, modelStartedRun } from '../shrunk-run.ts';
+import { type ReportedRun, countReportedFaults, buildOriginalModel } from '../shrunk-run.ts';
 import { nameFault, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
@@ -30,22 +27,24 @@ import {
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
 import { linkTo, showButton } from './viewer/links.ts';
 import { isSimulator, SIM } from '../../harness/base/simulators.ts';
+import { compact } from '../compact.ts';
 
 const DETAILS_MAX = 20_000;
 
-export function testedSection(record: ToldRun): Markup {
+export function testedSection(record: ReportedRun): Markup {
   const { plan, results, original } = record;
   const { stopped, notes = [] } = results;
-  const started = modelStartedRun(record);
+  const started = buildOriginalModel(record);
   const totals = sumOperations(results.counts);
-  const { injected, confirmed, masked, settings } = countToldFaults(record);
-  const rest = masked === 0 ? '' : `, ${formatCount(masked)} masked by other faults`;
-  const probes = `${formatCount(confirmed)} of them confirmed by a probe${rest}`;
+  const { injected, confirmed, masked, settings } = countReportedFaults(record);
+  const maskedNote = masked === 0 ? '' : `, ${formatCount(masked)} masked by other faults`;
+  const probes = `${formatCount(confirmed)} of them confirmed by a probe${maskedNote}`;
+  const audit = buildAuditModel(record);
   const isOtherSeed = plan.seed !== started.seed;
-  const facts = [
-    ...(started.failure === undefined ? [] : [['Name of the failure', started.failure]]),
+  const facts = compact([
+    started.failure !== undefined && ['Name of the failure', started.failure],
     ['Target', targetWords(plan)],
-    ...(plan.mistake === undefined ? [] : [['Deliberate bug', plan.mistake]]),
+    plan.mistake !== undefined && ['Deliberate bug', plan.mistake],
     ['Workload', plan.workload],
     ['Nodes', `${plan.nodes.join(', ')} (runtime ${plan.runtime})`],
     ['Clients', clientWords(plan)],
@@ -54,30 +53,25 @@ export function testedSection(record: ToldRun): Markup {
     ),
     ['Faults requested', requestedWords(plan)],
     ['Time limit', formatDuration(plan.timeLimitMs)],
-    ...(stopped === undefined ? [] : [['Stopped early', stoppedWords(stopped)]]),
+    stopped && ['Stopped early', stoppedWords(stopped)],
     ...notes.map((note) => ['Note', note]),
     ['Operations', `${formatCount(totals.all)}: ${outcomeWords(totals).join(', ')}`],
-    ...describeAudit(record).map((words) => ['Audit', words]),
+    audit && ['Audit', describeAudit(audit)],
     ['Faults injected', `${formatCount(injected)}, ${probes}${describeFaultSettings(settings)}`],
     ['Seed', isOtherSeed ? `${started.seed}; shrinking changed it to ${plan.seed}` : started.seed],
     ['Started', plan.started],
     ['Versions', `splitbrain ${plan.versions.splitbrain}, Node ${plan.versions.node}`],
-  ];
+  ]);
   const rows = facts.map(([name, value]) => markup`<dt>${name}</dt><dd>${value}</dd>`);
   const title = original === undefined ? 'What was tested' : 'What the shrunk run tested';
   return section('tested', title, markup`<dl class="facts">${rows}</dl>`);
 }
 
-function describeAudit(record: RunRecord): string[] {
-  const audit = buildAuditModel(record);
-  if (audit === undefined) return [];
-  const { fromNs, toNs, calls, repeatCount, result } = audit;
+function describeAudit({ fromNs, toNs, calls, repeatCount, result }: AuditModel): string {
   // Older versions did not count the repeats.
   const repeats = repeatCount > 0 ? plural(repeatCount, 'repeat') : 'repeats';
   const outside = result.repeatedNs === undefined ? '' : `, and ${repeats} outside the history`;
-  return [
-    `from ${seconds(fromNs)} to ${seconds(toNs)}: ${formatCount(calls.length)} of these operations${outside}`,
-  ];
+  return `from ${seconds(fromNs)} to ${seconds(toNs)}: ${formatCount(calls.length)} of these operations${outside}`;
 }
 
 /** An interval of 0 marks a recorded scenario. Its clients may replay recorded operations, so no pace is stated. */
@@ -114,9 +108,8 @@ export function checksSection({ results }: RunRecord): Markup {
     const decisive = isDecisive(check, results);
     const aside = decisive ? '' : ' (does not count: not claimed under these faults)';
     const details =
-      check.details === undefined
-        ? ''
-        : markup`<details><summary>Details</summary><pre>${detailsText(check.details)}</pre></details>`;
+      check.details &&
+      markup`<details><summary>Details</summary><pre>${detailsText(check.details)}</pre></details>`;
     return markup`<tr>
       <td>${badge(check.valid, decisive)}</td><th scope="row">${check.checker}</th>
       <td class="wide">${check.summary}${aside}${details}</td>
@@ -133,7 +126,7 @@ function detailsText(details: JsonObject): string {
   return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}\n… results.json has the rest.`;
 }
 
-export function faultsSection({ results, original }: ToldRun): Markup | undefined {
+export function faultsSection({ results, original }: ReportedRun): Markup | undefined {
   if (results.faults.length === 0) return undefined;
   const table = scrollingTable(
     'Table of faults',
@@ -156,17 +149,16 @@ function faultRow(record: FaultRecord, place: number): Markup {
   const link = linkTo({ fault: place });
   const { done, how } = faultWords(fault);
   const lost = describeLostBytes(fault, LOSSES_MAX).map((sentence) => markup`<br>${sentence}`);
+  const seen = capitalized(confirmationWords(fault));
   const hidden = ` ${fault.family} at ${seconds(fault.start)} on the timeline`;
   return markup`<tr${link}>
     <th scope="row">${nameFault(fault)}</th><td class="wide">${done}${injection}${lost}</td><td>${how}</td>
     ${numberCells(seconds(fault.start), fault.end === undefined ? 'never' : seconds(fault.end))}
-    ${answer(SIGHT[confirmationWords(fault)], fault.evidence)}${answer(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
+    ${evidenceCell(seen, fault.evidence)}${evidenceCell(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
     <td>${showButton(link, 'Show', hidden)}</td></tr>`;
 }
 
-const SIGHT = { yes: 'Yes', no: 'No', masked: 'Masked' } as const;
-
-function answer(word: string, evidence: string): Markup {
+function evidenceCell(word: string, evidence: string): Markup {
   return markup`<td><strong>${word}</strong>: ${evidence}</td>`;
 }
 
@@ -214,5 +206,5 @@ export function badge(valid: Validity, decisive: boolean, word: string = verdict
 }
 
 export function verdictClass(valid: Validity): string {
-  return valid === true ? 'is-pass' : valid === false ? 'is-fail' : 'is-unknown';
+  return { true: 'is-pass', false: 'is-fail', unknown: 'is-unknown' }[`${valid}`];
 }

@@ -1,7 +1,6 @@
 /**
- * Selects the part of a trace that goes into a page. It joins the sending and the arrival of a message into one item
- * and leaves out the harness's own probes. Of a long trace it keeps the part around the first problem, because that is
- * what readers look for.
+ * Selects the part of a trace that fits into a page, which is the part around the first problem. The sending and the
+ * arrival of a message become one item.
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
@@ -10,7 +9,6 @@ import { buildScene } from '../scene.ts';
 import { groupProblems } from '../story.ts';
 import { DELIVERED, messageType, type TraceItem } from './page/diagram/trace-items.ts';
 
-/** Most items in a page. */
 export const TRACE_ITEMS_MAX = 100_000;
 /** The fraction of the items that may be from before the first problem. */
 const BEFORE_SHARE = 0.7;
@@ -26,13 +24,13 @@ export interface TracePart {
 /** Undefined if the run was not traced. The part has at most `max` items. */
 export function tracePart(record: RunRecord, max = TRACE_ITEMS_MAX): TracePart | undefined {
   if (record.trace === undefined) return undefined;
-  const collector = new Collector(firstProblem(record), max);
+  const collector = new Collector(findProblemStart(record), max);
   for (const entry of record.trace) collector.take(entry);
   return collector.part;
 }
 
 /** Start of the first problem. If there is none, -Infinity, which keeps the beginning of the trace. */
-function firstProblem(record: RunRecord): number {
+function findProblemStart(record: RunRecord): number {
   const windows = groupProblems(record.results).map(({ problems }) => buildScene(problems[0], record).period);
   return windows.find((window) => window !== undefined)?.[0] ?? -Infinity;
 }
@@ -41,42 +39,41 @@ type MutableItem = { -readonly [Field in keyof TraceItem]: TraceItem[Field] };
 
 /** Turns entries into items and keeps as many as fit into a page. */
 class Collector {
-  readonly #problem: number;
+  readonly #problemStart: number;
   readonly #max: number;
   #items: MutableItem[] = [];
   #omitted = 0;
-  #full = false;
-  /** Messages in transit, by id. */
-  readonly #open = new Map<number, MutableItem>();
-  /** For each node, the last `life` and `state` items left out. They tell its state when the part begins. */
-  readonly #before = new Map<string, TraceItem>();
+  #isFull = false;
+  readonly #inTransit = new Map<number, MutableItem>();
+  /** For each node, the last `life` and `state` items that were dropped. They give its state when the part begins. */
+  readonly #initialStates = new Map<string, TraceItem>();
 
-  constructor(problem: number, max: number) {
-    this.#problem = problem;
+  constructor(problemStart: number, max: number) {
+    this.#problemStart = problemStart;
     this.#max = max;
   }
 
   take(entry: TraceEntry): void {
     if (entry.what === 'deliver' || entry.what === 'drop') {
-      const message = this.#open.get(entry.id);
-      this.#open.delete(entry.id);
+      const message = this.#inTransit.get(entry.id);
+      this.#inTransit.delete(entry.id);
       if (message === undefined) return;
       message.end = entry.time;
       message.fate = entry.what === 'drop' ? entry.why : DELIVERED;
       return;
     }
-    const item = itemOf(entry);
+    const item = toItem(entry);
     if (item === undefined) return;
-    if (this.#items.length >= this.#max && !this.#full) this.#makeRoom(entry.time);
-    if (this.#full) this.#omitted++;
+    if (this.#items.length >= this.#max && !this.#isFull) this.#makeRoom(entry.time);
+    if (this.#isFull) this.#omitted++;
     else {
       this.#items.push(item);
-      if (entry.what === 'send') this.#open.set(entry.id, item);
+      if (entry.what === 'send') this.#inTransit.set(entry.id, item);
     }
   }
 
   get part(): TracePart {
-    const items = [...[...this.#before.values()].sort((a, b) => a.time - b.time), ...this.#items];
+    const items = [...[...this.#initialStates.values()].sort((a, b) => a.time - b.time), ...this.#items];
     const from = this.#items.at(0)?.time ?? 0;
     const to = this.#items.reduce((last, { time, end = time }) => Math.max(last, end), from);
     return { items, from, to, omitted: this.#omitted };
@@ -84,12 +81,13 @@ class Collector {
 
   /** Drops the oldest items if they are long before the problem. Otherwise the collector is full. */
   #makeRoom(now: number): void {
-    const before = this.#items.findLastIndex(({ time }) => time < this.#problem) + 1;
-    const keep = now < this.#problem ? this.#max / 2 : this.#max * BEFORE_SHARE;
+    const before = this.#items.findLastIndex(({ time }) => time < this.#problemStart) + 1;
+    const keep = now < this.#problemStart ? this.#max / 2 : this.#max * BEFORE_SHARE;
     const surplus = Math.max(0, before - Math.floor(keep));
-    this.#full = surplus === 0;
+    this.#isFull = surplus === 0;
     for (const item of this.#items.slice(0, surplus)) {
-      if (item.kind === 'life' || item.kind === 'state') this.#before.set(`${item.node} ${item.kind}`, item);
+      if (item.kind === 'life' || item.kind === 'state')
+        this.#initialStates.set(`${item.node} ${item.kind}`, item);
     }
     this.#items = this.#items.slice(surplus);
     this.#omitted += surplus;
@@ -97,7 +95,7 @@ class Collector {
 }
 
 /** Undefined for the harness's own probes: they are not part of the tested system. */
-function itemOf(entry: Exclude<TraceEntry, { what: 'deliver' | 'drop' }>): MutableItem | undefined {
+function toItem(entry: Exclude<TraceEntry, { what: 'deliver' | 'drop' }>): MutableItem | undefined {
   const { time } = entry;
   switch (entry.what) {
     case 'send': {

@@ -7,7 +7,7 @@ import { formatCount, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { markup, section, tableHead, type Markup } from '../html/markup.ts';
 import { placeCalls } from '../html/page/calls.ts';
-import { QUANTILES, bucketOf, byCompletion } from '../html/page/stats.ts';
+import { QUANTILES, summarizeBucket, byCompletion } from '../html/page/stats.ts';
 import { buildStory } from '../story.ts';
 import { claimWords, claimsInOrder, outcomeWords } from '../words.ts';
 import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
@@ -24,22 +24,22 @@ export interface Side {
 type Facts = readonly (readonly [name: string, value: string])[];
 
 /** Fields of `test.json` that are not compared: they always differ, or the faults and the history show them better. */
-const NO_SETTINGS = new Set(['runId', 'started', 'command', 'schedule', 'operations']);
+const UNCOMPARED_FIELDS = new Set(['runId', 'started', 'command', 'schedule', 'operations']);
 
 export function compareView(a: Side, b: Side): View {
   const topic = (
     id: string,
     title: string,
     facts: (record: RunRecord) => Facts,
-    only?: 'differences',
-  ): Markup => section(id, title, pairTable(facts(a.record), facts(b.record), only));
+    hidesEqual = false,
+  ): Markup => section(id, title, pairTable(facts(a.record), facts(b.record), { hidesEqual }));
   return {
     title: 'two runs',
     regions: {
       verdicts: markup`<h1 class="visually-hidden">Two runs side by side</h1>
         <div class="columns">${verdictCard('A', a)}${verdictCard('B', b)}</div>`,
       claims: topic('claims', 'Claims', claimFacts),
-      settings: topic('settings', 'Settings that differ', settingFacts, 'differences'),
+      settings: topic('settings', 'Settings that differ', settingFacts, true),
       faults: topic('faults', 'Faults', faultFacts),
       counts: topic('counts', 'Operations', countFacts),
       latencies: topic('latencies', 'Latency of operations that succeeded', latencyFacts),
@@ -64,14 +64,15 @@ function verdictCard(letter: string, { run, record }: Side): Markup {
   );
 }
 
-function pairTable(a: Facts, b: Facts, only?: 'differences'): Markup {
-  const [left, right] = [new Map(a), new Map(b)];
+function pairTable(a: Facts, b: Facts, { hidesEqual = false } = {}): Markup {
+  const left = new Map(a);
+  const right = new Map(b);
   const rows = [...new Set([...left.keys(), ...right.keys()])].flatMap((name) => {
     const cells = [left, right].map((facts) => markup`<td>${facts.get(name) ?? '–'}</td>`);
     if (left.get(name) !== right.get(name)) {
       return [markup`<tr class="differs"><th scope="row">${name} ≠</th>${cells}</tr>`];
     }
-    return only === 'differences' ? [] : [markup`<tr><th scope="row">${name}</th>${cells}</tr>`];
+    return hidesEqual ? [] : [markup`<tr><th scope="row">${name}</th>${cells}</tr>`];
   });
   if (rows.length === 0) return markup`<p class="hint">None.</p>`;
   return markup`<table class="pair">${tableHead('Name', 'A', 'B')}<tbody>${rows}</tbody></table>`;
@@ -85,10 +86,10 @@ function claimFacts({ results }: RunRecord): Facts {
 }
 
 function settingFacts({ plan: { settings, ...plan } }: RunRecord): Facts {
-  return fieldsOf({ ...plan, ...settings }).filter(([name]) => !NO_SETTINGS.has(name));
+  return toFacts({ ...plan, ...settings }).filter(([name]) => !UNCOMPARED_FIELDS.has(name));
 }
 
-function fieldsOf(object: object): Facts {
+function toFacts(object: object): Facts {
   return Object.entries(object).map(([name, value]) => [name, JSON.stringify(value)]);
 }
 
@@ -110,7 +111,7 @@ function latencyFacts({ history, plan }: RunRecord): Facts {
   const functions = new Set(Array.from({ length: calls.length }, (_, row) => fAt(row)));
   return [...functions].map((f) => {
     const completed = byCompletion(calls, (row) => fAt(row) === f);
-    const { latencies } = bucketOf(completed, 0, end);
+    const { latencies } = summarizeBucket(completed, 0, end);
     const name = (quantile: number): string => (quantile === 1 ? 'max' : `p${100 * quantile}`);
     return [
       f,
@@ -128,6 +129,6 @@ function firstDifference(a: History, b: History): Markup {
     const times = a.every(({ time }, index) => time === b[index].time) ? 'the same' : 'different';
     return markup`<p>None: both have the same ${formatCount(same)} entries, at ${times} times.</p>`;
   }
-  const [left, right] = [a, b].map((history) => fieldsOf(history.at(same) ?? { ended: true }));
+  const [left, right] = [a, b].map((history) => toFacts(history.at(same) ?? { ended: true }));
   return markup`<p>Apart from their times, the histories first differ at index ${same}.</p>${pairTable(left, right)}`;
 }

@@ -9,11 +9,12 @@ import { listCauses } from '../findings/finding.ts';
 import { type TestCase, junitText } from '../junit.ts';
 import { entryWords, findingLines, findingTitle } from './gate-words.ts';
 import { SIGNATURE } from './view.ts';
+import { sum } from '../../harness/base/collections.ts';
 
 export function gateJunit(gate: Gate): string {
   const { problems, entries, headline, origin } = gate;
-  const kind =
-    gate.valid === false && entries.every(({ state }) => ENTRY_STATES[state].valid) ? 'failure' : 'error';
+  const hasOnlyShardsFailed = gate.valid === false && entries.every(({ state }) => ENTRY_STATES[state].valid);
+  const kind = hasOnlyShardsFailed ? 'failure' : 'error';
   const shards = problems.slice(0, 1).map((message): TestCase => ({
     name: 'all shards are whole',
     seconds: 0,
@@ -21,36 +22,33 @@ export function gateJunit(gate: Gate): string {
   }));
   const byName = entries.toSorted((left, right) => left.name.localeCompare(right.name, 'en'));
   const cases = [...byName.flatMap((entry) => listCases(entry, gate)), ...shards];
-  const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
-  return junitText({
-    name: 'splitbrain',
-    seconds,
-    properties: { verdict: headline, origin, madeBy: SIGNATURE },
-    cases,
-  });
+  const seconds = sum(cases.map((testCase) => testCase.seconds));
+  const properties = { verdict: headline, origin, madeBy: SIGNATURE };
+  return junitText({ name: 'splitbrain', seconds, properties, cases });
 }
 
 /** In a search with findings, each cause is a case of its own. */
 function listCases(entry: EntryVerdict, gate: Gate): TestCase[] {
-  const own = listCauses(gate).filter(({ entries }) => entries.includes(entry.name));
-  const hasFindings = own.length > 0 && findRunTraits(own[0]).search !== undefined;
-  if (!hasFindings || !['failed', 'old', 'known'].includes(entry.state)) return [caseOf(entry, own)];
-  return own.map((finding) => {
+  const findings = listCauses(gate).filter(({ entries }) => entries.includes(entry.name));
+  const hasFindings = findings.length > 0 && findRunTraits(findings[0]).search !== undefined;
+  if (!hasFindings || !['failed', 'old', 'known'].includes(entry.state)) return [toTestCase(entry, findings)];
+  return findings.map((finding) => {
     const { failure, blocks, status, sentence } = finding;
-    const state = blocks ? 'failed' : status === 'old' ? 'old' : 'known';
+    const excuse = status === 'old' ? 'old' : 'known';
+    const state = blocks ? 'failed' : excuse;
     const name = `${entry.name}: ${failure}`;
-    return caseOf({ ...entry, name, state, words: sentence, ms: entry.ms / own.length }, [finding]);
+    return toTestCase({ ...entry, name, state, words: sentence, ms: entry.ms / findings.length }, [finding]);
   });
 }
 
-function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
+function toTestCase(entry: EntryVerdict, findings: readonly GateFinding[]): TestCase {
   const { name, state, ms, command } = entry;
   const { valid, word } = ENTRY_STATES[state];
   // CI services show a case's output, but few show the properties of the suite.
   const output = state === 'passed' && entry.runs.noTime > 0 ? entryWords(entry) : entry.notes?.join('\n');
   const about = { name, seconds: ms / 1000, output };
   if (state === 'passed' || state === 'caught') return { ...about, outcome: { kind: 'passed' } };
-  const told = own.map((finding) => [
+  const findingTexts = findings.map((finding) => [
     findingTitle(finding),
     ...findingLines(finding),
     finding.event,
@@ -58,12 +56,12 @@ function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
     finding.report,
     finding.command,
   ]);
-  const text = [[entryWords(entry), command], ...told]
+  const text = [[entryWords(entry), command], ...findingTexts]
     .map((lines) => lines.filter(Boolean).join('\n'))
     .join('\n\n');
   // Many services show only the message.
-  const sentence = own.find(({ blocks }) => blocks)?.sentence;
+  const sentence = findings.find(({ blocks }) => blocks)?.sentence;
   const message = [...new Set([`${word}:`, entry.words, sentence ?? ''])].join(' ').trimEnd();
-  const kind = valid === 'unknown' ? 'error' : valid ? 'skipped' : 'failure';
-  return { ...about, place: own.at(0)?.place, outcome: { kind, message, text } };
+  const kind = ({ true: 'skipped', false: 'failure', unknown: 'error' } as const)[`${valid}`];
+  return { ...about, place: findings.at(0)?.place, outcome: { kind, message, text } };
 }

@@ -14,9 +14,10 @@ import { NOT_COVERED, limitLines, listUnusualNotes } from '../terminal/limits.ts
 import { formatAssertionName } from '../../harness/explore/coverage/tally.ts';
 import { sum } from '../../harness/base/collections.ts';
 import { plural, printable } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { type ListItem, fitList } from '../findings/list-lines.ts';
-import { describeLeaderChanges } from '../words.ts';
+import { describeLeaderChanges, quoteClaims } from '../words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 import { describeShrunk, targetLabel } from './suite.ts';
 
@@ -41,41 +42,43 @@ export function gateSummary(
   options: Pick<TerminalOptions, 'colour' | 'width' | 'brief'> & { readonly page?: string | undefined },
 ): string {
   const room = roomIn(options);
-  const told = (label: string, text: string, linesMax = 4): string[] =>
+  const paragraph = (label: string, text: string, linesMax = 4): string[] =>
     labelled(label, wrap(text, room, linesMax));
   const findings = listCauses(gate).filter(({ status }) => status !== 'caught');
   // A failed entry is left out here, because its findings are printed.
-  const red = gate.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed');
+  const unsuccessful = gate.entries.filter(
+    ({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed',
+  );
   const { brief = false } = options;
   const notes = gate.notes.filter((note) => !brief || !gate.unreached?.includes(note));
   const entryNotes = listEntryNotes(gate, brief);
   const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
   const linesWith = (failures: readonly string[]): string[] => [
     ...headLines(gate.valid, wrap(gate.headline, room, 6), options.colour),
-    ...some(gate.problems, ITEMS_MAX, 'problem', (problem) => told('Shards', problem)),
+    ...listFirst(gate.problems, ITEMS_MAX, 'problem', (problem) => paragraph('Shards', problem)),
     ...failures,
-    ...some(red, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [
-      ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
-      ...whole([command]),
+    ...listFirst(unsuccessful, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [
+      ...paragraph(ENTRY_STATES[state].word, `${name}: ${words}`),
+      ...unwrappedLines([command]),
     ]),
-    ...some(notes, ITEMS_MAX, 'note', (note) => told('Note', note, 3)),
+    ...listFirst(notes, ITEMS_MAX, 'note', (note) => paragraph('Note', note, 3)),
     ...labelled(
       'Note',
       noteLines(entryNotes, room, findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most),
     ),
-    ...(brief ? passLimitLines(gate, room) : told('Not tested', describeUntested(gate), 6)),
-    ...told('Runs', gate.effort, 3),
-    ...told('Failovers', brief && !hasMissedFailover ? '' : describeFailovers(gate), 3),
-    ...told('Seeds', gate.origin, 2),
-    ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
+    ...(brief ? passLimitLines(gate, room) : paragraph('Not tested', describeUntested(gate), 6)),
+    ...paragraph('Runs', gate.effort, 3),
+    ...paragraph('Failovers', brief && !hasMissedFailover ? '' : describeFailovers(gate), 3),
+    ...paragraph('Seeds', gate.origin, 2),
+    ...labelled('Report', options.page && printable(options.page)),
   ];
-  // Searches that keep going are made for their list, so it shows as many findings as fit.
+  // Only searches with `--keep-going` know the faults of a finding. Their list shows as many findings as fit.
   if (findings.length > 1 && findings.some(({ faults }) => faults !== undefined)) {
     const linesMax = Math.max(LIST_LINES.least, LIST_LINES.screen - linesWith([]).length);
     return linesWith(fitList(findings.map(toListItem), linesMax, room)).join('\n');
   }
   return linesWith([
-    ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
+    ...listFirst(findings, FINDINGS_MAX, 'failure', (finding) =>
       findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
     ),
     ...findings.slice(0, 1).flatMap(({ repro, command }) => (repro && command ? debugLines(command) : [])),
@@ -83,18 +86,8 @@ export function gateSummary(
 }
 
 function toListItem(finding: GateFinding): ListItem {
-  const {
-    targetName,
-    variant,
-    failure,
-    name = failure,
-    status,
-    sentence,
-    runs,
-    faults,
-    note,
-    report,
-  } = finding;
+  const { targetName, variant, failure, status, sentence, runs, faults, note, report } = finding;
+  const name = finding.name ?? failure;
   const facts = [
     `${plural(runs, 'run')} of ${targetLabel(targetName, variant)}`,
     ...(finding.shares ?? []).map((share) => share.replace(/\.$/, '')),
@@ -107,7 +100,7 @@ function toListItem(finding: GateFinding): ListItem {
   return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), symptoms, path: report };
 }
 
-/** A suite that has not passed leaves the screen to its reasons. */
+/** Only a pass lists its limits. Other verdicts need the room for their reasons. */
 function passLimitLines({ valid, entries, untested = [] }: Gate, room: number): string[] {
   if (valid !== true) return [];
   const unreached = entries.flatMap(({ assertions = [] }) => assertions.filter(({ runs }) => runs === 0));
@@ -123,7 +116,7 @@ function passLimitLines({ valid, entries, untested = [] }: Gate, room: number): 
 function describeUntested({ entries }: Gate): string {
   return entries
     .filter(({ untested }) => untested.length > 0)
-    .map(({ name, untested }) => `${untested.map((claim) => `"${claim}"`).join(', ')} in ${name}`)
+    .map(({ name, untested }) => `${quoteClaims(untested)} in ${name}`)
     .join('; ');
 }
 
@@ -136,21 +129,26 @@ function describeFailovers({ entries }: Gate): string {
   return [...describeLeaderChanges(total), ...exceptions].join(', but ');
 }
 
-/** A note that several entries have is told once. */
+/** A note that several entries have is listed once. */
 function listEntryNotes({ entries }: Gate, brief: boolean): string[] {
-  const all = entries.flatMap(({ name, notes = [] }) =>
+  const entryNotes = entries.flatMap(({ name, notes = [] }) =>
     (brief ? listUnusualNotes(notes) : notes).map((note) => ({ name, note })),
   );
-  return [...Map.groupBy(all, ({ note }) => note)].map(([note, [{ name }, ...others]]) => {
+  return [...Map.groupBy(entryNotes, ({ note }) => note)].map(([note, [{ name }, ...others]]) => {
     if (others.length + 1 === entries.length) return note;
     return `${note} (${name}${others.length === 0 ? '' : `, and ${others.length} more`})`;
   });
 }
 
-function some<T>(items: readonly T[], most: number, noun: string, tell: (item: T) => string[]): string[] {
+function listFirst<T>(
+  items: readonly T[],
+  most: number,
+  noun: string,
+  format: (item: T) => string[],
+): string[] {
   const more = plural(items.length - most, `more ${noun}`, `more ${noun.replace(/y$/, 'ie')}s`);
   return [
-    ...items.slice(0, most).flatMap(tell),
+    ...items.slice(0, most).flatMap(format),
     ...(items.length > most ? labelled('', [`… and ${more}`]) : []),
   ];
 }
@@ -160,11 +158,11 @@ function findingBlock(finding: GateFinding, room: number, codeLines: number): st
   const lines = [title, ...findingLines(finding)].flatMap((text) => wrap(text, room, 3));
   return [
     ...labelled(LABELS[finding.status], [...lines, ...placeLines(finding.place, room, codeLines)]),
-    ...whole([finding.report, finding.command]),
+    ...unwrappedLines([finding.report, finding.command]),
   ];
 }
 
 /** Prints paths and commands without wrapping, so that they can be pasted. */
-function whole(texts: readonly (string | undefined)[]): string[] {
-  return labelled('', texts.filter((text) => text !== undefined).map(printable));
+function unwrappedLines(texts: readonly (string | undefined)[]): string[] {
+  return labelled('', compact(texts).map(printable));
 }

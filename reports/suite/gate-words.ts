@@ -2,8 +2,9 @@
 import { findRunTraits } from '../../harness/history/external/run-traits.ts';
 import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
 import { capitalized, formatList, plural } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import { describeFollowers, describeNeeds } from '../findings/finding.ts';
-import { describeLeaderChanges } from '../words.ts';
+import { describeLeaderChanges, quoteClaims } from '../words.ts';
 import { describeShrunk, targetLabel } from './suite.ts';
 
 /** `likes: linearizable: stale read, in 37 runs`. */
@@ -17,16 +18,16 @@ export function findingLines(finding: GateFinding): string[] {
   const shrunk = describeShrunk(finding);
   // The cause of a shrunk run begins with its size.
   const size = shrunk === undefined || cause.length > 0 ? '' : `, shrunk to ${shrunk}`;
-  return [
-    ...(claim === undefined ? [] : [claim]),
+  return compact([
+    claim,
     sentence,
-    ...(findRunTraits(finding).hasClients ? [[`Seed ${seed}${size}.`, ...cause].join(' ')] : []),
+    findRunTraits(finding).hasClients && [`Seed ${seed}${size}.`, ...cause].join(' '),
     ...describeFollowers(finding),
-    ...(faults === undefined ? [] : [`${capitalized(describeNeeds(faults))}.`]),
-    ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),
-    ...(note === '' ? [] : [note]),
+    faults && `${capitalized(describeNeeds(faults))}.`,
+    also.length > 0 && `The same runs also show: ${also.join('; ')}.`,
+    note !== '' && note,
     ...shares,
-  ];
+  ]);
 }
 
 export function entryWords(entry: EntryVerdict): string {
@@ -36,11 +37,11 @@ export function entryWords(entry: EntryVerdict): string {
 /** What the entry had no time for, its untested claims and its notes. */
 export function listEntryRemarks(entry: EntryVerdict): string[] {
   const { leaderChanges, untested, runs, unreachedFaults, notes = [] } = entry;
-  return [
+  return compact([
     ...describeLeaderChanges(leaderChanges).map((changes) => `${capitalized(changes)}.`),
-    ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
-    ...(unreachedFaults === undefined ? [] : [`Faults not reached: ${formatList(unreachedFaults)}.`]),
-    ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),
+    runs.noTime > 0 && `The time budget was too short for ${plural(runs.noTime, 'run')}.`,
+    unreachedFaults && `Faults not reached: ${formatList(unreachedFaults)}.`,
+    untested.length > 0 && `Not tested: ${quoteClaims(untested)}.`,
     ...notes,
-  ];
+  ]);
 }

@@ -3,11 +3,12 @@
  * script share this file, so a filter counts a cell again by the same rules. It imports nothing that a browser lacks.
  */
 import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
+import { sum } from '../../harness/base/collections.ts';
 
 /** `other`: the directory of a command that is no test, such as `cap` or `job`. It is listed, and never counted. */
 export type RunState = 'fail' | 'unknown' | 'running' | 'pass' | 'other';
 
-/** What a gate has made of a failure. All but the first two let the gate pass. */
+/** How a gate has classified a failure. All but the first two let the gate pass. */
 export type FailureStatus = 'new' | 'blocking' | 'old' | 'known' | 'expected' | 'tolerated';
 
 export interface RunFailure {
@@ -28,7 +29,7 @@ export interface SuiteRun extends RunKindMark {
   readonly started: string;
   /** The columns in which the run counts: the families of its confirmed faults, or NO_FAULTS. */
   readonly families: readonly string[];
-  /** The file that tells most about the run. */
+  /** The name of the most informative file of the run. */
   readonly report?: string | undefined;
   readonly seed?: string | undefined;
   readonly runtime?: string | undefined;
@@ -49,8 +50,8 @@ export const NO_SUITE = 'none';
 export type PackedRuns = readonly (readonly [run: SuiteRun, seeds: readonly (string | null)[]])[];
 
 export function packRuns(runs: readonly SuiteRun[]): PackedRuns {
-  const alike = Map.groupBy(runs, (run) => JSON.stringify({ ...run, seed: undefined }));
-  return [...alike.values()].map((same) => [same[0], same.map(({ seed }) => seed ?? null)]);
+  const groups = Map.groupBy(runs, (run) => JSON.stringify({ ...run, seed: undefined }));
+  return [...groups.values()].map((group) => [group[0], group.map(({ seed }) => seed ?? null)]);
 }
 
 export function unpackRuns(packed: PackedRuns): SuiteRun[] {
@@ -114,32 +115,30 @@ export function listFilterValues(run: SuiteRun, name: Exclude<FilterName, 'text'
 }
 
 export function matches(run: SuiteRun, { text, failure, status, ...fields }: Filter): boolean {
-  const isWanted = (own: RunFailure): boolean =>
-    (failure ?? own.name) === own.name && (status ?? own.status) === own.status;
+  const isWanted = (candidate: RunFailure): boolean =>
+    (failure ?? candidate.name) === candidate.name && (status ?? candidate.status) === candidate.status;
   const hasText = (wanted: string): boolean =>
     [run.path, run.target, run.seed, run.sentence, ...listFilterValues(run, 'failure')]
       .join(' ')
       .toLowerCase()
       .includes(wanted.trim().toLowerCase());
-  return (
-    Object.entries(fields).every(
-      ([name, value]) =>
-        value === undefined || listFilterValues(run, name as keyof typeof fields).includes(value),
-    ) &&
-    ((failure ?? status) === undefined || (run.failures ?? []).some(isWanted)) &&
-    (text === undefined || hasText(text))
+  const hasFields = Object.entries(fields).every(
+    ([name, value]) =>
+      value === undefined || listFilterValues(run, name as keyof typeof fields).includes(value),
   );
+  const hasFailure = (failure === undefined && status === undefined) || (run.failures ?? []).some(isWanted);
+  return hasFields && hasFailure && (text === undefined || hasText(text));
 }
 
 /** The rows of the table: the runs of each target, sorted by the target's name. */
-export function byTarget(runs: readonly SuiteRun[]): Map<string, SuiteRun[]> {
+export function groupByTarget(runs: readonly SuiteRun[]): Map<string, SuiteRun[]> {
   const tests = runs.filter(({ state }) => state !== 'other');
   const rows = Map.groupBy(tests, ({ target }) => target);
   return new Map([...rows].sort(([left], [right]) => left.localeCompare(right, 'en')));
 }
 
 /** The runs in this family's column. Without a family, all runs, as in the first column. */
-export function under(family: string | undefined, runs: readonly SuiteRun[]): readonly SuiteRun[] {
+export function filterByFamily(family: string | undefined, runs: readonly SuiteRun[]): readonly SuiteRun[] {
   return family === undefined ? runs : runs.filter(({ families }) => families.includes(family));
 }
 
@@ -152,12 +151,12 @@ export interface Tally {
   readonly words: string;
 }
 
-export function tallyOf(runs: readonly Pick<SuiteRun, 'state' | 'failures'>[], noun = 'run'): Tally {
+export function tallyRuns(runs: readonly Pick<SuiteRun, 'state' | 'failures'>[], noun = 'run'): Tally {
   const counts = (Object.keys(SIGNS) as (keyof typeof SIGNS)[])
     .map((state) => ({ state, count: runs.filter((run) => run.state === state).length }))
     .filter(({ count }) => count > 0);
   if (counts.length === 0) return { state: 'untested', signs: NOT_TESTED, words: 'not tested' };
-  const all = counts.reduce((sum, { count }) => sum + count, 0);
+  const total = sum(counts.map(({ count }) => count));
   const excused = runs.filter(isExcusedRun).length;
   const remark = excused === 0 ? '' : ` (${excused} expected or tolerated)`;
   const parts = counts.map(
@@ -166,7 +165,7 @@ export function tallyOf(runs: readonly Pick<SuiteRun, 'state' | 'failures'>[], n
   return {
     state: counts[0].state,
     signs: counts.map(({ state, count }) => `${SIGNS[state]}${count}`).join(' '),
-    words: `${all} ${noun}${all === 1 ? '' : 's'}: ${parts.join(', ')}`,
+    words: `${total} ${noun}${total === 1 ? '' : 's'}: ${parts.join(', ')}`,
   };
 }
 
@@ -177,7 +176,7 @@ export function cellAttributes(
   filter: Filter,
   served: boolean,
 ): Record<string, string> {
-  const { state, signs, words } = tallyOf(runs);
+  const { state, signs, words } = tallyRuns(runs);
   const isTolerable = state === 'fail' && runs.every((run) => run.state !== 'fail' || isExcusedRun(run));
   const style = isTolerable ? 'excused' : state;
   const named = { class: `cell is-${style}`, title: words, 'aria-label': `${signs} (${words})` };
@@ -186,7 +185,7 @@ export function cellAttributes(
   return { ...named, href: filterLink({ ...filter, target: runs[0].target, family }) };
 }
 
-/** A run of a suite that has only its repro is better off in the list, which has the command. */
+/** False for a run of a suite that has only its repro. Its row in the list, with the command, says more. */
 export function hasPage({ path, report, command }: SuiteRun): boolean {
   return path !== '' && (command === undefined || report?.endsWith('.html') === true);
 }

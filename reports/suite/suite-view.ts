@@ -1,7 +1,6 @@
 /**
- * The suite page. What makes the suite red comes first, and what needs no attention is folded. The table of targets by
- * families of faults and the runs follow. The runs travel as data, because a store may have thousands; page/ lists and
- * filters them. The rest is static HTML.
+ * The suite page. What fails the suite comes first, and what needs no attention is folded. A store may have thousands
+ * of runs, so they are embedded as data, which the script in page/ lists and filters. The rest is static HTML.
  */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
@@ -23,7 +22,7 @@ import {
   NOT_TESTED,
   NO_SUITE,
   SIGNS,
-  byTarget,
+  groupByTarget,
   cellAttributes,
   describeSeed,
   fileLink,
@@ -36,17 +35,17 @@ import {
   reportLink,
   serverLink,
   startedWords,
-  tallyOf,
-  under,
+  tallyRuns,
+  filterByFamily,
   type SuiteRun,
 } from './runs.ts';
-import { headlineOf, originWords, splitFamilies, toState, type Suite } from './suite.ts';
+import { buildHeadline, originWords, splitFamilies, toState, type Suite } from './suite.ts';
 import { banner, factList, type View } from './view.ts';
 
 const FIRST_PAGES = 6;
 
 export function suiteView(suite: Suite, served: boolean): View {
-  const { state, counts, found } = headlineOf(suite);
+  const { state, counts, found } = buildHeadline(suite);
   // Without a "<", no text can end the element.
   const data = trusted(pageJson(packRuns(suite.runs)).replaceAll('<', '\\u003c'));
   return {
@@ -75,8 +74,8 @@ function foldNotes(notes: readonly string[]): Child {
 }
 
 function entriesSection({ entries, problems, notes }: Gate): Markup {
-  const table = (label: string, own: typeof entries): Markup => {
-    const rows = own.map((entry) => {
+  const table = (label: string, listed: typeof entries): Markup => {
+    const rows = listed.map((entry) => {
       const { word, valid } = ENTRY_STATES[entry.state];
       const command = entry.command === undefined ? '' : markup`<pre>${entry.command}</pre>`;
       return markup`<tr><td><span class="badge is-${toState(valid)}">${word}</span></td>
@@ -84,15 +83,15 @@ function entriesSection({ entries, problems, notes }: Gate): Markup {
     });
     return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
   };
-  const fine = entries.filter(({ state }) => state === 'caught' || state === 'passed');
-  const others = entries.filter((entry) => !fine.includes(entry));
-  const fineTable = fine.length === 0 ? '' : table('Entries with the expected result', fine);
+  const asExpected = entries.filter(({ state }) => state === 'caught' || state === 'passed');
+  const others = entries.filter((entry) => !asExpected.includes(entry));
+  const fineTable = asExpected.length === 0 ? '' : table('Entries with the expected result', asExpected);
   return section('entries', 'Entries', [
     problems.map((problem) => markup`<p class="alert">${problem}</p>`),
     others.length === 0 ? '' : table('Entries that need attention', others),
-    others.length === 0 || fine.length === 0
+    others.length === 0 || asExpected.length === 0
       ? fineTable
-      : fold(`${plural(fine.length, 'entry', 'entries')} as expected`, fineTable),
+      : fold(`${plural(asExpected.length, 'entry', 'entries')} as expected`, fineTable),
     foldNotes(notes),
   ]);
 }
@@ -112,7 +111,8 @@ function pagesSection({ suites = [], searches = [] }: Suite, served: boolean): M
     ),
   ];
   if (rows.length === 0) return markup``;
-  const table = (label: string, own: Child): Markup => scrollingTable(label, ['Page', 'Time', 'Result'], own);
+  const table = (label: string, pageRows: Child): Markup =>
+    scrollingTable(label, ['Page', 'Time', 'Result'], pageRows);
   const rest = rows.slice(FIRST_PAGES);
   return section('pages', 'Suites and searches', [
     table('Pages of suites and searches', rows.slice(0, FIRST_PAGES)),
@@ -144,15 +144,14 @@ function filterForm(): Markup {
 
 function failuresSection({ failures, suites = [] }: Suite, served: boolean): Markup {
   if (failures.length === 0) return markup``;
-  const {
-    open = [],
-    excused = [],
-    earlier = [],
-  } = Object.groupBy(failures, (one) => (one.isEarlier ? 'earlier' : isExcused(one) ? 'excused' : 'open'));
-  const draw = (own: Suite['failures']): Child =>
-    own.map((one) => failureItem(one, suites.length > 0, served));
-  const folded = (own: Suite['failures'], noun: string): Child =>
-    own.length === 0 ? '' : fold(plural(own.length, noun), draw(own));
+  const current = failures.filter(({ isEarlier }) => !isEarlier);
+  const open = current.filter((failure) => !isExcused(failure));
+  const excused = current.filter(isExcused);
+  const earlier = failures.filter(({ isEarlier }) => isEarlier);
+  const draw = (group: Suite['failures']): Child =>
+    group.map((failure) => failureItem(failure, suites.length > 0, served));
+  const folded = (group: Suite['failures'], noun: string): Child =>
+    group.length === 0 ? '' : fold(plural(group.length, noun), draw(group));
   const content = markup`<p class="hint" id="failures-shown"></p>${draw(open)}
     <button type="button" id="more-failures" hidden>Show all failures</button>
     ${folded(excused, 'expected or tolerated failure')}${folded(earlier, 'earlier failure')}`;
@@ -160,35 +159,24 @@ function failuresSection({ failures, suites = [] }: Suite, served: boolean): Mar
 }
 
 function failureItem(failure: Suite['failures'][number], hasSuites: boolean, served: boolean): Markup {
-  const {
-    name,
-    count,
-    first,
-    example,
-    isNew,
-    status,
-    size,
-    novelty,
-    claim,
-    sentence,
-    cause = [],
-    event,
-    command,
-  } = failure;
+  const { name, count, first, example, isNew, status, size, novelty, command } = failure;
+  const { claim, sentence, cause = [], event } = failure;
   const suite = hasSuites ? (first.suite ?? NO_SUITE) : undefined;
   const runs = filterLink({ target: first.target, failure: name, status, suite });
-  const [style, mark] = isExcused(failure) ? ['excused', status] : ['fail', isNew ? 'new' : undefined];
+  const style = isExcused(failure) ? 'excused' : 'fail';
+  const newMark = isNew ? 'new' : undefined;
+  const mark = isExcused(failure) ? status : newMark;
   const file = markup`<a href="${fileLink(example.path, 'repro.json', served)}">repro.json</a>`;
   const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
   const facts = factList({
-    ...(failure.place && { Code: markup`<code>${placeWords(failure.place)}</code>` }),
-    ...(failure.needs !== undefined && { Faults: failure.needs }),
+    Code: failure.place && markup`<code>${placeWords(failure.place)}</code>`,
+    Faults: failure.needs,
     'Seen in': markup`<a href="${runs}">${plural(count, 'run')}</a>`,
-    ...(failure.shares && { Share: failure.shares.join(' ') }),
+    Share: failure.shares?.join(' '),
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
     'Smallest repro': [place, size],
     New: novelty,
-    ...(command === undefined ? {} : { Repeat: markup`<code>${command}</code>` }),
+    Repeat: command && markup`<code>${command}</code>`,
   });
   return markup`<article class="failure" data-runs="${runs}"><div>
     <p class="hint">${mark && markup`<span class="badge is-${style}">${mark.toUpperCase()}</span>`}
@@ -202,12 +190,12 @@ function matrixSection(suite: Suite, served: boolean): Markup {
   const { runs } = suite;
   const { tested: families, untested } = splitFamilies(suite);
   const cell = (row: readonly SuiteRun[], family?: string): Markup => {
-    const own = under(family, row);
-    const attributes = Object.entries(cellAttributes(own, family, {}, served));
+    const cellRuns = filterByFamily(family, row);
+    const attributes = Object.entries(cellAttributes(cellRuns, family, {}, served));
     const written = attributes.map(([name, value]) => markup` ${name}="${value}"`);
-    return markup`<td><a${written}>${tallyOf(own).signs}</a></td>`;
+    return markup`<td><a${written}>${tallyRuns(cellRuns).signs}</a></td>`;
   };
-  const rows = [...byTarget(runs)].map(
+  const rows = [...groupByTarget(runs)].map(
     ([target, row]) =>
       markup`<tr><th scope="row">${target}</th>${cell(row)}${families.map((family) => cell(row, family))}</tr>`,
   );

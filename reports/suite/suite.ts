@@ -13,16 +13,17 @@ import type { TestPlan } from '../../harness/store/results.ts';
 import { type RunModel, type RunSize, describeRunSize } from '../../harness/store/run-model.ts';
 import type { Gate, GateFinding, Telling } from '../../harness/suite/gate.ts';
 import { plural } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import {
   type RunFailure,
   type SuiteRun,
   NO_FAULTS,
   SIGNS,
-  byTarget,
+  groupByTarget,
   describeSeed,
   isExcused,
-  tallyOf,
-  under,
+  tallyRuns,
+  filterByFamily,
 } from './runs.ts';
 
 /** A run with the facts that only the list of failures needs. */
@@ -81,7 +82,7 @@ export interface Suite {
   /** The newest first. */
   readonly runs: readonly ListedRun[];
   readonly failures: readonly (DistinctFailure & Telling)[];
-  /** Those that are registered, and those of the runs. */
+  /** The registered fault families, and those that only the runs name. */
   readonly families: readonly string[];
   /** Present if one gate gives the verdict. */
   readonly gate?: Gate | undefined;
@@ -91,7 +92,7 @@ export interface Suite {
 }
 
 export function toState(valid: Validity): 'pass' | 'fail' | 'unknown' {
-  return valid === 'unknown' ? valid : valid ? 'pass' : 'fail';
+  return ({ true: 'pass', false: 'fail', unknown: 'unknown' } as const)[`${valid}`];
 }
 
 export function targetLabel(name: string, variant: string | undefined): string {
@@ -141,7 +142,7 @@ export function familiesOf(runs: readonly SuiteRun[], registered: readonly strin
 
 /** The table has a column only for the families that some run has had. The others are named below it. */
 export function splitFamilies({ runs, families }: Suite): Record<'tested' | 'untested', string[]> {
-  const tested = families.filter((family) => under(family, runs).length > 0);
+  const tested = families.filter((family) => filterByFamily(family, runs).length > 0);
   return { tested, untested: families.filter((family) => family !== NO_FAULTS && !tested.includes(family)) };
 }
 
@@ -150,10 +151,10 @@ export type AgeRule = (target: string, names: readonly string[]) => Age;
 
 /** `runs` come newest first. */
 export function createAgeRule(runs: readonly SuiteRun[], baseline?: readonly SuiteRun[]): AgeRule {
-  const targets = byTarget((baseline ?? runs).filter(isDecided));
+  const targets = groupByTarget((baseline ?? runs).filter(isDecided));
   return (target, names) => {
-    const isAlike: IsAlike = ({ failures = [] }) => failures.some(({ name }) => names.includes(name));
-    return (baseline ? againstBaseline : againstCommits)(isAlike, targets.get(target) ?? []);
+    const hasFailure: HasFailure = ({ failures = [] }) => failures.some(({ name }) => names.includes(name));
+    return (baseline ? compareWithBaseline : compareAcrossCommits)(hasFailure, targets.get(target) ?? []);
   };
 }
 
@@ -162,19 +163,13 @@ export function createAgeRule(runs: readonly SuiteRun[], baseline?: readonly Sui
  * deliberate bugs, and new before old.
  */
 export function distinctFailures(runs: readonly ListedRun[], findAge: AgeRule): DistinctFailure[] {
-  const failures = [...byTarget(runs)].flatMap(([target, own]) =>
-    [...Map.groupBy(own, (run) => run.failures?.[0].name)].flatMap(([name, alike]) => {
+  const failures = [...groupByTarget(runs)].flatMap(([target, targetRuns]) =>
+    [...Map.groupBy(targetRuns, (run) => run.failures?.[0].name)].flatMap(([name, failedRuns]) => {
       if (name === undefined) return [];
-      const example = alike.reduce((best, run) => (reproSize(run) <= reproSize(best) ? run : best));
-      const first = alike[alike.length - 1];
-      return {
-        name,
-        count: alike.length,
-        first,
-        example,
-        size: reproWords(example),
-        ...findAge(target, [name]),
-      };
+      const example = failedRuns.reduce((best, run) => (reproSize(run) <= reproSize(best) ? run : best));
+      const first = failedRuns[failedRuns.length - 1];
+      const size = reproWords(example);
+      return { name, count: failedRuns.length, first, example, size, ...findAge(target, [name]) };
     }),
   );
   const rank = ({ first, isNew }: DistinctFailure): number =>
@@ -185,10 +180,8 @@ export function distinctFailures(runs: readonly ListedRun[], findAge: AgeRule): 
 /** The name and the status under which all pages list a finding and its runs. */
 export function labelFinding({ failure, name = failure, status, blocks }: GateFinding): RunFailure {
   if (blocks) return { name, status: status === 'new' ? status : 'blocking' };
-  return {
-    name,
-    status: status === 'caught' ? 'expected' : status === 'old' || status === 'known' ? status : 'tolerated',
-  };
+  if (status === 'old' || status === 'known') return { name, status };
+  return { name, status: status === 'caught' ? 'expected' : 'tolerated' };
 }
 
 /**
@@ -244,31 +237,36 @@ function isDecided({ state }: SuiteRun): boolean {
   return state === 'pass' || state === 'fail';
 }
 
+/** For sorting. A repro that was not shrunk is larger than all shrunk ones, and a missing repro is larger still. */
 function reproSize({ repro, shrunk }: ListedRun): number {
   if (shrunk !== undefined) return shrunk.operations + shrunk.faults.injected;
   return repro === undefined ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER;
 }
 
 type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
-type IsAlike = (run: SuiteRun) => boolean;
+type HasFailure = (run: SuiteRun) => boolean;
 
-function againstBaseline(isAlike: IsAlike, earlier: readonly SuiteRun[], where = 'in the baseline'): Age {
+function compareWithBaseline(
+  hasFailure: HasFailure,
+  earlier: readonly SuiteRun[],
+  where = 'in the baseline',
+): Age {
   if (earlier.length === 0)
     return { isNew: false, novelty: `unknown: the target has no passed or failed run ${where}` };
-  if (earlier.some(isAlike)) return { isNew: false, novelty: `no: seen ${where}` };
+  if (earlier.some(hasFailure)) return { isNew: false, novelty: `no: seen ${where}` };
   return { isNew: true, novelty: `yes: not seen in ${plural(earlier.length, 'run')} ${where}` };
 }
 
 /** The current commit is that of the target's newest run; all others are the baseline. */
-function againstCommits(isAlike: IsAlike, all: readonly SuiteRun[]): Age {
-  if (all.findLast(isAlike)?.commit === undefined) {
+function compareAcrossCommits(hasFailure: HasFailure, targetRuns: readonly SuiteRun[]): Age {
+  if (targetRuns.findLast(hasFailure)?.commit === undefined) {
     return { isNew: false, novelty: 'unknown: its first run names no commit' };
   }
-  const runs = all.filter(({ commit }) => commit !== undefined);
-  const present = runs[0].commit;
-  const earlier = runs.filter(({ commit }) => commit !== present);
-  const age = againstBaseline(isAlike, earlier, 'at an earlier commit');
-  const persists = runs.some((run) => run.commit === present && isAlike(run));
+  const runs = targetRuns.filter(({ commit }) => commit !== undefined);
+  const newest = runs[0].commit;
+  const earlier = runs.filter(({ commit }) => commit !== newest);
+  const age = compareWithBaseline(hasFailure, earlier, 'at an earlier commit');
+  const persists = runs.some((run) => run.commit === newest && hasFailure(run));
   return persists ? age : { ...age, novelty: `${age.novelty}, and not at the newest` };
 }
 
@@ -279,7 +277,7 @@ export function isLater(run: SuiteRun, suites: readonly ListedSuite[]): boolean 
 }
 
 /** The verdict, and a sentence. A store passes only if its suites and all later runs have passed. */
-export function headlineOf({ runs, failures, gate, suites = [] }: Suite): {
+export function buildHeadline({ runs, failures, gate, suites = [] }: Suite): {
   state: SuiteRun['state'];
   counts: string;
   found: string;
@@ -287,39 +285,37 @@ export function headlineOf({ runs, failures, gate, suites = [] }: Suite): {
   const current = suites.filter(({ isEarlier }) => !isEarlier);
   const ids = new Set(current.map(({ id }) => id));
   const later = runs.filter((run) => isLater(run, suites));
-  const earlier =
-    runs.filter(({ state, suite = '' }) => state !== 'other' && !ids.has(suite)).length - later.length;
-  const rest =
+  const outsideCurrentSuites = runs.filter(({ state, suite = '' }) => state !== 'other' && !ids.has(suite));
+  const earlier = outsideCurrentSuites.length - later.length;
+  const remark =
     suites.length === 0 || earlier === 0 ? '' : ` The tables also have ${plural(earlier, 'earlier run')}.`;
   if (gate !== undefined)
     return {
       state: toState(gate.valid),
       counts: gate.headline,
-      found: `${gate.effort} ${gate.origin}${rest}`,
+      found: `${gate.effort} ${gate.origin}${remark}`,
     };
+  const suiteStates = current.map((suite) => ({ state: toState(suite.gate.valid) }));
   const tallies = [
-    tallyOf(
-      current.map(({ gate: { valid } }) => ({ state: toState(valid) })),
-      'suite',
-    ),
-    tallyOf(later, suites.length === 0 ? 'run' : 'later run'),
+    tallyRuns(suiteStates, 'suite'),
+    tallyRuns(later, suites.length === 0 ? 'run' : 'later run'),
   ].filter(({ state }) => state !== 'untested');
-  const state = (Object.keys(SIGNS) as (keyof typeof SIGNS)[]).find((one) =>
-    tallies.some((tally) => tally.state === one),
+  const state = (Object.keys(SIGNS) as (keyof typeof SIGNS)[]).find((candidate) =>
+    tallies.some((tally) => tally.state === candidate),
   );
   if (state === undefined) return { state: 'unknown', counts: 'No test has run yet', found: '' };
   const open = failures.filter((failure) => !isExcused(failure) && !failure.isEarlier);
-  const fresh = open.filter(({ isNew }) => isNew).length;
-  const wanted = open.filter(({ first }) => first.mistake !== undefined).length;
-  const found = [
+  const newCount = open.filter(({ isNew }) => isNew).length;
+  const deliberateCount = open.filter(({ first }) => first.mistake !== undefined).length;
+  const found = compact([
     plural(open.length, 'distinct failure'),
-    ...(fresh === 0 ? [] : [`${fresh} new`]),
-    ...(wanted === 0 ? [] : [`${wanted} in variants with deliberate bugs`]),
-  ];
+    newCount > 0 && `${newCount} new`,
+    deliberateCount > 0 && `${deliberateCount} in variants with deliberate bugs`,
+  ]);
   return {
     state,
     counts: tallies.map(({ words }) => words).join('; '),
-    found: `${found.join(', ')}.${rest}`,
+    found: `${found.join(', ')}.${remark}`,
   };
 }
 

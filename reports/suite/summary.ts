@@ -6,17 +6,18 @@ import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
 import { escaped } from '../markdown-text.ts';
 import { plural } from '../../harness/base/words.ts';
+import { compact } from '../compact.ts';
 import { entryWords } from './gate-words.ts';
-import { NOT_TESTED, SIGNS, byTarget, isExcused, tallyOf, under } from './runs.ts';
-import { headlineOf, originWords, splitFamilies, type Suite } from './suite.ts';
+import { NOT_TESTED, SIGNS, groupByTarget, isExcused, tallyRuns, filterByFamily } from './runs.ts';
+import { buildHeadline, originWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
 /** How many failures, and how many runs without a verdict, the summary names. */
 const NAMED_MAX = 20;
 
 export function suiteSummary(suite: Suite): string {
-  const { state, counts, found } = headlineOf(suite);
-  const undecided = suite.runs
+  const { state, counts, found } = buildHeadline(suite);
+  const unknownRuns = suite.runs
     .filter((run) => run.state === 'unknown')
     .map(
       ({ path, target, seed, sentence }) =>
@@ -27,7 +28,7 @@ export function suiteSummary(suite: Suite): string {
     suite.gate === undefined ? found : escaped(found),
     ...list('Distinct failures', suite.failures.filter(({ isEarlier }) => !isEarlier).map(failureItem)),
     ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
-    ...list('Runs with an unknown verdict', undecided),
+    ...list('Runs with an unknown verdict', unknownRuns),
     ...matrix(suite),
     SIGNATURE,
   ];
@@ -36,11 +37,15 @@ export function suiteSummary(suite: Suite): string {
 
 function gateLists({ problems, entries, notes }: Gate): string[] {
   const item = (text: string): string => `- ${escaped(text)}`;
-  const told = entries.map(
+  const entryItems = entries.map(
     (entry) =>
       `- **${ENTRY_STATES[entry.state].word}** ${escaped(entry.name)}: ${escaped(entryWords(entry))}`,
   );
-  return [...list('Shards', problems.map(item)), ...list('Entries', told), ...list('Notes', notes.map(item))];
+  return [
+    ...list('Shards', problems.map(item)),
+    ...list('Entries', entryItems),
+    ...list('Notes', notes.map(item)),
+  ];
 }
 
 function list(title: string, items: readonly string[]): string[] {
@@ -53,18 +58,18 @@ function failureItem(failure: Suite['failures'][number]): string {
   const { name, needs, followers = [], count, first, example, novelty, place, command } = failure;
   const { claim, cause = [], event, size, status } = failure;
   const mark = isExcused(failure) ? ` (${status})` : '';
-  const facts = [
-    ...(claim === undefined ? [] : [claim]),
-    ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
+  const facts = compact([
+    claim,
+    place && `Code: ${placeWords(place)}`,
     ...cause,
-    ...(event === undefined ? [] : [event]),
+    event,
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
     ...(failure.shares ?? []),
     ...followers,
-    ...(needs === undefined ? [] : [`Faults: ${needs}`]),
+    needs && `Faults: ${needs}`,
     `Smallest repro: ${size}. Run: ${example.path || 'not stored'}`,
-    ...(command === undefined ? [] : [`Repeat: ${command}`]),
-  ];
+    command && `Repeat: ${command}`,
+  ]);
   return [
     `- **${escaped(first.target)}**${mark}: ${escaped(failure.sentence)}`,
     ...facts.map((fact) => `  - ${escaped(fact)}`),
@@ -75,9 +80,9 @@ function matrix(suite: Suite): string[] {
   const { runs } = suite;
   const { tested, untested } = splitFamilies(suite);
   const head = ['Target / variant', 'all runs', ...tested.map(escaped)];
-  const rows = [...byTarget(runs)].map(([target, own]) => [
+  const rows = [...groupByTarget(runs)].map(([target, targetRuns]) => [
     escaped(target),
-    ...[undefined, ...tested].map((family) => tallyOf(under(family, own)).signs),
+    ...[undefined, ...tested].map((family) => tallyRuns(filterByFamily(family, targetRuns)).signs),
   ]);
   return [
     '### Targets and faults',

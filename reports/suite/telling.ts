@@ -1,7 +1,6 @@
 /**
- * What a suite says about a failure. It comes from the story of the stored run, so the suite's terminal, page,
- * Markdown, JUnit and annotations agree with each other and with the run's own reports. A journal cannot give that: its
- * sentence was written before shrinking.
+ * A suite describes a failure with the story of its stored run, so that all reports agree. The journal's sentence
+ * cannot be used, because it was written before shrinking.
  */
 import type { Problem } from '../../harness/history/checker.ts';
 import { attribute, failureName } from '../../harness/history/failure-name.ts';
@@ -21,7 +20,7 @@ import {
   groupProblems,
 } from '../story.ts';
 
-/** Tells the failure with this name. Leaves out what the run does not know. */
+/** Describes the failure with this name. Fields that the run does not know are absent. */
 export function tellFailure(record: RunRecord, failure: string): Partial<Telling> {
   const { check } = parseName(failure);
   // A search has one story, but each of its findings is a failure of its own.
@@ -48,8 +47,8 @@ export function tellFailure(record: RunRecord, failure: string): Partial<Telling
 function findStory(record: RunRecord, failure: string): Story | undefined {
   const key = parseName(failure);
   const { check } = key;
-  // The page of a store names only the kind, and a run that ended its process has none.
-  const fits = (problem: Problem): boolean =>
+  // The page of a store names a failure only by its kind. A run that crashed its process has no kind.
+  const hasName = (problem: Problem): boolean =>
     key.kind === undefined ||
     failure === `${check}: ${problemKind(problem)}` ||
     isKnownFailure([formatFailure(key)], failureName(check, problem));
@@ -58,25 +57,27 @@ function findStory(record: RunRecord, failure: string): Story | undefined {
   if (groups.length === 0) return main;
   const isMainCheck = main?.group.foundBy === check;
   // Shrinking may have changed the kind of the run's first problem, so either one may have the name.
-  if (isMainCheck && [main.problem, groups[0].problems[0]].some(fits)) return main;
-  const group = groups.find(({ problems }) => problems.some(fits));
-  return group && buildGroupStory({ ...group, problems: group.problems.filter(fits) }, record);
+  if (isMainCheck && [main.problem, groups[0].problems[0]].some(hasName)) return main;
+  const group = groups.find(({ problems }) => problems.some(hasName));
+  return group && buildGroupStory({ ...group, problems: group.problems.filter(hasName) }, record);
 }
 
-/** Puts the tellings into their findings, and into the lines that name a finding under its cause. */
+/** Merges each description into its finding, and into the line that lists that finding under its cause. */
 export function retellFindings(
   findings: readonly GateFinding[],
-  tellings: ReadonlyMap<GateFinding, Partial<Telling>>,
+  descriptions: ReadonlyMap<GateFinding, Partial<Telling>>,
 ): GateFinding[] {
-  const retell = (finding: GateFinding): GateFinding => ({ ...finding, ...tellings.get(finding) });
+  const described = (finding: GateFinding): GateFinding => ({ ...finding, ...descriptions.get(finding) });
   return findings.map((finding) => {
     const followers = finding.followers?.map((follower) => {
-      const whole = findings.find(
+      const fullFinding = findings.find(
         ({ failure, sentence, shownUnder }) =>
           shownUnder === finding.failure && failure === follower.failure && sentence === follower.sentence,
       );
-      return whole === undefined ? follower : { ...follower, sentence: retell(whole).sentence };
+      return fullFinding === undefined
+        ? follower
+        : { ...follower, sentence: described(fullFinding).sentence };
     });
-    return { ...retell(finding), ...(followers && { followers }) };
+    return { ...described(finding), ...(followers && { followers }) };
   });
 }

@@ -7,6 +7,7 @@ import { framedPage } from '../html/frame.ts';
 import { hashOf, markup, type Child, type Markup } from '../html/markup.ts';
 import { bundledScript } from '../html/script.ts';
 import type { RunState } from './runs.ts';
+import { defined } from '../../harness/base/json.ts';
 
 export interface View {
   readonly title: string;
@@ -48,8 +49,11 @@ export function banner(state: RunState, headline: string, detail: Child): Markup
     <h1>${headline}</h1><p>${detail}</p></div>`;
 }
 
+/** Leaves out the facts that are undefined. */
 export function factList(facts: Readonly<Record<string, Child>>): Markup {
-  const rows = Object.entries(facts).map(([name, value]) => markup`<dt>${name}</dt><dd>${value}</dd>`);
+  const rows = Object.entries(defined(facts)).map(
+    ([name, value]) => markup`<dt>${name}</dt><dd>${value}</dd>`,
+  );
   return markup`<dl class="facts">${rows}</dl>`;
 }
 

@@ -21,9 +21,11 @@ export function formatExchanges(
 ): string[] {
   if (exchanges === undefined || linesMax < 1) return [];
   if (exchanges.length === 0) return ['none was seen'];
-  const isWhole = exchanges.length <= linesMax || linesMax === 1;
-  const shown = exchanges.slice(isWhole ? -linesMax : 1 - linesMax);
-  const earlier = isWhole ? [] : [`… after ${plural(exchanges.length - shown.length, 'earlier request')}`];
+  const countsEarlier = exchanges.length > linesMax && linesMax > 1;
+  const shown = exchanges.slice(-(countsEarlier ? linesMax - 1 : linesMax));
+  const earlier = countsEarlier
+    ? [`… after ${plural(exchanges.length - shown.length, 'earlier request')}`]
+    : [];
   return [...earlier, ...shown.map((exchange) => formatExchange(exchange, room))];
 }
 

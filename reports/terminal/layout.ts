@@ -19,6 +19,8 @@ const COMMAND_LINES_MAX = 7;
 /** Where lines may break: at spaces, but not between a number and its unit of time. */
 const BETWEEN_WORDS = /(?!(?<=\d) [mµ]?s\b)\s+/;
 const LABEL_WIDTH = 12;
+/** Green, red and yellow. */
+const ANSI_COLOURS = { true: 32, false: 31, unknown: 33 } as const;
 
 /** Columns for text beside the labels. */
 export function roomIn({ width }: Pick<TerminalOptions, 'width'>): number {
@@ -33,23 +35,21 @@ export function headLines(valid: Validity, lines: readonly string[], colour: boo
 }
 
 export function paint(word: string, valid: Validity, colour: boolean): string {
-  const [green, red, yellow] = [32, 31, 33];
-  return colour
-    ? `\u001b[1;${valid === true ? green : valid === false ? red : yellow}m${word}\u001b[0m`
-    : word;
+  return colour ? `\u001b[1;${ANSI_COLOURS[`${valid}`]}m${word}\u001b[0m` : word;
 }
 
-/** Puts the label before the first line and indents the others. */
-export function labelled(label: string, lines: readonly string[]): string[] {
-  return lines.map((line, place) => (place === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
+/** Puts the label before the first line and indents the others. Without text, there is no label either. */
+export function labelled(label: string, text: string | readonly string[] | undefined): string[] {
+  const lines = typeof text === 'string' ? [text] : (text ?? []);
+  return lines.map((line, index) => (index === 0 ? label : '').padEnd(LABEL_WIDTH) + line);
 }
 
 /** Each note begins a line. If space is short, they share it equally, and the last line counts those that are left. */
 export function noteLines(notes: readonly string[], room: number, linesMax: number): string[] {
   if (notes.length > linesMax) {
-    const told = notes.slice(0, Math.max(1, linesMax - 1));
-    const more = `… and ${plural(notes.length - told.length, 'more note')}; --json has them all`;
-    return [...told.flatMap((note) => wrap(note, room, 1)), more].slice(0, linesMax);
+    const shown = notes.slice(0, Math.max(1, linesMax - 1));
+    const more = `… and ${plural(notes.length - shown.length, 'more note')}; --json has them all`;
+    return [...shown.flatMap((note) => wrap(note, room, 1)), more].slice(0, linesMax);
   }
   let eachMax = NOTE_LINES_MAX;
   while (notes.flatMap((note) => wrap(note, room, eachMax)).length > linesMax) eachMax--;
@@ -81,9 +81,7 @@ export function wrapCommand(command: string, room: number): string[] {
 /** Breaks a text into lines. An ellipsis marks text that is left out. */
 export function wrap(text: string, room: number, linesMax: number): string[] {
   const lines: string[] = [];
-  for (const word of plain(text)
-    .split(BETWEEN_WORDS)
-    .filter((piece) => piece !== '')) {
+  for (const word of plain(text).split(BETWEEN_WORDS).filter(Boolean)) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= room)
       lines[lines.length - 1] = `${last} ${word}`;

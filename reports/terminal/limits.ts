@@ -6,7 +6,6 @@ import { formatList, plural } from '../../harness/base/words.ts';
 import { NO_INNER_RACES } from '../../harness/history/external/background.ts';
 import { wrap } from './layout.ts';
 
-/** The label of the line. */
 export const NOT_COVERED = 'Not covered';
 
 interface Limits {
@@ -22,7 +21,7 @@ interface Limits {
   readonly notes?: readonly string[] | undefined;
 }
 
-/** The notes that `limitLines` does not stand for, because they are about something unusual. */
+/** The notes that need a line of their own, because `limitLines` does not cover them. */
 export function listUnusualNotes(notes: readonly string[] = []): string[] {
   return notes.filter((note) => note !== NO_INNER_RACES);
 }
@@ -34,10 +33,8 @@ export function limitLines(limits: Limits, room: number): string[] {
     number === 0 ? [] : [plural(number, noun, nouns)];
   const name = (noun: string, names: readonly string[]): string[] =>
     names.length === 0 ? [] : [`the ${noun}${names.length === 1 ? '' : 's'} ${formatList(names)}`];
-  const namedClaims = name(
-    'claim',
-    claims.map((claim) => `"${claim}"`),
-  );
+  const quotedClaims = claims.map((claim) => `"${claim}"`);
+  const namedClaims = name('claim', quotedClaims);
   const countedFaults = count(faults.length, 'fault type');
   const others = [
     ...(limits.leftOutFaults ?? []),
@@ -47,11 +44,10 @@ export function limitLines(limits: Limits, room: number): string[] {
     ...(notes.includes(NO_INNER_RACES) ? ['races inside a statement'] : []),
   ];
   if (claims.length + faults.length + others.length === 0) return [];
-  const [named, partlyNamed, counted] = [
-    [...namedClaims, ...name('fault', faults)],
-    [...namedClaims, ...countedFaults],
-    [...count(claims.length, 'claim'), ...countedFaults],
-  ].map((items) => `${[...items, ...others].join('; ')} (see --verbose)`);
+  const toLine = (...items: string[]): string => `${[...items, ...others].join('; ')} (see --verbose)`;
+  const named = toLine(...namedClaims, ...name('fault', faults));
+  const partlyNamed = toLine(...namedClaims, ...countedFaults);
+  const counted = toLine(...count(claims.length, 'claim'), ...countedFaults);
   const words = [named, partlyNamed].find(({ length }) => length <= room) ?? counted;
   return wrap(words, room, Infinity);
 }

@@ -1,6 +1,6 @@
 /** The parts of a test's summary. Each can do with fewer lines, and then leaves out what matters least. */
 import { isJsonObject } from '../../harness/base/json.ts';
-import { formatDuration } from '../../harness/base/time.ts';
+import { formatDuration, NANOS_PER_SECOND, NANOS_PER_MS } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
@@ -34,6 +34,7 @@ import {
   describeLeaderChanges,
 } from '../words.ts';
 import { describeStatusChange } from '../certain.ts';
+import { compact } from '../compact.ts';
 import { formatExchanges } from './exchange-lines.ts';
 import { formatProofTable } from '../proof-table.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
@@ -61,14 +62,13 @@ interface Subject {
 export const SHRUNK_RUN = 'Shrunk run';
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
-const TICK_LINES_MAX = 7;
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 11;
 
 /** A pass says what held under which faults, and has one line for its limits. */
 function listPassParts({ record: { plan, results }, model, room, colour }: Subject): Part[] {
-  const text = textParts(room);
+  const text = textPartsFor(room);
   const { claims, notes } = results;
   const limits = {
     claims: claims.filter((claim) => !claimWords(claim).decides).map(({ property }) => property),
@@ -77,11 +77,7 @@ function listPassParts({ record: { plan, results }, model, room, colour }: Subje
   };
   return [
     text('', plan.mistake === undefined ? '' : BUG_NOT_FOUND, 2, 2),
-    {
-      label: 'Claims',
-      lines: (most) => evidenceLines(results, room, most, colour),
-      size: [TICK_LINES_MAX, 2],
-    },
+    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [7, 2] },
     text('Latency', latencyWords(results), 2, 1),
     text('Faults', summarizeFaults(model, results), 3, 2),
     notesPart({ ...results, notes: listUnusualNotes(notes) }, room),
@@ -94,17 +90,17 @@ export function listBriefParts(subject: Subject): Part[] {
   const { record, model, failure, run, room, colour } = subject;
   const { results } = record;
   if (results.valid === true) return listPassParts(subject);
-  const text = textParts(room);
+  const text = textPartsFor(room);
   if (failure !== undefined)
     return [
-      text(labelStory(model), tellFailure(failure), 4, 2),
+      text(labelStory(model), describeFailure(failure), 4, 2),
       text('Client', failure.problem.clientHint ?? '', 4, 3),
       { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
       requestPart(failure, room),
       codePart(failure, room),
       text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
       text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
-      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(failure.run), 3, 1),
+      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : describeCrash(failure.run), 3, 1),
       text('Also', describeOtherViolations(failure), 2, 1),
       text('Run', `${nameRun(failure, run)}; ${describeCounts(model)}`, 3, 0),
       namePart(model),
@@ -113,11 +109,7 @@ export function listBriefParts(subject: Subject): Part[] {
   return [
     text('', results.summary, 6, 2),
     namePart(model),
-    {
-      label: 'Problem',
-      lines: (most) => problemLines(record, '', room, most),
-      size: [7, 2],
-    },
+    { label: 'Problem', lines: (most) => problemLines(record, '', room, most), size: [7, 2] },
     { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [12, 2] },
     ...openClaimsParts(results, room),
     text('Errors', frequentErrors(results), 2, 1),
@@ -130,28 +122,24 @@ export function listBriefParts(subject: Subject): Part[] {
 export function listDetailedParts({ record, model, failure, run, room, colour }: Subject): Part[] {
   const { results } = record;
   const { stopped } = results;
-  const text = textParts(room);
+  const text = textPartsFor(room);
   const hasFailed = results.valid === false;
   // The sentence about a broken invariant has its name and its time already.
-  const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
+  const isStopInSentence = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
+  const showsCrash = hasFailed && failure?.group.foundBy !== 'log-patterns';
   const lead = failure?.run.original === undefined ? '' : 'In the original run: ';
   const certain = failure?.diagnosis?.certain;
   const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
     failure === undefined
       ? text('', results.summary, 4, 1)
-      : text(labelStory(model), tellFailure(failure), 4, 1),
+      : text(labelStory(model), describeFailure(failure), 4, 1),
     text('Client', failure?.problem.clientHint ?? '', 4, 2),
     requestPart(failure, room),
     codePart(failure, room),
     text(failure?.isProved === true ? 'Cause' : 'At the time', failure?.cause.join(' ') ?? '', 6, 1),
     text('Event', event.join(' '), 4, 2),
-    text(
-      'Crash',
-      hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(failure?.run ?? record) : '',
-      3,
-      1,
-    ),
+    text('Crash', showsCrash ? describeCrash(failure?.run ?? record) : '', 3, 1),
     { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
     text('Also', failure ? describeOtherViolations(failure) : '', 2, 1),
     text('Run', failure === undefined ? '' : nameRun(failure, run), 2, 0),
@@ -163,23 +151,19 @@ export function listDetailedParts({ record, model, failure, run, room, colour }:
     text('Available', hasFailed ? '' : describeService(record), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(model, results, room, most), size: [5, 1] },
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
-    text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
+    text('Stopped', stopped === undefined || isStopInSentence ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     notesPart(results, room),
-    text('Faults', faultWords(model, results), 2, 1),
+    text('Faults', detailFaults(model, results), 2, 1),
   ];
 }
 
 const labelStory = ({ isSentenceShrunk }: RunModel): string => (isSentenceShrunk ? SHRUNK_RUN : '');
-const tellFailure = ({ sentence, mismatch = '' }: Story): string => `${sentence} ${mismatch}`;
+const describeFailure = ({ sentence, mismatch = '' }: Story): string => `${sentence} ${mismatch}`;
 
 /** Users copy the name, so it stays on one line. */
 function namePart({ failure }: RunModel): Part {
-  return {
-    label: 'Name',
-    lines: (most) => (failure === undefined ? [] : [plain(failure)].slice(0, most)),
-    size: [1, 0],
-  };
+  return { label: 'Name', lines: (most) => compact([failure]).map(plain).slice(0, most), size: [1, 0] };
 }
 
 /** What precedes the counts beside the story of a shrunk run. */
@@ -191,7 +175,8 @@ function nameRun(story: Story, run: string): string {
   return story.run.original === undefined ? run : `before shrinking: ${run}`;
 }
 
-function textParts(room: number): (label: string, words: string, ...size: Part['size']) => Part {
+/** Returns `text(label, words, most, least)`, which makes a part of wrapped text with these numbers of lines. */
+function textPartsFor(room: number): (label: string, words: string, ...size: Part['size']) => Part {
   return (label, words, ...size) => ({ label, lines: (most) => wrap(words, room, most), size });
 }
 
@@ -220,18 +205,18 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
           .map((claim) => ({ ...claim, ...claimWords(claim) }))
           .filter(({ decides }) => decides);
   if (claims.length === 0) return ['none tested'];
-  // If no claim is the reason why the run is unknown, the reason concerns all claims, and none has earned a tick.
+  // If the run is unknown although every claim held, the reason concerns all claims, so none gets a tick.
   const isAllUnknown = results.valid === 'unknown' && claims.every(({ valid }) => valid === true);
-  const signed = (valid: Validity, words: string, most: number): string[] => {
+  const withSign = (valid: Validity, words: string, most: number): string[] => {
     const shown = isAllUnknown ? 'unknown' : valid;
     const sign = paint(SIGNS[`${shown}`], shown, colour);
     return wrap(words, room - 2, most).map((line, place) => `${place === 0 ? sign : ' '} ${line}`);
   };
   const rows = claims.map(({ property, checker, valid, note }) => {
-    if (valid === 'unknown') return signed(valid, `${property}: ${note || 'unknown'}`, 2);
+    if (valid === 'unknown') return withSign(valid, `${property}: ${note || 'unknown'}`, 2);
     const examined = results.checks.find((check) => check.checker === checker)?.examined;
     const evidence = examined ? `: checked ${judgedWords(examined)}` : '';
-    return signed(valid, `${property} ${note}`.trimEnd() + evidence, 2);
+    return withSign(valid, `${property} ${note}`.trimEnd() + evidence, 2);
   });
   if (rows.flat().length <= linesMax) return rows.flat();
   // If space is short, only the first claim keeps its evidence, and the others share a row for each verdict and
@@ -241,24 +226,21 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
   const linesEach = Math.max(1, Math.floor((linesMax - first.length) / others.length));
   return [
     ...first,
-    ...others.flatMap((alike) => {
-      const [{ valid, note }] = alike;
-      const names = alike.map(({ property }) => property).join('; ');
-      return signed(valid, note === '' ? names : `${note}: ${names}`, linesEach);
+    ...others.flatMap((group) => {
+      const [{ valid, note }] = group;
+      const names = group.map(({ property }) => property).join('; ');
+      return withSign(valid, note === '' ? names : `${note}: ${names}`, linesEach);
     }),
   ];
 }
 
 /** What the operation that is marked in the evidence has really sent and received. */
 function requestPart(story: Story | undefined, room: number): Part {
-  return {
-    label: 'Request',
-    lines: (most) => formatExchanges(story?.scene.exchanges, room, most),
-    size: [3, 1],
-  };
+  const lines = (most: number): string[] => formatExchanges(story?.scene.exchanges, room, most);
+  return { label: 'Request', lines, size: [3, 1] };
 }
 
-/** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
+/** The code frame. If it belongs to another problem than the story's, that problem's sentence comes first. */
 function codePart(story: Story | undefined, room: number): Part {
   const code = story && findCode(story);
   const lead = wrap(code?.lead ?? '', room, 2);
@@ -280,29 +262,27 @@ function claimLines(results: RunResults, room: number, linesMax: number, colour:
     return `${paint(word, claim.valid, colour)}${gap}${cut(words, room - CLAIM_WIDTH)}`;
   });
   if (lines.length === 0) return ['none tested'];
-  return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
+  return capLines(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
 }
 
 function operationLines(model: RunModel, results: RunResults, room: number, linesMax: number): string[] {
   const totals = model.operations;
-  const seconds = results.durationNs / 1e9;
+  const seconds = results.durationNs / NANOS_PER_SECOND;
   const pace = seconds > 0 ? ` (${formatCount(Math.round(totals.all / seconds))}/s)` : '';
   const functions = Object.entries(results.counts);
-  const name = Math.max(0, ...functions.map(([f]) => f.length));
+  const nameWidth = Math.max(0, ...functions.map(([f]) => f.length));
   const rows = functions.map(([f, counts]) => {
     const cells = outcomeWords(counts).map((cell) => cell.padStart(12));
-    return cut(`${plain(f).padEnd(name)} ${cells.join('')}`, room);
+    return cut(`${plain(f).padEnd(nameWidth)} ${cells.join('')}`, room);
   });
-  const duration = formatDuration(results.durationNs / 1e6);
+  const duration = formatDuration(results.durationNs / NANOS_PER_MS);
   const total = `${formatCount(totals.all)} in ${duration}${pace}: ${outcomeWords(totals).join(', ')}`;
-  return capped(
-    [cut(markOriginal(model) + total, room), ...(rows.length > 1 && linesMax > 2 ? rows : [])],
-    linesMax,
-  );
+  const showsRows = rows.length > 1 && linesMax > 2;
+  return capLines([cut(markOriginal(model) + total, room), ...(showsRows ? rows : [])], linesMax);
 }
 
 /** The nodes whose programs exited on their own. That often explains why a claim broke. */
-function crashWords({ logs }: RunRecord): string {
+function describeCrash({ logs }: RunRecord): string {
   const crashes = Object.entries(logs).flatMap(([node, log]) => {
     const ended = log.find(({ event, level }) => event === 'ended' && level === 'error');
     return typeof ended?.['message'] === 'string'
@@ -328,7 +308,7 @@ function latencyWords({ checks }: RunResults): string {
 const describeNoFaults = (faults: FaultCount): string =>
   faults.settings.length === 0 ? 'none injected' : describeFaultCount(faults);
 
-function faultWords(model: RunModel, results: RunResults): string {
+function detailFaults(model: RunModel, results: RunResults): string {
   const { byFamily, settings } = model.faults;
   if (byFamily.size === 0) return markOriginal(model) + describeNoFaults(model.faults);
   const describeFamily = ([family, { injected, confirmed, masked }]: [string, FaultTally]): string => {
@@ -348,7 +328,7 @@ function summarizeFaults({ faults, operations }: RunModel, results: RunResults):
   const { injected, confirmed, byFamily, settings } = faults;
   const nameFamilies = (count: keyof FaultTally): string =>
     [...byFamily].flatMap(([family, tally]) => (tally[count] > 0 ? family : [])).join(', ');
-  // A fault that should have been confirmed and was not has kept the run from passing.
+  // A run cannot pass if a fault lacks a confirmation that it needs, so a pass counts only the confirmed faults.
   const tally =
     results.valid === true && confirmed > 0
       ? `${formatCount(confirmed)} confirmed (${nameFamilies('confirmed')})`
@@ -371,16 +351,13 @@ function problemLines(record: RunRecord, lead: string, room: number, linesMax: n
   const group = groupProblems(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = buildGroupStory(group, record);
-  const unpromised = record.results.valid === true && group.valid === false ? 'Violates no claim: ' : '';
-  const head = wrap(
-    `${lead}${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
-    room,
-    linesMax > 2 ? 2 : 1,
-  );
+  const unclaimed = record.results.valid === true && group.valid === false ? 'Violates no claim: ' : '';
+  const title = `${lead}${unclaimed}${problem.title}, found by ${group.foundBy}.`;
+  const head = wrap(also === undefined ? title : `${title} ${also}.`, room, linesMax > 2 ? 2 : 1);
   return [...head, ...wrap(problem.explanation, room, linesMax - head.length)];
 }
 
-function capped(lines: readonly string[], linesMax: number): string[] {
+function capLines(lines: readonly string[], linesMax: number): string[] {
   if (lines.length <= linesMax) return [...lines];
   return [...lines.slice(0, linesMax - 1), `… and ${lines.length - linesMax + 1} more`];
 }

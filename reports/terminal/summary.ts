@@ -65,11 +65,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const room = roomIn(options);
   const failure = valid === false ? buildStory(record) : undefined;
   const run = `${targetWords(record.plan)}: ${setupWords(record.plan, record.results)}`;
-  const head = headLines(
-    valid,
-    wrap(failure ? describeBrokenClaim(record) : run, room, brief ? 3 : 2),
-    colour,
-  );
+  const headline = failure ? describeBrokenClaim(record) : run;
+  const head = headLines(valid, wrap(headline, room, brief ? 3 : 2), colour);
   const foot = [
     ...reportLines(directory),
     ...(directory !== undefined && isDebuggable(record)
@@ -81,8 +78,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const linesMax = (brief ? briefLines : SCREEN_LINES) - head.length - foot.length;
   const subject = { record, model: buildRunModel(record), failure, run, room, colour };
   const body = brief
-    ? fitted(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
-    : fitted(listDetailedParts(subject), linesMax, SHORTENED_FIRST);
+    ? fitParts(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
+    : fitParts(listDetailedParts(subject), linesMax, SHORTENED_FIRST);
   return [...head, ...body, ...foot].join('\n');
 }
 
@@ -105,11 +102,8 @@ function summarizeSearch(
           ...labelled('Keep', [`npx splitbrain keep ${run}`]),
         ]),
   ];
-  const body = fitted(
-    search.listTerminalParts(room),
-    SCREEN_LINES - head.length - foot.length,
-    search.shortenedFirst,
-  );
+  const linesMax = SCREEN_LINES - head.length - foot.length;
+  const body = fitParts(search.listTerminalParts(room), linesMax, search.shortenedFirst);
   return [...head, ...body, ...foot].join('\n');
 }
 
@@ -117,13 +111,14 @@ function reportLines(directory: string | undefined): string[] {
   return labelled('Report', directory === undefined ? [] : [`${printable(directory)}/report.html`]);
 }
 
-function fitted(parts: readonly Part[], linesMax: number, order: readonly string[]): string[] {
-  const told = parts.map(({ lines, size: [most] }) => lines(most));
-  for (const place of order.map((name) => parts.findIndex(({ label }) => label === name))) {
-    if (place === -1) continue;
-    const over = told.flat().length - linesMax;
-    const { lines, size } = parts[place];
-    if (over > 0) told[place] = lines(Math.max(size[1], told[place].length - over));
+/** Shortens the parts in the given order, each down to its least size, until all fit into `linesMax`. */
+function fitParts(parts: readonly Part[], linesMax: number, order: readonly string[]): string[] {
+  const texts = parts.map(({ lines, size: [most] }) => lines(most));
+  for (const index of order.map((name) => parts.findIndex(({ label }) => label === name))) {
+    if (index === -1) continue;
+    const excess = texts.flat().length - linesMax;
+    const { lines, size } = parts[index];
+    if (excess > 0) texts[index] = lines(Math.max(size[1], texts[index].length - excess));
   }
-  return parts.flatMap(({ label }, place) => labelled(label, told[place]));
+  return parts.flatMap(({ label }, index) => labelled(label, texts[index]));
 }

@@ -1,8 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Keeps a page's view in its address, as in `#viewer?key=1&hide=ok`: an anchor, and then fields. All is in the
- * fragment, which a page from disk may change too. Each part of a page sets its fields, and follows them when the page
- * opens and when the reader goes back or forward. Anyone can write an address, so each part checks what it reads.
+ * Keeps a page's view in the fragment of its address, as in `#viewer?key=1&hide=ok`: an anchor, and then fields. A page
+ * that is opened from disk may change only the fragment. Anyone can write an address, so readers of a field check it.
  */
 
 /** Safari refuses more than 100 changes of the address in ten seconds, and a drag causes one for each frame. */
@@ -14,12 +13,12 @@ export type Fields = Readonly<Record<string, string | undefined>>;
 
 export class Address {
   readonly #home: string;
-  readonly #followers: (() => void)[] = [];
+  readonly #listeners: (() => void)[] = [];
   #anchor = '';
   #fields = new URLSearchParams();
-  #isFollowing = false;
+  #isNotifying = false;
   /** The name of the step that made the current entry of the browser's history. */
-  #step: string | undefined;
+  #undoStep: string | undefined;
   #pending: 'pushState' | 'replaceState' | undefined;
   #nextWriteMs = -Infinity;
 
@@ -29,7 +28,7 @@ export class Address {
     this.#read();
     window.addEventListener('popstate', () => {
       this.#read();
-      for (const follower of this.#followers) this.#run(follower);
+      for (const listener of this.#listeners) this.#notify(listener);
     });
   }
 
@@ -41,10 +40,10 @@ export class Address {
     return this.#fields.get(name) ?? undefined;
   }
 
-  /** Calls `follower` now, and whenever the reader goes to another address. Meanwhile `set` does nothing. */
-  follow(follower: () => void): void {
-    this.#followers.push(follower);
-    this.#run(follower);
+  /** Calls `listener` now, and whenever the reader goes to another address. During those calls, `set` does nothing. */
+  follow(listener: () => void): void {
+    this.#listeners.push(listener);
+    this.#notify(listener);
   }
 
   /**
@@ -53,9 +52,9 @@ export class Address {
    */
   set(fields: Fields, step?: string): void {
     const changes = Object.entries(fields).filter(([name, value]) => value !== this.get(name));
-    if (this.#isFollowing || changes.length === 0) return;
-    this.#schedule(step !== undefined && step !== this.#step);
-    this.#step = step;
+    if (this.#isNotifying || changes.length === 0) return;
+    this.#schedule(step !== undefined && step !== this.#undoStep);
+    this.#undoStep = step;
     this.#anchor ||= this.#home;
     for (const [name, value] of changes) {
       if (value === undefined) this.#fields.delete(name);
@@ -63,10 +62,10 @@ export class Address {
     }
   }
 
-  /** Changes the anchor and keeps the fields. Back undoes it, with all that the same event sets afterwards. */
+  /** Changes the anchor and keeps the fields. Back undoes it, together with the fields that the same event sets. */
   go(anchor: string): void {
     this.#schedule(true);
-    this.#step = undefined;
+    this.#undoStep = undefined;
     this.#anchor = anchor;
   }
 
@@ -74,25 +73,26 @@ export class Address {
     const [anchor, ...query] = location.hash.slice(1).split('?');
     this.#anchor = anchor;
     this.#fields = new URLSearchParams(query.join('?'));
-    this.#step = undefined;
+    this.#undoStep = undefined;
     this.#pending = undefined;
   }
 
-  #run(follower: () => void): void {
-    this.#isFollowing = true;
+  #notify(listener: () => void): void {
+    this.#isNotifying = true;
     try {
-      follower();
+      listener();
     } finally {
-      this.#isFollowing = false;
+      this.#isNotifying = false;
     }
   }
 
-  /** Call it before the change, because the entry that the reader leaves must first get what is still unwritten. */
+  /** Must be called before the change, so that pending fields go into the history entry that the reader leaves. */
   #schedule(isNewEntry: boolean): void {
     if (isNewEntry && this.#pending === 'replaceState') this.#write();
     if (this.#pending !== undefined) return;
     this.#pending = isNewEntry ? 'pushState' : 'replaceState';
     const nowMs = performance.now();
+    // A token bucket: after a burst of WRITES_AT_ONCE writes, it allows one write in each WRITE_GAP_MS.
     this.#nextWriteMs = Math.max(this.#nextWriteMs, nowMs - WRITES_AT_ONCE * WRITE_GAP_MS) + WRITE_GAP_MS;
     if (isNewEntry || this.#nextWriteMs <= nowMs) queueMicrotask(() => this.#write());
     else setTimeout(() => this.#write(), WRITE_GAP_MS);
@@ -122,12 +122,12 @@ export function bindControls(
 ): () => void {
   const named = Object.entries(controls);
   const readAll = (): Fields => Object.fromEntries(named.map(([name, control]) => [name, read(control)]));
-  let known = JSON.stringify(readAll());
+  let lastFields = JSON.stringify(readAll());
   const update = (step?: string): void => {
     const fields = readAll();
     address.set(fields, step);
-    if (JSON.stringify(fields) === known) return;
-    known = JSON.stringify(fields);
+    if (JSON.stringify(fields) === lastFields) return;
+    lastFields = JSON.stringify(fields);
     changed();
   };
   let clicks = 0;
@@ -136,6 +136,7 @@ export function bindControls(
       // With autocomplete, Back restores the control's value without an event, so the page would not be redrawn.
       input.autocomplete = 'off';
       const isTyped = input.type === 'text' || input.type === 'search';
+      // All letters of a word are one undo step. Each click gets a step name of its own.
       input.addEventListener('input', () => update(isTyped ? name : `${name} ${clicks++}`));
     }
   }

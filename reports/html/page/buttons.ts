@@ -1,7 +1,6 @@
 /**
- * What the static page needs from the script: light or dark theme, printing, and copying text. The theme follows the
- * system until the reader changes it. The page forgets the choice when it closes, because a file opened from disk has
- * no storage of its own.
+ * The buttons of every page: theme, printing and copying. The chosen theme is not saved, because a file that is opened
+ * from disk has no storage of its own.
  */
 import { element } from './dom.ts';
 
@@ -11,19 +10,17 @@ export function watchTheme(changed: () => void): void {
   const system = window.matchMedia('(prefers-color-scheme: dark)');
   const isDark = (): boolean =>
     (document.documentElement.dataset.theme ?? (system.matches ? 'dark' : 'light')) === 'dark';
-  const name = (): void => {
-    button.textContent = isDark() ? 'Light colours' : 'Dark colours';
+  const label = (): string => (isDark() ? 'Light colours' : 'Dark colours');
+  const update = (): void => {
+    button.textContent = label();
+    changed();
   };
+  button.textContent = label();
   button.addEventListener('click', () => {
     document.documentElement.dataset.theme = isDark() ? 'light' : 'dark';
-    name();
-    changed();
+    update();
   });
-  system.addEventListener('change', () => {
-    name();
-    changed();
-  });
-  name();
+  system.addEventListener('change', update);
 }
 
 /**

@@ -5,6 +5,7 @@
 import type { Operation, ProcessId } from '../../../harness/history/operation.ts';
 import { FINAL_READ, nodeOf } from '../../../harness/history/words.ts';
 import { entryAt, type Entries } from './columns.ts';
+import type { Keyed } from './keys.ts';
 
 export type Outcome = 'ok' | 'fail' | 'info';
 
@@ -26,6 +27,7 @@ export interface PlacedCall {
   readonly isAudit: boolean;
 }
 
+/** In `completions`, marks a call that has no completion. */
 const NONE = -1;
 
 export class CallTable {
@@ -49,9 +51,10 @@ export class CallTable {
   constructor(entries: Entries, concurrency: number, auditFrom = Infinity) {
     this.#auditFrom = auditFrom;
     this.#entries = entries;
-    this.#pairs = pair(entries);
+    this.#pairs = pairEntries(entries);
     const { invocations, completions, owners, processes, completed, last } = this.#pairs;
-    const [time, type] = [entries.column('time'), entries.column('type')];
+    const time = entries.column('time');
+    const type = entries.column('type');
     this.length = invocations.length;
     this.last = last;
     this.starts = new Float64Array(this.length);
@@ -100,10 +103,19 @@ export class CallTable {
     return (row) => column(this.#pairs.invocations[row]);
   }
 
+  /** Reads the fields of an invocation that name its keys, by row. */
+  keyFields(): (row: number) => Keyed {
+    const fAt = this.invoked('f');
+    const keyAt = this.invoked('key');
+    const valueAt = this.invoked('value');
+    return (row) => ({ f: fAt(row), key: keyAt(row), value: valueAt(row) });
+  }
+
   /** Like `nodeOf`, by row. */
   nodes(): (row: number) => string | undefined {
     const { invocations, completions } = this.#pairs;
-    const [node, fAt] = [this.#entries.column('node'), this.invoked('f')];
+    const node = this.#entries.column('node');
+    const fAt = this.invoked('f');
     return (row) => {
       if (fAt(row) === FINAL_READ) return nodeOf(this.at(row));
       return (completions[row] === NONE ? undefined : node(completions[row])) ?? node(invocations[row]);
@@ -130,10 +142,10 @@ export class CallTable {
     // Without a known concurrency, there may be no lane yet.
     const busyUntil: (number | undefined)[] = Array.from({ length: concurrency }, () => -Infinity);
     return processes.map(({ id, firstRow, lastRow }) => {
-      const free = (lane: number): boolean => (busyUntil[lane] ?? -Infinity) <= this.starts[firstRow];
-      const own = concurrency > 0 ? id % concurrency : 0;
-      const other = free(own) ? own : busyUntil.findIndex((_, lane) => free(lane));
-      const lane = other === -1 ? busyUntil.length : other;
+      const isFree = (lane: number): boolean => (busyUntil[lane] ?? -Infinity) <= this.starts[firstRow];
+      const preferred = concurrency > 0 ? id % concurrency : 0;
+      const found = isFree(preferred) ? preferred : busyUntil.findIndex((_, lane) => isFree(lane));
+      const lane = found === -1 ? busyUntil.length : found;
       busyUntil[lane] = this.ends[lastRow];
       return lane;
     });
@@ -157,23 +169,26 @@ interface Pairs {
 }
 
 /** Like `pairCalls`, without objects. */
-function pair(entries: Entries): Pairs {
-  const [process, type, time] = [entries.column('process'), entries.column('type'), entries.column('time')];
-  const [invocations, completions, owners] = [0, NONE, 0].map((blank) =>
-    new Int32Array(entries.length).fill(blank),
-  );
-  const known = new Map<ProcessId, number>();
+function pairEntries(entries: Entries): Pairs {
+  const process = entries.column('process');
+  const type = entries.column('type');
+  const time = entries.column('time');
+  const invocations = new Int32Array(entries.length);
+  const completions = new Int32Array(entries.length).fill(NONE);
+  const owners = new Int32Array(entries.length);
+  const processIndices = new Map<ProcessId, number>();
   const processes: Process[] = [];
   const completed: number[] = [];
-  let [rows, last] = [0, 0];
+  let rows = 0;
+  let last = 0;
   for (let place = 0; place < entries.length; place++) {
     last = Math.max(last, time(place));
     const id = process(place);
-    let owner = known.get(id);
+    let owner = processIndices.get(id);
     if (typeof id === 'number' && type(place) === 'invoke') {
       if (owner === undefined) {
         owner = processes.push({ id, firstRow: rows, lastRow: rows }) - 1;
-        known.set(id, owner);
+        processIndices.set(id, owner);
       }
       invocations[rows] = place;
       owners[rows] = owner;

@@ -7,7 +7,7 @@ import type { FailedAttempt } from '../../../harness/history/service/repeats.ts'
 import { show } from '../../../harness/history/words.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { CallTable, OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
-import { entriesOf } from './columns.ts';
+import { plainEntries } from './columns.ts';
 import { isTransaction, matchKey } from './keys.ts';
 
 export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
@@ -18,7 +18,7 @@ export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
 
 /** Builds the table from a plain history instead of the page's columns. */
 export function placeCalls(history: History, concurrency: number): CallTable {
-  return new CallTable(entriesOf(history), concurrency);
+  return new CallTable(plainEntries(history), concurrency);
 }
 
 export type RowFilter = (row: number) => boolean;
@@ -41,6 +41,7 @@ export function toLanes(table: CallTable, isShown: RowFilter = () => true): Lane
     rows: new Int32Array(count),
     ends: new Float64Array(count),
   }));
+  // Fills each lane from its end, so that `counts` also serves as the position of the next call.
   for (let row = table.length - 1; row >= 0; row--) {
     if (!isShown(row)) continue;
     const { number, rows, ends } = lanes[table.lanes[row]];
@@ -71,12 +72,13 @@ export interface CallFilter {
   readonly outcomes: ReadonlySet<Outcome>;
 }
 
-/** Tests each call once, because every picture asks for each of up to a million. */
+/** Tests each call once and remembers the result, because every picture needs it for up to a million calls. */
 export function filterRows(
   table: CallTable,
   { lane, node, key, f, outcomes }: CallFilter,
 ): { isShown: RowFilter; count: number } {
-  const [keyAt, fAt, valueAt] = [table.invoked('key'), table.invoked('f'), table.invoked('value')];
+  const fAt = table.invoked('f');
+  const keysAt = table.keyFields();
   const nodeAt = table.nodes();
   const hasKey = key === undefined ? undefined : matchKey(key);
   const isWanted = OUTCOMES.map((outcome) => outcomes.has(outcome));
@@ -88,7 +90,7 @@ export function filterRows(
       (lane === undefined || lane === table.lanes[row]) &&
       (f === undefined || f === fAt(row)) &&
       (node === undefined || node === nodeAt(row)) &&
-      (hasKey === undefined || hasKey({ f: fAt(row), key: keyAt(row), value: valueAt(row) }));
+      (hasKey === undefined || hasKey(keysAt(row)));
     if (!passes) continue;
     shown[row] = 1;
     count++;
@@ -96,14 +98,9 @@ export function filterRows(
   return { isShown: (row) => shown[row] === 1, count };
 }
 
-/** A repeat of the audit has no process. */
-export function filterRepeats({
-  lane,
-  node,
-  key,
-  f,
-  outcomes,
-}: CallFilter): (repeat: FailedAttempt) => boolean {
+/** A repeat of the audit has no process, so a filter by lane hides all repeats. */
+export function filterRepeats(filter: CallFilter): (repeat: FailedAttempt) => boolean {
+  const { lane, node, key, f, outcomes } = filter;
   const hasKey = key === undefined ? undefined : matchKey(key);
   return (repeat) =>
     outcomes.has(repeat.type) &&
@@ -115,15 +112,15 @@ export function filterRepeats({
 
 /** `write x: 7`, `read x → 7`, `cas [1,2]`. */
 export function callWords({ invoke, completion, outcome }: PlacedCall): string {
-  const argument = invoke.value === null ? '' : short(invoke.value);
-  const own = isTransaction(invoke.f, invoke.value) ? undefined : invoke.key;
-  const key = own === undefined ? '' : ` ${short(own)}${argument === '' ? '' : ':'}`;
-  const result = outcome === 'ok' && completion !== undefined ? short(completion.value) : '';
+  const argument = invoke.value === null ? '' : formatValue(invoke.value);
+  const shownKey = isTransaction(invoke.f, invoke.value) ? undefined : invoke.key;
+  const key = shownKey === undefined ? '' : ` ${formatValue(shownKey)}${argument === '' ? '' : ':'}`;
+  const result = outcome === 'ok' && completion !== undefined ? formatValue(completion.value) : '';
   const answer = result === '' || result === argument ? '' : ` → ${result}`;
   return `${invoke.f}${key}${argument === '' ? '' : ` ${argument}`}${answer}`;
 }
 
-function short(value: Operation['value']): string {
+function formatValue(value: Operation['value']): string {
   // A label has no room for the noise of binary fractions, as in 0.30000000000000004. The details have all digits.
   const round = (digits: string): string => String(Number(Number(digits).toPrecision(12)));
   return shortened(typeof value === 'string' ? value : show(value).replaceAll(/\d+\.\d{13,}/g, round), 60);

@@ -7,10 +7,10 @@ import uPlot from 'uplot';
 import type { Address } from './address.ts';
 import { OUTCOMES, type CallTable } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
-import type { PageData } from './data.ts';
+import type { Windows } from './data.ts';
 import { element } from './dom.ts';
 import { listenToKeys, listenToPointer } from './input.ts';
-import { bucketOf, tabulate, type Bucket, type Completed } from './stats.ts';
+import { summarizeBucket, tabulate, type Bucket, type Completed } from './stats.ts';
 import {
   AXIS_HEIGHT,
   colour,
@@ -18,7 +18,7 @@ import {
   FONT,
   MARGIN_LEFT,
   MARGIN_RIGHT,
-  redraws,
+  createRedrawScheduler,
   Surface,
   TICK_ROOM,
   type ColourName,
@@ -28,7 +28,7 @@ import { formatMoment, formatNanos, niceStep, timeTicks, type TimeView } from '.
 const HEIGHT = 190;
 const TOP = 10;
 const BUCKETS_MAX = 100;
-const KNOWN_BUCKETS_MAX = 10_000;
+const CACHED_BUCKETS_MAX = 10_000;
 /** Up to this many visible calls, each one is also drawn as a dot. Beyond it, only those with an unknown outcome. */
 const DOTS_MAX = 2000;
 /** The latency chart shows powers of ten of nanoseconds, from 100 µs on. */
@@ -66,7 +66,7 @@ const LATENCY: ChartKind = {
   ],
   scale: { range: (_, __, most) => [POWER_MIN, Math.max(POWER_MIN + 1, most) + 0.1] },
   axis: { incrs: [1, 2], space: 16, values: (_, powers) => powers.map((power) => formatNanos(10 ** power)) },
-  values: ({ latencies }) => latencies?.map(powerOf),
+  values: ({ latencies }) => latencies?.map(toPower),
 };
 
 const THROUGHPUT: ChartKind = {
@@ -80,11 +80,11 @@ const THROUGHPUT: ChartKind = {
 /** Both charts in one class, because they share their buckets and their cursor. */
 export class Charts {
   readonly #view: TimeView;
-  readonly #run: Pick<PageData, 'faults' | 'problems'>;
+  readonly #run: Windows;
   readonly #frame = element('charts', HTMLElement);
-  readonly #schedule = redraws(this.#frame, () => this.draw());
+  readonly #schedule = createRedrawScheduler(this.#frame, () => this.draw());
   /** Undefined until the charts are first visible. */
-  #redraws: readonly (() => void)[] | undefined;
+  #plotDrawers: readonly (() => void)[] | undefined;
   readonly #readout = element('readout', HTMLElement);
   readonly #hint = this.#readout.textContent;
   readonly #calls: CallTable;
@@ -92,16 +92,11 @@ export class Charts {
   #completed: Completed = NO_CALLS;
   /** The calls that the table shows. It is filled only while it is open, because that sorts all latencies. */
   #tabulated: Completed | undefined;
-  /** Cache of buckets by period. Panning reuses most of them, and sorting latencies is most of a frame's work. */
-  readonly #known = new Map<string, Bucket>();
+  /** Panning reuses most buckets, and sorting their latencies is most of a frame's work. */
+  readonly #bucketCache = new Map<string, Bucket>();
   #buckets: readonly Bucket[] = [];
 
-  constructor(
-    view: TimeView,
-    run: Pick<PageData, 'faults' | 'problems'>,
-    calls: CallTable,
-    address: Address,
-  ) {
+  constructor(view: TimeView, run: Windows, calls: CallTable, address: Address) {
     this.#view = view;
     this.#run = run;
     this.#calls = calls;
@@ -116,23 +111,25 @@ export class Charts {
 
   setCalls(completed: Completed): void {
     this.#completed = completed;
-    this.#known.clear();
+    this.#bucketCache.clear();
     this.#schedule();
   }
 
   draw(): void {
     if (this.#frame.clientWidth === 0) return;
-    this.#redraws ??= [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
+    this.#plotDrawers ??= [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
     const length = niceStep(this.#view.span / BUCKETS_MAX);
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);
-    if (this.#known.size > KNOWN_BUCKETS_MAX) this.#known.clear();
+    if (this.#bucketCache.size > CACHED_BUCKETS_MAX) this.#bucketCache.clear();
     this.#buckets = Array.from({ length: count }, (_, place) => {
       const start = from + place * length;
       const period = `${start}+${length}`;
-      return getOrInsert(this.#known, period, () => bucketOf(this.#completed, start, start + length));
+      return getOrInsert(this.#bucketCache, period, () =>
+        summarizeBucket(this.#completed, start, start + length),
+      );
     });
-    for (const redraw of this.#redraws) redraw();
+    for (const redraw of this.#plotDrawers) redraw();
     this.#fillTable();
   }
 
@@ -148,7 +145,7 @@ export class Charts {
   /** Returns the function that draws the chart from the current buckets. */
   #create(kind: ChartKind): () => void {
     const frame = element(kind.id, HTMLElement);
-    const plot = new uPlot(optionsOf(kind, this.#view, frame.clientWidth), [], frame);
+    const plot = new uPlot(plotOptions(kind, this.#view, frame.clientWidth), [], frame);
     const surface = new Surface(plot.ctx.canvas, this.#view);
     surface.height = HEIGHT;
     plot.hooks.drawAxes = [() => this.#drawBehindLines(kind, plot, surface)];
@@ -180,7 +177,8 @@ export class Charts {
   #drawDots(plot: uPlot, surface: Surface): void {
     const { context } = surface;
     const { ends, latencies, outcomes } = this.#completed;
-    const [first, last] = [lowerBound(ends, this.#view.from), lowerBound(ends, this.#view.to)];
+    const first = lowerBound(ends, this.#view.from);
+    const last = lowerBound(ends, this.#view.to);
     OUTCOMES.forEach((outcome, rank) => {
       if (outcome !== 'info' && last - first > DOTS_MAX) return;
       context.fillStyle = colour(outcome);
@@ -190,14 +188,15 @@ export class Charts {
       for (let place = first; place < last; place++) {
         if (outcomes[place] !== rank) continue;
         const x = Math.round(surface.x(ends[place]));
-        const y = TOP + Math.max(0, Math.round(plot.valToPos(powerOf(latencies[place]), 'y')));
+        const y = TOP + Math.max(0, Math.round(plot.valToPos(toPower(latencies[place]), 'y')));
+        // Many calls share a pixel, and drawing it once is enough.
         if (!drawn.has(x * HEIGHT + y)) context.fillRect(x - size / 2, y - size / 2, size, size);
         drawn.add(x * HEIGHT + y);
       }
     });
   }
 
-  /** Says the values of both charts at the time under the pointer. */
+  /** Shows the values of both charts at the time under the pointer. */
   #readOut(time: number | undefined): void {
     const bucket = this.#buckets.find(({ from, to }) => time !== undefined && from <= time && time < to);
     this.#readout.textContent = bucket === undefined ? this.#hint : bucketWords(bucket, this.#view.span);
@@ -205,7 +204,7 @@ export class Charts {
 }
 
 /** Colours are functions, so that uPlot asks again after a change of the theme. */
-function optionsOf(kind: ChartKind, view: TimeView, width: number): uPlot.Options {
+function plotOptions(kind: ChartKind, view: TimeView, width: number): uPlot.Options {
   const axis: uPlot.Axis = {
     font: FONT,
     stroke: () => colour('muted'),
@@ -238,7 +237,7 @@ function optionsOf(kind: ChartKind, view: TimeView, width: number): uPlot.Option
   };
 }
 
-function powerOf(nanos: number): number {
+function toPower(nanos: number): number {
   return Math.log10(Math.max(10 ** POWER_MIN, nanos));
 }
 

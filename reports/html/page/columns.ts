@@ -38,7 +38,7 @@ export function packHistory(history: readonly Operation[]): HistoryColumns {
   return {
     index: history.map(({ index }, row) => index - (row === 0 ? 0 : history[row - 1].index)),
     time: history.map(({ time }, row) => time - (row === 0 ? 0 : history[row - 1].time)),
-    ...dictionaries(history, HISTORY_FIELDS),
+    ...encodeColumns(history, HISTORY_FIELDS),
   };
 }
 
@@ -48,12 +48,12 @@ export interface Entries {
   column<Field extends keyof Operation>(field: Field): (place: number) => Operation[Field];
 }
 
-export function entriesOf(history: History): Entries {
+export function plainEntries(history: History): Entries {
   return { length: history.length, column: (field) => (place) => history[place][field] };
 }
 
 export function packedEntries(columns: HistoryColumns): Entries {
-  const totals = { index: sums(columns.index), time: sums(columns.time) };
+  const totals = { index: runningSums(columns.index), time: runningSums(columns.time) };
   const column = (field: keyof Operation): ((place: number) => Json | undefined) => {
     const values = field === 'index' || field === 'time' ? totals[field] : columns[field];
     return 'distinct' in values ? (place) => valueAt(values, place) : (place) => values[place];
@@ -85,11 +85,11 @@ export interface LogColumns extends Dictionaries<(typeof LOG_FIELDS)[number]> {
 }
 
 export function packLogs(lines: readonly LogLine[]): LogColumns {
-  return { ms: differences(lines.map((line) => line.ms)), ...dictionaries(lines, LOG_FIELDS) };
+  return { ms: differences(lines.map((line) => line.ms)), ...encodeColumns(lines, LOG_FIELDS) };
 }
 
 export function unpackLogs(columns: LogColumns): LogLine[] {
-  return sums(columns.ms).map((ms, row) => ({ ms, ...valuesAt(row, columns, LOG_FIELDS) }) as LogLine);
+  return runningSums(columns.ms).map((ms, row) => ({ ms, ...valuesAt(row, columns, LOG_FIELDS) }) as LogLine);
 }
 
 export interface TraceColumns extends Dictionaries<(typeof TRACE_FIELDS)[number]> {
@@ -102,12 +102,12 @@ export function packTrace(items: readonly TraceItem[]): TraceColumns {
   return {
     time: differences(items.map((item) => item.time)),
     took: items.map(({ time, end }) => (end === undefined ? -1 : end - time)),
-    ...dictionaries(items, TRACE_FIELDS),
+    ...encodeColumns(items, TRACE_FIELDS),
   };
 }
 
 export function unpackTrace(columns: TraceColumns): TraceItem[] {
-  return sums(columns.time).map((time, row) => {
+  return runningSums(columns.time).map((time, row) => {
     const took = columns.took[row];
     const end = took < 0 ? {} : { end: time + took };
     return { time, ...end, content: null, ...valuesAt(row, columns, TRACE_FIELDS) } as TraceItem;
@@ -118,51 +118,53 @@ export function differences(numbers: readonly number[]): number[] {
   return numbers.map((number, row) => (row === 0 ? number : number - numbers[row - 1]));
 }
 
-export function sums(numbers: readonly number[]): number[] {
+export function runningSums(numbers: readonly number[]): number[] {
   const totals = [...numbers];
   for (let row = 1; row < totals.length; row++) totals[row] += totals[row - 1];
   return totals;
 }
 
-function dictionaries<Field extends string>(
+function encodeColumns<Field extends string>(
   rows: readonly Partial<Readonly<Record<Field, Json>>>[],
   fields: readonly Field[],
 ): Dictionaries<Field> {
   const codes = new Int32Array(rows.length);
-  const columns = fields.map((field) => [field, dictionary((row) => rows[row][field], codes)]);
+  const columns = fields.map((field) => [field, encodeColumn((row) => rows[row][field], codes)]);
   return Object.fromEntries(columns) as Dictionaries<Field>;
 }
 
-/** @param numbers room for the code of each row, which all columns share because there may be millions of rows */
-function dictionary(read: (row: number) => Json | undefined, numbers: Int32Array): Dictionary {
+/** `codes` has room for the code of each row. All columns share it, because there may be millions of rows. */
+function encodeColumn(read: (row: number) => Json | undefined, codes: Int32Array): Dictionary {
   const distinct: Json[] = [];
   // Objects are compared by their JSON. They have a map of their own, because a string can have the same text.
-  const [simple, objects] = [new Map<Json, number>(), new Map<Json, number>()];
+  const scalarCodes = new Map<Json, number>();
+  const objectCodes = new Map<Json, number>();
   const encode = (value: Json | undefined): number => {
     if (value === undefined) return 0;
-    const known = typeof value === 'object' && value !== null ? objects : simple;
-    const id = known === objects ? JSON.stringify(value) : value;
+    const isObject = typeof value === 'object' && value !== null;
+    const known = isObject ? objectCodes : scalarCodes;
+    const id = isObject ? JSON.stringify(value) : value;
     const found = known.get(id);
     if (found !== undefined) return found;
     known.set(id, distinct.push(value));
     return distinct.length;
   };
-  for (let row = 0; row < numbers.length; row++) numbers[row] = encode(read(row));
+  for (let row = 0; row < codes.length; row++) codes[row] = encode(read(row));
   const digits: string[] = [];
-  const bytes = new Uint8Array(numbers.length);
+  const bytes = new Uint8Array(codes.length);
   for (let shift = 0; 2 ** shift <= distinct.length; shift += DIGIT_BITS) {
     for (let row = 0; row < bytes.length; row++)
-      bytes[row] = ZERO + ((numbers[row] >> shift) % 2 ** DIGIT_BITS);
+      bytes[row] = ZERO + ((codes[row] >> shift) % 2 ** DIGIT_BITS);
     digits.push(new TextDecoder().decode(bytes));
   }
   return { distinct, digits };
 }
 
 function valueAt({ distinct, digits }: Dictionary, row: number): Json | undefined {
-  let number = 0;
+  let code = 0;
   for (let place = 0; place < digits.length; place++)
-    number |= (digits[place].charCodeAt(row) - ZERO) << (place * DIGIT_BITS);
-  return number === 0 ? undefined : distinct[number - 1];
+    code |= (digits[place].charCodeAt(row) - ZERO) << (place * DIGIT_BITS);
+  return code === 0 ? undefined : distinct[code - 1];
 }
 
 /** The fields of one row, without the absent ones. */

@@ -1,6 +1,4 @@
-/**
- * The data that the page's script draws. The static part of the page (verdict, problems, tables) does not need it.
- */
+/** The data that the page's script draws. The static part of the page does not need it. */
 /// <reference lib="esnext.typedarrays" />
 import type { OperationExchanges } from '../../../harness/history/external/exchange.ts';
 import type { Linearization } from '../../../harness/history/figure.ts';
@@ -46,9 +44,11 @@ export interface AuditData extends Pick<AuditModel, 'fromNs' | 'toNs' | 'repeatC
 export interface OutageData extends Omit<ShownOutage, 'attempts'> {
   /** The failed attempts in the history: differences between the indices of their invocations. */
   readonly operations: readonly number[];
-  /** Those outside it. */
+  /** The failed attempts outside the history. */
   readonly repeats: readonly FailedAttempt[];
 }
+
+type Restart = Readonly<{ nodes: readonly string[]; from: number; to: number }>;
 
 export interface PageData {
   /** Number of client threads. Processes with the same number modulo this value share a lane. */
@@ -59,11 +59,7 @@ export interface PageData {
   readonly history: HistoryColumns;
   readonly faults: readonly FaultRecord[];
   /** The periods in which killed nodes were starting again. `faults` end where these begin. */
-  readonly restarts: readonly {
-    readonly nodes: readonly string[];
-    readonly from: number;
-    readonly to: number;
-  }[];
+  readonly restarts: readonly Restart[];
   readonly problems: readonly MarkedWindow[];
   readonly audit?: AuditData | undefined;
   readonly walks: readonly WalkData[];
@@ -71,8 +67,11 @@ export interface PageData {
   /** Absent if the run has not recorded what its operations sent. */
   readonly exchanges?: readonly OperationExchanges[] | undefined;
   /** Absent when the run was not traced. */
-  readonly trace?: TraceData;
+  readonly trace?: TraceData | undefined;
 }
+
+/** The periods that are shaded or outlined behind a picture. */
+export type Windows = Pick<PageData, 'faults' | 'problems'>;
 
 /** Id of the element that holds the payload: JSON, gzip, base64. */
 export const PAYLOAD_ID = 'payload';

@@ -12,6 +12,10 @@ export function element<E extends HTMLElement>(id: string, kind: new () => E): E
   return found;
 }
 
+export function onClick(buttonId: string, action: () => void): void {
+  element(buttonId, HTMLButtonElement).addEventListener('click', action);
+}
+
 export function make<Name extends keyof HTMLElementTagNameMap>(
   name: Name,
   properties: Partial<Pick<HTMLElementTagNameMap[Name], 'className' | 'title'>> = {},

@@ -1,7 +1,4 @@
-/**
- * Draws the faults above a picture: a bar for each fault, and a row for each family. A family whose faults overlap has
- * several rows.
- */
+/** Draws the faults above a picture: a bar for each fault, and a row for each family, or more if faults overlap. */
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import { readEffect } from '../../../harness/store/fault-record.ts';
 import { shortened } from './calls.ts';
@@ -11,6 +8,7 @@ import { MARGIN_LEFT, type ColourName, type Point, type Surface } from './surfac
 export const FAULT_ROW = 18;
 /** A name beside its bar keeps this distance from the next bar, to which it would otherwise seem to belong. */
 const LABEL_GAP = 12;
+const CHARACTER_WIDTH = 6.2;
 
 /** `kill n2`, `partition n5 | n1 n2`. */
 export function faultName(fault: FaultRecord): string {
@@ -53,9 +51,10 @@ export function drawFaultRows(
   const { context, view } = surface;
   const right = MARGIN_LEFT + surface.plotWidth;
   rows.forEach((row, place) => {
-    const [y, height] = [top + place * FAULT_ROW + 2, FAULT_ROW - 4];
+    const y = top + place * FAULT_ROW + 2;
+    const height = FAULT_ROW - 4;
     const inView = row.filter(({ start, end = Infinity }) => start <= view.to && end >= view.from);
-    let free = MARGIN_LEFT - LABEL_GAP;
+    let freeFrom = MARGIN_LEFT - LABEL_GAP;
     inView.forEach((fault, rank) => {
       const from = Math.max(MARGIN_LEFT, surface.x(fault.start));
       const to = Math.max(from + 2, Math.min(right, surface.x(fault.end ?? view.max)));
@@ -64,7 +63,7 @@ export function drawFaultRows(
       context.globalAlpha = 1;
       if (fault === selected) surface.outline('focus', 2, from - 1, y - 1, to - from + 2, height + 2);
       const next = rank + 1 < inView.length ? surface.x(inView[rank + 1].start) : right + LABEL_GAP;
-      free = labelFault(surface, fault, { free, from, to, next }, y + height / 2);
+      freeFrom = labelFault(surface, fault, { free: freeFrom, from, to, next }, y + height / 2);
     });
   });
 }
@@ -79,9 +78,15 @@ function labelFault(
   { free, from, to, next }: Readonly<Record<'free' | 'from' | 'to' | 'next', number>>,
   y: number,
 ): number {
-  const doubt = fault.confirmed ? '' : ` (${fault.masked === true ? 'masked' : 'not confirmed'})`;
+  const reason = fault.masked === true ? 'masked' : 'not confirmed';
+  const remark = fault.confirmed ? '' : ` (${reason})`;
+  const inkInside = fault.confirmed ? 'label' : 'text';
   const victims = nameVictims(fault);
-  const names = [faultName(fault) + doubt, ...victims.map((nodes) => `${fault.family} ${nodes}`), ...victims];
+  const names = [
+    faultName(fault) + remark,
+    ...victims.map((nodes) => `${fault.family} ${nodes}`),
+    ...victims,
+  ];
   const findRoomBeside = (width: number): number | undefined => {
     if (to + width + LABEL_GAP <= next) return to;
     return free + LABEL_GAP <= from - width ? from - width : undefined;
@@ -91,7 +96,7 @@ function labelFault(
     const isInside = width <= to - from;
     const x = isInside ? from : findRoomBeside(width);
     if (x === undefined) continue;
-    surface.write(isInside ? (fault.confirmed ? 'label' : 'text') : 'fault', words, x + 3, y + 0.5);
+    surface.write(isInside ? inkInside : 'fault', words, x + 3, y + 0.5);
     return Math.max(to, x + width);
   }
   fitWords(surface, victims.at(-1) ?? fault.kind, from + 2, y, to - from - 4);
@@ -124,7 +129,7 @@ export function fitWords(
   room: number,
   name: ColourName = 'label',
 ): void {
-  const fitting = Math.floor(room / 6.2);
+  const fitting = Math.floor(room / CHARACTER_WIDTH);
   if (fitting < 3) return;
   surface.write(name, shortened(text, fitting), x, y + 0.5, room);
 }

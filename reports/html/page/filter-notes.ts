@@ -32,8 +32,9 @@ export function drawNote(active: string, ...rest: readonly (Node | string)[]): (
 /** Shows the notes of all tabs, or removes them if `active` is empty. */
 export function showTabNotes(active: string, matches: string, clear: () => void): void {
   for (const tab of document.querySelectorAll<HTMLElement>('.tab')) {
-    let note = tab.querySelector<HTMLElement>('.filter-note[data-reach], :scope > .filter-note');
-    if (note === null) tab.prepend((note = make('div', { className: 'filter-note' })));
+    const existing = tab.querySelector<HTMLElement>('.filter-note[data-reach], :scope > .filter-note');
+    const note = existing ?? make('div', { className: 'filter-note' });
+    if (existing === null) tab.prepend(note);
     const { reach } = note.dataset;
     const button = Object.assign(make('button', {}, 'Clear filters'), { type: 'button' });
     button.addEventListener('click', () => {

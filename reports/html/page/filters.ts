@@ -1,7 +1,4 @@
-/**
- * The page's filters: process, node, key, function and outcome. The checkboxes for outcomes are also the legend: they
- * show what each colour means.
- */
+/** The page's filters: process, node, key, function and outcome. The outcomes' checkboxes are also the legend. */
 import type { Json } from '../../../harness/base/json.ts';
 import type { FailedAttempt } from '../../../harness/history/service/repeats.ts';
 import { bindControls, type Address } from './address.ts';
@@ -38,7 +35,6 @@ export class Filters {
   readonly #repeats: readonly FailedAttempt[];
   #reset: (() => void) | undefined;
 
-  /** Fills the filters from the calls. */
   constructor(table: CallTable, data: PageData) {
     const controls = this.#controls;
     this.#table = table;
@@ -54,9 +50,8 @@ export class Filters {
     fillSelect(controls.function, [...functions].sort());
     fillSelect(controls.node, nodes);
     if (nodes.size === 0) controls.node.closest('label')?.remove();
-    element('timeline-options', HTMLElement).addEventListener('toggle', () => this.#suggestKeys(), {
-      once: true,
-    });
+    const options = element('timeline-options', HTMLElement);
+    options.addEventListener('toggle', () => this.#suggestKeys(), { once: true });
   }
 
   /** Calls `changed` at once if the address has a filter. */
@@ -91,11 +86,11 @@ export class Filters {
 
   #suggestKeys(): void {
     const table = this.#table;
-    const [keyAt, fAt, valueAt] = [table.invoked('key'), table.invoked('f'), table.invoked('value')];
+    const keysAt = table.keyFields();
     const keys = new Set<Json>();
     const stride = Math.ceil(table.length / SAMPLED_CALLS_MAX);
     for (let row = 0; row < table.length && keys.size < SUGGESTED_KEYS_MAX; row += stride)
-      for (const key of listKeys({ f: fAt(row), key: keyAt(row), value: valueAt(row) })) keys.add(key);
+      for (const key of listKeys(keysAt(row))) keys.add(key);
     element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Pointer and keys on the timeline: wheel, drag and keys move the view; clicks and keys select an operation.
- *
- * The wheel zooms only while the timeline has the focus or Ctrl is pressed. Otherwise it scrolls the page.
+ * Pointer and keys on a picture: wheel, drag and keys move the view, and clicks and keys select. The wheel zooms only
+ * while the picture has the focus or Ctrl is pressed, so that it can still scroll the page.
  */
 import type { PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
@@ -11,6 +10,7 @@ import type { TimeView } from './view.ts';
 
 const ZOOM_STEP = 1.5;
 const PAN_STEP = 0.2;
+const CLICK_TOLERANCE_PX = 3;
 
 /** Events that do more than move the view. */
 export interface InputHandlers {
@@ -29,7 +29,7 @@ export function listenToPointer(
   target: HTMLElement = surface.canvas,
 ): void {
   const { view } = surface;
-  const placeOf = ({ clientX, clientY }: MouseEvent): Point => {
+  const pointOnCanvas = ({ clientX, clientY }: MouseEvent): Point => {
     const { left, top } = target.getBoundingClientRect();
     return { x: clientX - left, y: clientY - top };
   };
@@ -41,7 +41,7 @@ export function listenToPointer(
       if (!sideways && !event.ctrlKey && document.activeElement !== target) return;
       event.preventDefault();
       if (sideways) view.pan(event.deltaX / surface.plotWidth);
-      else view.zoom(ZOOM_STEP ** (event.deltaY / 100), surface.timeAt(placeOf(event).x));
+      else view.zoom(ZOOM_STEP ** (event.deltaY / 100), surface.timeAt(pointOnCanvas(event).x));
     },
     { passive: false },
   );
@@ -51,15 +51,15 @@ export function listenToPointer(
   });
   target.addEventListener('pointermove', (event) => {
     if (drag === undefined) {
-      handlers.hover(placeOf(event));
+      handlers.hover(pointOnCanvas(event));
       return;
     }
-    drag.moved ||= Math.abs(event.clientX - drag.x) > 3;
+    drag.moved ||= Math.abs(event.clientX - drag.x) > CLICK_TOLERANCE_PX;
     if (drag.moved) view.pan((drag.last - event.clientX) / surface.plotWidth);
     drag.last = event.clientX;
   });
   target.addEventListener('pointerup', (event) => {
-    if (drag?.moved === false) handlers.click?.(placeOf(event));
+    if (drag?.moved === false) handlers.click?.(pointOnCanvas(event));
     drag = undefined;
   });
   target.addEventListener('pointercancel', () => (drag = undefined));
@@ -113,16 +113,17 @@ export function stepFrom(
   direction: 1 | -1,
   where: 'time' | 'lane',
 ): PlacedCall | undefined {
-  const firstOnShow = (lane: Lane, time: number): PlacedCall | undefined =>
+  const firstCallFrom = (lane: Lane, time: number): PlacedCall | undefined =>
     lane.table.at(lane.rows[Math.min(lowerBound(lane.ends, time), lane.rows.length - 1)]);
   const filled = lanes.filter((lane) => lane.rows.length > 0);
-  if (selected === undefined) return filled[0] && firstOnShow(filled[0], view.from);
+  if (selected === undefined) return filled[0] && firstCallFrom(filled[0], view.from);
   if (where === 'lane') {
     const candidates = filled.filter((lane) => Math.sign(lane.number - selected.lane) === direction);
     const lane = direction === 1 ? candidates[0] : candidates.at(-1);
-    return lane && firstOnShow(lane, selected.start);
+    return lane && firstCallFrom(lane, selected.start);
   }
   const { table, rows } = lanes[selected.lane];
   const place = rows.indexOf(selected.row);
-  return place !== -1 && place + direction in rows ? table.at(rows[place + direction]) : undefined;
+  const hasNext = place !== -1 && place + direction in rows;
+  return hasNext ? table.at(rows[place + direction]) : undefined;
 }

@@ -6,7 +6,7 @@ import { canonical, type Json } from '../../../harness/base/json.ts';
 import { hasSteps } from '../../../harness/history/formats/independent.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 
-type Keyed = Pick<Operation, 'f' | 'value'> & { readonly key?: Json | undefined };
+export type Keyed = Pick<Operation, 'f' | 'value'> & { readonly key?: Json | undefined };
 
 /** Whether the value is a list of steps such as `['r', key, null]`. In a `txn`, the steps may have any names. */
 export function isTransaction(f: string, value: Json): value is readonly (readonly Json[])[] {
@@ -15,7 +15,8 @@ export function isTransaction(f: string, value: Json): value is readonly (readon
 }
 
 export function listKeys({ f, key, value }: Keyed): Json[] {
-  if (isTransaction(f, value)) return [...new Map(value.map(([, own]) => [canonical(own), own])).values()];
+  if (isTransaction(f, value))
+    return [...new Map(value.map(([, stepKey]) => [canonical(stepKey), stepKey])).values()];
   return key === undefined ? [] : [key];
 }
 
@@ -25,8 +26,8 @@ export function keyWords(key: Json): string {
 }
 
 /**
- * Tests whether an operation uses the key that the reader has typed. That may also be written as checkers name keys: a
- * text in quotes, or `[group, key]` for a step of a transaction.
+ * Tests whether an operation uses the typed key. It may be written as checkers print keys: in quotes, or as `[group,
+ * key]` for a step of a transaction.
  */
 export function matchKey(typed: string): (operation: Keyed) => boolean {
   const parsed = parseOrKeep(typed.trim());
@@ -37,7 +38,9 @@ export function matchKey(typed: string): (operation: Keyed) => boolean {
     if (!isTransaction(f, value)) return isNamed(key);
     const inGroup =
       pair !== undefined && key !== undefined && keyWords(key) === pair[0] ? pair[1] : undefined;
-    return value.some(([, own]) => isNamed(own) || (inGroup !== undefined && keyWords(own) === inGroup));
+    return value.some(
+      ([, stepKey]) => isNamed(stepKey) || (inGroup !== undefined && keyWords(stepKey) === inGroup),
+    );
   };
 }
 

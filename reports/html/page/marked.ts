@@ -3,6 +3,7 @@
  * pixel, lie under its neighbour, or be one of hundreds of rows. So marked calls get a minimum width and tall rows.
  */
 import type { PlacedCall } from './call-table.ts';
+import { clamp } from './view.ts';
 
 /** Rows shrink if there are many, so that about 45 clients fit into the viewer. */
 const LANE_HEIGHT = { max: 24, min: 7, shared: 320 } as const;
@@ -32,9 +33,10 @@ export function laneHeights(
   const tallHeight = Math.min(max, (shared - OTHERS_HEIGHT_MIN) / tall.size);
   const rest = Math.min(max, (shared - tall.size * tallHeight) / (count - idle.size - tall.size));
   const otherHeight = tall.size === 0 ? Math.max(min, rest) : rest;
-  return Array.from({ length: count }, (_, lane) =>
-    idle.has(lane) ? 0 : tall.has(lane) ? tallHeight : otherHeight,
-  );
+  return Array.from({ length: count }, (_, lane) => {
+    if (idle.has(lane)) return 0;
+    return tall.has(lane) ? tallHeight : otherHeight;
+  });
 }
 
 interface Extent {
@@ -48,8 +50,8 @@ export function spreadOut(extents: readonly Extent[], left: number, right: numbe
   let free = left;
   return extents.map((extent, place) => {
     const limit = right - (extents.length - 1 - place) * least;
-    const from = Math.min(Math.max(extent.from, free), limit - least);
-    free = Math.min(Math.max(extent.to, from + least), limit);
+    const from = clamp(extent.from, free, limit - least);
+    free = clamp(extent.to, from + least, limit);
     return { from, to: free };
   });
 }

@@ -3,7 +3,7 @@
  * the period that the timeline shows. Drag on it to select another period.
  */
 import { OUTCOMES } from './call-table.ts';
-import type { PageData } from './data.ts';
+import type { Windows } from './data.ts';
 import type { Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import { TimeView } from './view.ts';
@@ -14,11 +14,11 @@ const BARS = 300;
 export class Overview {
   readonly #surface: Surface;
   readonly #view: TimeView;
-  readonly #run: Pick<PageData, 'faults' | 'problems'>;
+  readonly #run: Windows;
   readonly #bars = new Uint32Array(BARS);
 
   /** `view` is the timeline's period: the frame shows it, and dragging changes it. */
-  constructor(canvas: HTMLCanvasElement, view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
+  constructor(canvas: HTMLCanvasElement, view: TimeView, run: Windows) {
     this.#surface = new Surface(canvas, new TimeView(view.max));
     this.#view = view;
     this.#run = run;
@@ -47,7 +47,8 @@ export class Overview {
         const height = (count / most) * (HEIGHT - 4);
         context.fillRect(MARGIN_LEFT + place * width, HEIGHT - height, width + 0.5, height);
       });
-      const [from, to] = [surface.x(this.#view.from), surface.x(this.#view.to)];
+      const from = surface.x(this.#view.from);
+      const to = surface.x(this.#view.to);
       context.fillStyle = colour('panel');
       context.globalAlpha = 0.6;
       context.fillRect(MARGIN_LEFT, 0, from - MARGIN_LEFT, HEIGHT);
@@ -59,6 +60,8 @@ export class Overview {
 
   #listen(canvas: HTMLCanvasElement): void {
     let start: number | undefined;
+    // A click moves the frame. Only a drag changes its length.
+    const isDrag = (from: number, to: number): boolean => Math.abs(to - from) > this.#view.max / 200;
     canvas.addEventListener('pointerdown', (event) => {
       start = this.#surface.timeAt(event.offsetX);
       canvas.setPointerCapture(event.pointerId);
@@ -66,15 +69,12 @@ export class Overview {
     canvas.addEventListener('pointermove', (event) => {
       if (start === undefined) return;
       const now = this.#surface.timeAt(event.offsetX);
-      // A click moves the frame. Only a real drag changes its length.
-      if (Math.abs(now - start) > this.#view.max / 200)
-        this.#view.show(Math.min(start, now), Math.max(start, now));
+      if (isDrag(start, now)) this.#view.show(Math.min(start, now), Math.max(start, now));
     });
     canvas.addEventListener('pointerup', (event) => {
       const now = this.#surface.timeAt(event.offsetX);
-      if (start !== undefined && Math.abs(now - start) <= this.#view.max / 200) {
+      if (start !== undefined && !isDrag(start, now))
         this.#view.show(now - this.#view.span / 2, now + this.#view.span / 2);
-      }
       start = undefined;
     });
   }

@@ -3,10 +3,7 @@
  * single lost operation among a thousand good ones stays visible.
  */
 
-/**
- * Raises the rank of the pixels from `from` to `to` to at least `rank`. The range covers one pixel or more. Ignores
- * pixels outside the row.
- */
+/** Raises the rank of the pixels from `from` to `to`, and of at least one pixel, to `rank`. */
 export function keepWorst(pixels: Int8Array, from: number, to: number, rank: number): void {
   const first = Math.floor(from);
   const end = Math.max(first + 1, Math.ceil(to));
@@ -16,14 +13,14 @@ export function keepWorst(pixels: Int8Array, from: number, to: number, rank: num
 }
 
 /** Neighbouring pixels of one rank. */
-export interface Run {
+export interface PixelRun {
   readonly from: number;
   readonly to: number;
   readonly rank: number;
 }
 
-/** The runs of equal rank, without the pixels of rank -1, which are empty. */
-export function* runsOf(pixels: Int8Array): Generator<Run> {
+/** Skips the empty pixels, whose rank is -1. */
+export function* listPixelRuns(pixels: Int8Array): Generator<PixelRun> {
   let from = 0;
   for (let pixel = 1; pixel <= pixels.length; pixel++) {
     const rank = pixels[from];

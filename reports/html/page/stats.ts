@@ -10,7 +10,7 @@ import { formatNanos, formatSeconds } from './view.ts';
 /** The quantiles in the charts; 1 is the maximum. */
 export const QUANTILES: readonly number[] = [0.5, 0.95, 0.99, 1];
 
-/** Rows of the table below the charts. */
+const OK = OUTCOMES.indexOf('ok');
 const TABLE_ROWS = 20;
 
 /** The operations that completed within a period. */
@@ -35,7 +35,8 @@ export interface Completed {
 /** Leaves out calls without a completion: they have no latency. */
 export function byCompletion(table: CallTable, isShown?: RowFilter): Completed {
   const rows = isShown === undefined ? table.completed : table.completed.filter(isShown);
-  const [ends, latencies] = [new Float64Array(rows.length), new Float64Array(rows.length)];
+  const ends = new Float64Array(rows.length);
+  const latencies = new Float64Array(rows.length);
   const outcomes = new Uint8Array(rows.length);
   for (let place = 0; place < rows.length; place++) {
     const row = rows[place];
@@ -49,7 +50,7 @@ export function byCompletion(table: CallTable, isShown?: RowFilter): Completed {
 export function toBuckets(completed: Completed, end: number, count: number): Bucket[] {
   const length = end / count;
   return Array.from({ length: count }, (_, place) =>
-    bucketOf(completed, place * length, (place + 1) * length),
+    summarizeBucket(completed, place * length, (place + 1) * length),
   );
 }
 
@@ -64,20 +65,26 @@ export function tabulate(table: CallTable, completed: Completed): string[][] {
   ]);
 }
 
-export function bucketOf({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {
-  const [first, last] = [lowerBound(ends, from), lowerBound(ends, to)];
-  const counts = [0, 0, 0];
+export function summarizeBucket({ ends, latencies, outcomes }: Completed, from: number, to: number): Bucket {
+  const first = lowerBound(ends, from);
+  const last = lowerBound(ends, to);
+  const counts = OUTCOMES.map(() => 0);
   const successes = new Float64Array(last - first);
   for (let place = first; place < last; place++) {
-    if (outcomes[place] === 0) successes[counts[0]] = latencies[place];
+    if (outcomes[place] === OK) successes[counts[OK]] = latencies[place];
     counts[outcomes[place]]++;
   }
   const [ok, fail, info] = counts.map((count) => (count * 1e9) / (to - from));
-  return { from, to, rates: { ok, fail, info }, latencies: quantilesOf(successes.subarray(0, counts[0])) };
+  return {
+    from,
+    to,
+    rates: { ok, fail, info },
+    latencies: computeQuantiles(successes.subarray(0, counts[OK])),
+  };
 }
 
 /** Sorts the numbers in place. */
-function quantilesOf(numbers: Float64Array): number[] | undefined {
+function computeQuantiles(numbers: Float64Array): number[] | undefined {
   if (numbers.length === 0) return undefined;
   numbers.sort();
   return QUANTILES.map((quantile) => numbers[Math.ceil(quantile * numbers.length) - 1]);

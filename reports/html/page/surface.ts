@@ -5,15 +5,13 @@
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import type { MarkedWindow } from './data.ts';
-import { formatMoment, timeTicks, type TimeView } from './view.ts';
+import { formatMoment, timeTicks, type TimeView, clamp } from './view.ts';
 
-/** CSS pixels left of the plot, for labels. */
+// Lengths are in CSS pixels. The left margin has the labels.
 export const MARGIN_LEFT = 92;
-/** CSS pixels right of the plot. */
 export const MARGIN_RIGHT = 14;
-/** CSS pixels of the time axis. */
 export const AXIS_HEIGHT = 20;
-/** CSS pixels between two labels of the time axis, at least. */
+/** The least distance between two labels of the time axis. */
 export const TICK_ROOM = 80;
 export const FONT = '12px system-ui, sans-serif';
 
@@ -67,7 +65,8 @@ export class Surface {
     const ratio = window.devicePixelRatio;
     this.width = this.canvas.clientWidth;
     this.height = height;
-    const [deviceWidth, deviceHeight] = [Math.round(this.width * ratio), Math.round(height * ratio)];
+    const deviceWidth = Math.round(this.width * ratio);
+    const deviceHeight = Math.round(height * ratio);
     if (this.canvas.width !== deviceWidth || this.canvas.height !== deviceHeight) {
       this.canvas.width = deviceWidth;
       this.canvas.height = deviceHeight;
@@ -91,7 +90,6 @@ export class Surface {
     return this.view.from + (Math.max(0, x - MARGIN_LEFT) / this.plotWidth) * this.view.span;
   }
 
-  /** Clips everything that `draw` does to the plot area. */
   clipped(draw: () => void): void {
     this.context.save();
     this.context.beginPath();
@@ -140,7 +138,7 @@ export class Surface {
  * Returns a function that calls `draw` at the next frame, once for all calls before it. Also draws when the picture
  * gets another width, as it does when its tab opens.
  */
-export function redraws(picture: HTMLElement, draw: () => void): () => void {
+export function createRedrawScheduler(picture: HTMLElement, draw: () => void): () => void {
   let width = picture.clientWidth;
   let scheduled = false;
   const schedule = (): void => {
@@ -197,12 +195,11 @@ export function drawTimeAxis(surface: Surface): void {
     const words = formatMoment(tick, view.span);
     const half = context.measureText(words).width / 2;
     // Moves labels at the edges inwards, so that none is cut off.
-    const centre = Math.min(Math.max(x, MARGIN_LEFT + half), MARGIN_LEFT + surface.plotWidth - half);
+    const centre = clamp(x, MARGIN_LEFT + half, MARGIN_LEFT + surface.plotWidth - half);
     surface.write('muted', words, centre - half, AXIS_HEIGHT / 2);
   }
 }
 
-/** Draws a line at the selected moment. */
 export function drawMoment(surface: Surface, time: number): void {
   const x = Math.round(surface.x(time));
   surface.line({ x1: x, y1: AXIS_HEIGHT, x2: x, y2: surface.height }, 'accent', 2);
@@ -225,9 +222,7 @@ export function drawWindows(
   const problem = problems.at(0);
   if (problem === undefined) return;
   // Dashes cost time even outside the canvas, and a deep zoom makes the outline millions of pixels long.
-  const [left, right] = [problem.from, problem.to].map((time) =>
-    Math.min(Math.max(0, surface.x(time)), surface.width),
-  );
+  const [left, right] = [problem.from, problem.to].map((time) => clamp(surface.x(time), 0, surface.width));
   context.setLineDash([5, 3]);
   surface.outline('muted', 1, left, top + 1, Math.max(3, right - left), bottom - top - 2);
   context.setLineDash([]);

@@ -11,7 +11,7 @@ import { callAt, callWords, type Lane, type RowFilter } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
 import { drawFaultRows, FAULT_ROW, faultAt, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';
-import { keepWorst, runsOf } from './pixels.ts';
+import { keepWorst, listPixelRuns } from './pixels.ts';
 import {
   AXIS_HEIGHT,
   colour,
@@ -32,12 +32,11 @@ const NARROW_WIDTH = 3;
 /** Height of a failed operation's box, as a share of a normal box. */
 const FAIL_HEIGHT = 0.7;
 /** Opacity of the other operations while those of a problem are marked. */
-const FAINT = 0.3;
+const FAINT_ALPHA = 0.3;
 /** Boxes of at least this width have a label. */
 const WORDS_WIDTH_MIN = 44;
 const WORDS_HEIGHT = 13;
-/** Thickness of the ring around a marked or selected call. */
-const RING = 2;
+const RING_WIDTH = 2;
 
 /** A rectangle in CSS pixels. */
 interface Area {
@@ -53,7 +52,7 @@ interface Box extends Area {
 }
 
 export interface TimelineContent {
-  /** `lanes` and `marked` have only the calls that pass. */
+  /** The filter. `lanes` and `marked` have only the calls that pass it. */
   readonly isShown: RowFilter;
   readonly lanes: readonly Lane[];
   readonly faults: readonly FaultRecord[];
@@ -74,9 +73,9 @@ export class Timeline {
   readonly #idleLanes: ReadonlySet<number>;
   #content: TimelineContent;
   /** The top of each lane, and then the bottom of the last one. */
-  #tops: readonly number[] = [];
+  #tops: number[] = [];
   /** The marked calls in view, by lane. */
-  #marked: readonly (readonly Box[])[] = [];
+  #markedBoxes: readonly (readonly Box[])[] = [];
 
   constructor(canvas: HTMLCanvasElement, view: TimeView, content: TimelineContent) {
     this.surface = new Surface(canvas, view);
@@ -102,7 +101,7 @@ export class Timeline {
   #hitCall({ x, y }: Point): PlacedCall | undefined {
     const place = this.#tops.findIndex((top) => top > y) - 1;
     if (place < 0 || x < MARGIN_LEFT) return undefined;
-    const marked = this.#marked[place].find((box) => box.x <= x && x <= box.x + box.width);
+    const marked = this.#markedBoxes[place].find((box) => box.x <= x && x <= box.x + box.width);
     const tolerance = (4 / this.surface.plotWidth) * this.#view.span;
     return marked?.call ?? callAt(this.#content.lanes[place], this.surface.timeAt(x), tolerance);
   }
@@ -120,9 +119,11 @@ export class Timeline {
     const { lanes, faults, bands, problems, marked, selection, isCulprit } = this.#content;
     const faultsTop = this.#faultsTop;
     let bottom = this.#bandsTop + measureBands(bands) + 4;
-    this.#tops = [0, ...laneHeights(lanes.length, marked, this.#idleLanes)].map(
-      (height) => (bottom += height),
-    );
+    this.#tops = [bottom];
+    for (const height of laneHeights(lanes.length, marked, this.#idleLanes)) {
+      bottom += height;
+      this.#tops.push(bottom);
+    }
     surface.begin(Math.ceil(bottom + 4));
     surface.clipped(() => {
       drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop);
@@ -130,7 +131,7 @@ export class Timeline {
       if (selection !== undefined) drawMoment(surface, selection.at);
       drawFaultRows(surface, this.#faultRows, faultsTop, selection?.fault);
       this.#drawProblems(problems);
-      surface.context.globalAlpha = marked.length > 0 ? FAINT : 1;
+      surface.context.globalAlpha = marked.length > 0 ? FAINT_ALPHA : 1;
       for (const lane of lanes) this.#drawLane(lane);
       surface.context.globalAlpha = 1;
       this.#drawMarked();
@@ -178,24 +179,25 @@ export class Timeline {
   #drawLane({ number, table, rows, ends }: Lane): void {
     const { context, plotWidth } = this.surface;
     const pixels = new Int8Array(Math.ceil(plotWidth) + 1).fill(-1);
-    const [first, scale] = [this.#view.from, plotWidth / this.#view.span];
-    for (let place = lowerBound(ends, first); place < rows.length; place++) {
+    const viewStart = this.#view.from;
+    const scale = plotWidth / this.#view.span;
+    for (let place = lowerBound(ends, viewStart); place < rows.length; place++) {
       const row = rows[place];
-      const from = Math.max(0, (table.starts[row] - first) * scale);
-      const to = (ends[place] - first) * scale;
+      const from = Math.max(0, (table.starts[row] - viewStart) * scale);
+      const to = (ends[place] - viewStart) * scale;
       if (from > plotWidth) break;
       if (to - from < NARROW_WIDTH) keepWorst(pixels, from, to, table.outcomes[row]);
       else {
         const outcome = OUTCOMES[table.outcomes[row]];
-        const area = this.#areaOf({ lane: number, outcome }, MARGIN_LEFT + from, MARGIN_LEFT + to - 1);
+        const area = this.#callArea({ lane: number, outcome }, MARGIN_LEFT + from, MARGIN_LEFT + to - 1);
         this.#fill(area, outcome);
         const ink = this.#content.marked.length === 0 ? 'label' : 'text';
         this.#writeInside(area, () => callWords(table.at(row)), ink);
       }
     }
-    const runs = [...runsOf(pixels)];
+    const runs = [...listPixelRuns(pixels)];
     OUTCOMES.forEach((outcome, rank) => {
-      const { y, height } = this.#band(number, outcome);
+      const { y, height } = this.#verticalExtent(number, outcome);
       context.fillStyle = colour(outcome);
       for (const run of runs) {
         if (run.rank === rank) context.fillRect(MARGIN_LEFT + run.from, y, run.to - run.from, height);
@@ -204,15 +206,15 @@ export class Timeline {
   }
 
   /** A failed call has a lower box, so that the outcome shows without colour too. */
-  #band(lane: number, outcome: Outcome): Pick<Area, 'y' | 'height'> {
+  #verticalExtent(lane: number, outcome: Outcome): Pick<Area, 'y' | 'height'> {
     const room = this.#tops[lane + 1] - this.#tops[lane];
     const full = (room * 5) / 6;
     const height = outcome === 'fail' ? full * FAIL_HEIGHT : full;
     return { y: Math.round(this.#tops[lane] + full - height), height: Math.max(1, Math.round(height)) };
   }
 
-  #areaOf(call: Pick<PlacedCall, 'lane' | 'outcome'>, from: number, to: number): Area {
-    const { y, height } = this.#band(call.lane, call.outcome);
+  #callArea(call: Pick<PlacedCall, 'lane' | 'outcome'>, from: number, to: number): Area {
+    const { y, height } = this.#verticalExtent(call.lane, call.outcome);
     return { x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
   }
 
@@ -245,29 +247,27 @@ export class Timeline {
     const { lanes, marked, isCulprit, selection, isShown } = this.#content;
     const selected = selection?.call;
     const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
-    this.#marked = lanes.map(({ number }) => {
+    this.#markedBoxes = lanes.map(({ number }) => {
       const calls = inView.filter(({ lane }) => lane === number);
       const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
-      return spreadOut(extents, MARGIN_LEFT + RING, MARGIN_LEFT + surface.plotWidth).map(
+      return spreadOut(extents, MARGIN_LEFT + RING_WIDTH, MARGIN_LEFT + surface.plotWidth).map(
         ({ from, to }, place) => ({
           call: calls[place],
           ink: isCulprit(callSelection(calls[place])) ? 'bad' : calls[place].outcome,
-          ...this.#areaOf(calls[place], from, to - RING),
+          ...this.#callArea(calls[place], from, to - RING_WIDTH),
         }),
       );
     });
-    const boxes = this.#marked.flat();
+    const boxes = this.#markedBoxes.flat();
     for (const box of boxes) this.#drawRing(box, box.ink === 'bad' ? 'bad' : 'muted');
     for (const box of boxes) this.#fill(box, box.call.outcome, box.ink);
-    for (const row of this.#marked) this.#labelMarked(row);
+    for (const row of this.#markedBoxes) this.#labelMarked(row);
     // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
     Object.assign(surface.canvas, { markedBoxes: boxes });
     if (selected === undefined || !isShown(selected.row)) return;
     const box = boxes.find(({ call }) => call.row === selected.row);
-    this.#drawRing(
-      box ?? this.#areaOf(selected, surface.x(selected.start), surface.x(selected.end)),
-      'focus',
-    );
+    const area = box ?? this.#callArea(selected, surface.x(selected.start), surface.x(selected.end));
+    this.#drawRing(area, 'focus');
   }
 
   /** Writes the words of a short call after or before it, if its neighbours leave the room. */
@@ -291,7 +291,14 @@ export class Timeline {
   }
 
   #drawRing({ x, y, width, height }: Area, name: ColourName): void {
-    this.surface.outline(name, RING, x - RING / 2, y - RING / 2, width + RING, height + RING);
+    this.surface.outline(
+      name,
+      RING_WIDTH,
+      x - RING_WIDTH / 2,
+      y - RING_WIDTH / 2,
+      width + RING_WIDTH,
+      height + RING_WIDTH,
+    );
   }
 
   /** Names as many lanes as there is room for, those with marked calls first. */

@@ -1,7 +1,4 @@
-/**
- * The period that a picture shows. The two charts share one view, so that points above each other belong to the
- * same time. Times in nanoseconds since the start of the test.
- */
+/** The period that a picture shows, and the labels of time axes. Times are in nanoseconds since the test began. */
 
 /** The shortest period that can be shown: a microsecond. */
 const SPAN_MIN = 1000;
@@ -16,7 +13,6 @@ export class TimeView {
   anchor: number | undefined;
   readonly #listeners: (() => void)[] = [];
 
-  /** Begins with everything in view, from `min` to `max`. */
   constructor(max: number, min = 0) {
     this.min = min;
     this.max = Math.max(min + SPAN_MIN, max);
@@ -44,7 +40,7 @@ export class TimeView {
   show(from: number, to: number): void {
     const span = this.#bounded(to - from);
     const centre = (from + to) / 2;
-    const start = Math.min(Math.max(this.min, centre - span / 2), this.max - span);
+    const start = clamp(centre - span / 2, this.min, this.max - span);
     if (start === this.#from && start + span === this.#to) return;
     this.#from = start;
     this.#to = start + span;
@@ -65,8 +61,7 @@ export class TimeView {
 
   /** Moves by a share of the length: 0.5 is half a screen later. */
   pan(share: number): void {
-    const shift = this.span * share;
-    const from = Math.min(Math.max(this.min, this.#from + shift), this.max - this.span);
+    const from = clamp(this.#from + this.span * share, this.min, this.max - this.span);
     this.show(from, from + this.span);
   }
 
@@ -90,8 +85,13 @@ export class TimeView {
   }
 
   #bounded(span: number): number {
-    return Math.min(this.max - this.min, Math.max(SPAN_MIN, span));
+    return clamp(span, SPAN_MIN, this.max - this.min);
   }
+}
+
+/** If the bounds cross, `max` wins. */
+export function clamp(value: number, min: number, max: number): number {
+  return Math.min(Math.max(min, value), max);
 }
 
 export function toSecondsField(time: number): string {
@@ -120,7 +120,7 @@ export function niceStep(least: number): number {
 
 /** `12.3 s`, with as many decimals as matter in a period of `span` nanoseconds. */
 export function formatMoment(time: number, span: number): string {
-  const decimals = Math.min(6, Math.max(0, Math.ceil(-Math.log10(span / 1e9 / 20))));
+  const decimals = clamp(Math.ceil(-Math.log10(span / 1e9 / 20)), 0, 6);
   return formatSeconds(time, decimals);
 }
 

@@ -1,7 +1,6 @@
 /**
- * The moments of a run that are neither operations nor faults, and those whose line of code is known: where a check
- * noticed a problem, and the events that decided the failure. Each is a hidden element with its code frame. The script
- * shows those of the selected period, and lists the ones that have a `data-step` among the steps.
+ * The events that the viewer shows besides operations and faults: where a check noticed a problem, and the events that
+ * decided the failure. Each is a hidden element with its code frame, which the script shows when it is selected.
  */
 import type { CodePlace } from '../../../harness/history/code-place.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
@@ -25,7 +24,7 @@ export interface RunEvent {
   readonly lasting?: Markup | undefined;
 }
 
-/** The most telling events come first, because the viewer shows their code in this order. */
+/** The most informative events come first, because the viewer shows their code in this order. */
 export function listEvents(record: RunRecord, story: Story | undefined): RunEvent[] {
   const problems = groupProblems(record.results)
     .filter(({ decides }) => decides)
@@ -38,11 +37,11 @@ export function listEvents(record: RunRecord, story: Story | undefined): RunEven
       ? []
       : [{ time: period[1], words: title, place, isStep: calls.length === 0, lasting: markLasting(scene) }];
   });
-  const certain = story?.run.history === record.history ? story.diagnosis?.certain : undefined;
-  const handled = certain === undefined ? [] : [certain.event, ...certain.earlier.toReversed()];
+  const decision = story?.run.history === record.history ? story.diagnosis?.certain : undefined;
+  const handled = decision === undefined ? [] : [decision.event, ...decision.earlier.toReversed()];
   const deciding = handled.map((event) => ({
     time: event.time,
-    words: `${event === certain?.event ? 'Deciding event: ' : ''}${describeEvent(event)}`,
+    words: `${event === decision?.event ? 'Deciding event: ' : ''}${describeEvent(event)}`,
     place: event.code.at(0),
     isStep: true,
   }));

@@ -1,14 +1,11 @@
-/**
- * The frame of the message diagram: controls, legend, and a list with the same content in words. The page's script
- * draws the diagram and fills the list.
- */
+/** The frame of the message diagram: controls, legend and list. The page's script fills it. */
 import { plural } from '../../../harness/base/words.ts';
 import { canvas, markup, tableHead, type Markup } from '../markup.ts';
 import { TRACE_KINDS } from '../page/diagram/trace-items.ts';
 import type { TracePart } from '../trace-part.ts';
 
 export function traceSection({ items, omitted }: TracePart): Markup {
-  const left =
+  const note =
     omitted === 0
       ? ''
       : ` Not shown: ${plural(omitted, 'event')} far from the first problem. See trace.jsonl for all.`;
@@ -22,7 +19,7 @@ export function traceSection({ items, omitted }: TracePart): Markup {
       <details class="options" id="diagram-options"><summary>Legend, filters and list</summary>
         ${legend()}
         ${controls()}
-        <p class="hint" id="diagram-help">${plural(items.length, 'event')}.${left} Each row is a node, and each arrow is
+        <p class="hint" id="diagram-help">${plural(items.length, 'event')}.${note} Each row is a node, and each arrow is
           a message from its sender to its receiver. Click an arrow to read the message. Zoom in to see more labels.
           <span class="keyboard-help">The keys are those of the timeline.</span></p>
         ${list()}

@@ -102,7 +102,7 @@ export function filterNote(reach: string): Markup {
 }
 
 function logsSection({ shown, omitted }: LogCounts): Markup {
-  const left =
+  const omittedNote =
     omitted === 0
       ? ''
       : ` Not shown: ${plural(omitted, 'line')} (debug output, then the oldest). See nodes/*/node.log for all.`;
@@ -120,6 +120,6 @@ function logsSection({ shown, omitted }: LogCounts): Markup {
       <button type="button" class="link" id="log-earlier">Earlier lines</button>
       <table>${tableHead('#Seconds', 'Node', 'Level', 'Event', 'Fields')}<tbody id="log-lines"></tbody></table>
       <button type="button" class="link" id="log-later">Later lines</button>
-      <p class="hint"><span id="log-count" role="status"></span>. Each node uses its own clock.${left}</p>
+      <p class="hint"><span id="log-count" role="status"></span>. Each node uses its own clock.${omittedNote}</p>
     </div></section>`;
 }

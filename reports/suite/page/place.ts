@@ -11,11 +11,11 @@ export function keepPlace(update: () => void): void {
   update();
   const after = nameElements();
   for (const { name, old, isOpen, left, top } of before) {
-    const made = after.get(name);
-    if (old.isConnected || made === undefined) continue;
-    if (made.parentElement instanceof HTMLDetailsElement) made.parentElement.open = isOpen;
-    if (left + top > 0) made.scrollTo(left, top);
-    if (old === focused) made.focus({ preventScroll: true });
+    const replacement = after.get(name);
+    if (old.isConnected || replacement === undefined) continue;
+    if (replacement.parentElement instanceof HTMLDetailsElement) replacement.parentElement.open = isOpen;
+    if (left + top > 0) replacement.scrollTo(left, top);
+    if (old === focused) replacement.focus({ preventScroll: true });
   }
 }
 
@@ -23,11 +23,14 @@ function nameElements(): Map<string, HTMLElement> {
   const elements = document.querySelectorAll<HTMLElement>(
     '#view :is(a[href], button, input, summary, .scroll)',
   );
-  const alike = Map.groupBy(elements, (one) => {
-    const name = one.getAttribute('href') ?? one.ariaLabel ?? one.textContent.replaceAll(/\d|s\b/g, '');
-    return `${one.closest('section')?.id} ${name}`;
+  const byName = Map.groupBy(elements, (element) => {
+    const name =
+      element.getAttribute('href') ?? element.ariaLabel ?? element.textContent.replaceAll(/\d|s\b/g, '');
+    return `${element.closest('section')?.id} ${name}`;
   });
   return new Map(
-    [...alike].flatMap(([name, same]) => same.map((one, place) => [`${name} ${place}`, one] as const)),
+    [...byName].flatMap(([name, same]) =>
+      same.map((element, index) => [`${name} ${index}`, element] as const),
+    ),
   );
 }

@@ -26,6 +26,7 @@ export class RunList {
     const rows = runs.map((run, place) => this.#rows.get(keys[place])?.shift() ?? this.#drawRow(run));
     for (const unused of [...this.#rows.values()].flat()) unused.remove();
     this.#rows = Map.groupBy(rows, (_row, place) => keys[place]);
+    // Inserts only the rows that are out of place, because moving a row would clear the text selection in it.
     let next = body.firstElementChild;
     for (const row of rows) {
       if (row === next) next = row.nextElementSibling;
@@ -37,8 +38,12 @@ export class RunList {
   #drawRow(run: SuiteRun): HTMLElement {
     const { path, state, seed, failures = [], command } = run;
     const hint = (...parts: (Node | string)[]): Node => make('span', { className: 'hint' }, ...parts);
-    const [style, word = state] = isExcusedRun(run) ? ['excused', failures[0].status] : [state];
-    const badge = make('span', { className: `badge is-${style}` }, word.toUpperCase());
+    const excuse = isExcusedRun(run) ? failures[0].status : undefined;
+    const badge = make(
+      'span',
+      { className: `badge is-${excuse ? 'excused' : state}` },
+      (excuse ?? state).toUpperCase(),
+    );
     const files =
       this.#served && path !== '' ? [' · ', link('files', { href: serverLink('run', path) })] : [];
     const origin = seed === undefined ? path : `${describeSeed(run)}${path === '' ? ', not stored' : ''}`;

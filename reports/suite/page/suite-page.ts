@@ -5,13 +5,13 @@
 import { element, make } from '../../html/page/dom.ts';
 import {
   FILTERS,
-  byTarget,
+  groupByTarget,
   cellAttributes,
   listFilterValues,
   matches,
   readFilter,
-  tallyOf,
-  under,
+  tallyRuns,
+  filterByFamily,
   unpackRuns,
   type Filter,
   type FilterName,
@@ -35,16 +35,10 @@ export class SuitePage {
     this.#served = served;
     this.#list = new RunList(served);
     document.addEventListener('input', ({ target }) => {
-      if (target instanceof HTMLInputElement || target instanceof HTMLSelectElement) this.#take(target);
+      if (target instanceof HTMLInputElement || target instanceof HTMLSelectElement) this.#onInput(target);
     });
     document.addEventListener('click', ({ target }) => {
-      if (target instanceof HTMLElement && target.id === 'more-failures') this.#go('failures', ['all']);
-      if (target instanceof HTMLElement && target.id === 'more-runs')
-        this.#go('rows', [String(4 * readRowsMax())]);
-      if (target instanceof HTMLElement && target.id === 'compare')
-        location.assign(
-          `/compare?${new URLSearchParams(this.#picked.map((path) => ['run', path])).toString()}`,
-        );
+      if (target instanceof HTMLElement) this.#onClick(target.id);
     });
     window.addEventListener('popstate', () => {
       this.#typedField = undefined;
@@ -83,17 +77,22 @@ export class SuitePage {
       );
   }
 
-  #take(control: HTMLInputElement | HTMLSelectElement): void {
-    const { name, value, type } = control;
-    if (control instanceof HTMLInputElement && type === 'checkbox')
-      this.#go('run', [
-        ...this.#picked.filter((path) => path !== value),
-        ...(control.checked ? [value] : []),
-      ]);
-    else this.#go(name, value === '' ? [] : [value], type === 'search');
+  #onClick(id: string): void {
+    if (id === 'more-failures') this.#setQuery('failures', ['all']);
+    if (id === 'more-runs') this.#setQuery('rows', [String(4 * readRowsMax())]);
+    if (id === 'compare')
+      location.assign(`/compare?${new URLSearchParams(this.#picked.map((path) => ['run', path]))}`);
   }
 
-  #go(field: string, values: readonly string[], isTyped = false): void {
+  #onInput(control: HTMLInputElement | HTMLSelectElement): void {
+    const { name, value, type } = control;
+    if (control instanceof HTMLInputElement && type === 'checkbox') {
+      const others = this.#picked.filter((path) => path !== value);
+      this.#setQuery('run', control.checked ? [...others, value] : others);
+    } else this.#setQuery(name, value === '' ? [] : [value], type === 'search');
+  }
+
+  #setQuery(field: string, values: readonly string[], isTyped = false): void {
     const url = new URL(location.href);
     url.searchParams.delete(field);
     for (const value of values) url.searchParams.append(field, value);
@@ -113,7 +112,7 @@ export class SuitePage {
     const kept = [...readQuery()].filter(([name]) => !Object.hasOwn(FILTERS, name));
     clear.href = `?${new URLSearchParams(kept).toString()}`;
     showFailures(runs, filter);
-    this.#showMatrix(byTarget(runs), filter);
+    this.#showMatrix(groupByTarget(runs), filter);
     const shown = runs.slice(0, readRowsMax());
     this.#list.show(shown, this.#picked);
     showCount('run', shown.length, runs.length, this.#runs.length);
@@ -128,15 +127,15 @@ export class SuitePage {
    */
   #showMatrix(targets: ReadonlyMap<string, unknown>, { commit, runtime, suite, ...others }: Filter): void {
     const scope = { commit, runtime, suite };
-    const counted = byTarget(this.#runs.filter((run) => matches(run, scope)));
+    const counted = groupByTarget(this.#runs.filter((run) => matches(run, scope)));
     const [head, ...rows] = document.querySelectorAll<HTMLTableRowElement>('#matrix tr');
     for (const row of rows) {
       const [{ textContent: target }, ...cells] = row.cells;
       row.hidden = !targets.has(target);
       for (const cell of row.hidden ? [] : cells) {
         const { family } = head.cells[cell.cellIndex].dataset;
-        const runs = under(family, counted.get(target) ?? []);
-        cell.replaceChildren(link(tallyOf(runs).signs, cellAttributes(runs, family, scope, this.#served)));
+        const runs = filterByFamily(family, counted.get(target) ?? []);
+        cell.replaceChildren(link(tallyRuns(runs).signs, cellAttributes(runs, family, scope, this.#served)));
       }
     }
     const isPartlyFiltered = Object.keys(others).some((name) => name !== 'target');
@@ -146,26 +145,28 @@ export class SuitePage {
   }
 }
 
-/** Shows the failures that have one of these runs. The folded ones are in no way limited, because they take no room. */
+/** Shows the failures that have one of these runs. The limit does not apply to folded failures, which take no room. */
 function showFailures(runs: readonly SuiteRun[], { failure, status }: Filter): void {
   const items = [...document.querySelectorAll<HTMLElement>('#failures .failure')];
   if (items.length === 0) return;
   const matching = items.filter(({ dataset }) => {
-    const own = readFilter(new URL(dataset.runs ?? '', location.href).searchParams);
-    const isWanted = (failure ?? own.failure) === own.failure && (status ?? own.status) === own.status;
-    return isWanted && runs.some((run) => matches(run, own));
+    const itemFilter = readFilter(new URL(dataset.runs ?? '', location.href).searchParams);
+    const isWanted =
+      (failure ?? itemFilter.failure) === itemFilter.failure &&
+      (status ?? itemFilter.status) === itemFilter.status;
+    return isWanted && runs.some((run) => matches(run, itemFilter));
   });
   const unfolded = matching.filter((item) => item.closest('details') === null);
-  const cut = readQuery().has('failures') ? [] : unfolded.slice(FIRST_FAILURES);
-  for (const item of items) item.hidden = !matching.includes(item) || cut.includes(item);
-  showCount('failure', matching.length - cut.length, matching.length, items.length);
+  const beyondLimit = readQuery().has('failures') ? [] : unfolded.slice(FIRST_FAILURES);
+  for (const item of items) item.hidden = !matching.includes(item) || beyondLimit.includes(item);
+  showCount('failure', matching.length - beyondLimit.length, matching.length, items.length);
   element('failures-shown', HTMLElement).hidden = items.every(({ hidden }) => !hidden);
 }
 
-function showCount(noun: 'run' | 'failure', shown: number, matching: number, all: number): void {
+function showCount(noun: 'run' | 'failure', shown: number, matching: number, total: number): void {
   const counted = `${matching} ${noun}${matching === 1 ? '' : 's'}`;
-  const hidden = matching === all ? '' : ` The filters hide ${all - matching} more.`;
-  const nothing = all === 0 ? `No ${noun}s to show.` : `No ${noun} matches the filters.`;
+  const hidden = matching === total ? '' : ` The filters hide ${total - matching} more.`;
+  const nothing = total === 0 ? `No ${noun}s to show.` : `No ${noun} matches the filters.`;
   element(`${noun}s-shown`, HTMLElement).textContent =
     matching === 0 ? nothing : `Showing ${shown} of ${counted}.${hidden}`;
   element(`more-${noun}s`, HTMLElement).hidden = shown === matching;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { LogEntry } from '../../../harness/history/checker.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
-import { collisionsIn, decisionsIn, quantileOf } from '../../../reports/decisions.ts';
+import { countCollisions, readDecisions, delayQuantile } from '../../../reports/decisions.ts';
 import { decisionEntries } from '../../support/decisions.ts';
 
 const entry = (event: string, fields: JsonObject): LogEntry => ({ time: 0, level: 'info', event, ...fields });
@@ -17,7 +17,7 @@ describe('decisions in logs', () => {
       n1: [decided(['classic', 3, 2, 60], ['fast', 2, 3, 30]), decided(['fast', 4, 1, 50])],
       n2: [decided(['fast', 2, 1, 20])],
     };
-    assert.deepEqual(decisionsIn(logs)?.kinds, [
+    assert.deepEqual(readDecisions(logs)?.kinds, [
       {
         round: 'fast',
         commands: 5,
@@ -35,7 +35,7 @@ describe('decisions in logs', () => {
       n1: [decided(['zig', 1, 1, 1], ['recovered', 4, 1, 1], ['zag', 1, 1, 1], ['fast', 2, 1, 1])],
     };
     assert.deepEqual(
-      decisionsIn(logs)?.kinds.map(({ round }) => round),
+      readDecisions(logs)?.kinds.map(({ round }) => round),
       ['fast', 'recovered', 'zag', 'zig'],
     );
   });
@@ -45,22 +45,22 @@ describe('decisions in logs', () => {
       n1: [entry('collision', { slot: 7 }), entry('applied', { index: 20 })],
       n2: [entry('collision', { slot: 7 }), entry('collision', { slot: 9 }), entry('applied', { index: 40 })],
     };
-    assert.deepEqual(collisionsIn(logs), { collided: 2, slots: 40 });
-    assert.deepEqual(collisionsIn({}), { collided: 0, slots: 0 });
+    assert.deepEqual(countCollisions(logs), { collided: 2, slots: 40 });
+    assert.deepEqual(countCollisions({}), { collided: 0, slots: 0 });
   });
 
   it('should leave out collisions if there was no fast round, because there can be none', () => {
     const applied = entry('applied', { index: 20 });
     const classic = decided(['classic', 3, 2, 60]);
     const collisions = (...entries: LogEntry[]): unknown =>
-      decisionsIn({ n1: [applied, ...entries] })?.collisions;
+      readDecisions({ n1: [applied, ...entries] })?.collisions;
     assert.equal(collisions(classic), undefined);
     assert.deepEqual(collisions(classic, decided(['fast', 2, 1, 20])), { collided: 0, slots: 20 });
     assert.deepEqual(collisions(classic, entry('collision', { slot: 7 })), { collided: 1, slots: 20 });
   });
 
   it('should be undefined if no log has an entry in the right format', () => {
-    assert.equal(decisionsIn({ n1: [entry('applied', { index: 1 })] }), undefined);
+    assert.equal(readDecisions({ n1: [entry('applied', { index: 1 })] }), undefined);
     for (const list of [
       null,
       7,
@@ -68,12 +68,15 @@ describe('decisions in logs', () => {
       [{ round: 'fast' }],
       [{ round: 'fast', delays: 2, commands: 0, ms: 0 }],
     ])
-      assert.equal(decisionsIn({ n1: [entry('decisions', { decided: list })] }), undefined);
-    assert.notEqual(decisionsIn({ n1: [decided(['fast', 2, 1, 1])] }), undefined);
+      assert.equal(readDecisions({ n1: [entry('decisions', { decided: list })] }), undefined);
+    assert.notEqual(readDecisions({ n1: [decided(['fast', 2, 1, 1])] }), undefined);
   });
 
   it('should give quantiles by nearest rank', () => {
-    const [fast = assert.fail()] = decisionsIn({ n1: decisionEntries() })?.kinds ?? [];
-    assert.deepEqual([quantileOf(fast, 0.5), quantileOf(fast, 0.95), quantileOf(fast, 1)], [2, 3, 20]);
+    const [fast = assert.fail()] = readDecisions({ n1: decisionEntries() })?.kinds ?? [];
+    assert.deepEqual(
+      [delayQuantile(fast, 0.5), delayQuantile(fast, 0.95), delayQuantile(fast, 1)],
+      [2, 3, 20],
+    );
   });
 });

@@ -6,11 +6,11 @@ import { formatCount } from '../../../../harness/base/words.ts';
 import { bindControls, type Address } from '../address.ts';
 import type { PageData, TraceData } from '../data.ts';
 import { ARROWS_MAX, Diagram } from './diagram.ts';
-import { element, fillSelect } from '../dom.ts';
+import { element, fillSelect, onClick } from '../dom.ts';
 import { countMatches, drawNote, nameFilters } from '../filter-notes.ts';
 import { listenToKeys, listenToPointer } from '../input.ts';
-import { spansOf } from './node-spans.ts';
-import { redraws, showTip, type Point } from '../surface.ts';
+import { computeSpans } from './node-spans.ts';
+import { createRedrawScheduler, showTip, type Point } from '../surface.ts';
 import {
   passesTrace,
   stretchFrom,
@@ -38,7 +38,7 @@ const KINDS = Object.keys(TRACE_KINDS) as TraceKind[];
 export class DiagramControls {
   readonly view: TimeView;
   readonly #nodes: readonly string[];
-  readonly #all: TraceItems;
+  readonly #allItems: TraceItems;
   readonly #diagram: Diagram;
   readonly #list: TraceList;
   readonly #tip = element('diagram-tip', HTMLElement);
@@ -54,7 +54,7 @@ export class DiagramControls {
   /** The items that pass the filters. */
   #items: TraceItems;
   #selection: Selection | undefined;
-  /** What the reader has clicked in the diagram. The picture stays where it is for that. */
+  /** The selection that came from a click in the diagram. The view does not move for it. */
   #clicked: Selection | undefined;
   /** Draws again at the next frame. */
   readonly #schedule: () => void;
@@ -63,25 +63,25 @@ export class DiagramControls {
   constructor(
     { nodes, faults }: PageData,
     { from, to }: TraceData,
-    all: readonly TraceItem[],
+    items: readonly TraceItem[],
     choose: (selection: Selection | undefined) => void,
   ) {
     this.#nodes = nodes;
     this.#choose = choose;
-    this.#all = new TraceItems(all);
-    this.#items = this.#all;
+    this.#allItems = new TraceItems(items);
+    this.#items = this.#allItems;
     this.view = new TimeView(to + END_MARGIN_NS, from);
-    const content = { nodes, faults, spans: spansOf(all, nodes, to), items: [] };
+    const content = { nodes, faults, spans: computeSpans(items, nodes, to), items: [] };
     this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.view, content);
     this.#list = new TraceList((item) => choose(itemSelection(item)));
-    this.#schedule = redraws(this.#diagram.surface.canvas, () => this.draw());
+    this.#schedule = createRedrawScheduler(this.#diagram.surface.canvas, () => this.draw());
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
   start(timeline: TimeView, address: Address, filtered: () => void): void {
     const { node, type, text, boxes } = this.#controls;
     fillSelect(node, this.#nodes);
-    fillSelect(type, [...new Set(this.#all.all.map((item) => item.type))].sort());
+    fillSelect(type, [...new Set(this.#allItems.all.map((item) => item.type))].sort());
     const fields = {
       'messages-node': node,
       'messages-type': type,
@@ -93,7 +93,10 @@ export class DiagramControls {
       filtered();
     });
     this.view.onChange(this.#schedule);
-    this.#listenToButtons(timeline);
+    onClick('diagram-in', () => this.view.zoom(0.5));
+    onClick('diagram-out', () => this.view.zoom(2));
+    onClick('diagram-follow', () => this.view.show(timeline.from, timeline.to));
+    onClick('diagram-lead', () => timeline.show(this.view.from, this.view.to));
     const { surface } = this.#diagram;
     listenToPointer(surface, {
       hover: (place) => this.#hover(place),
@@ -109,7 +112,7 @@ export class DiagramControls {
   }
 
   showStart(): void {
-    this.#showAround(stretchFrom(this.#all, Math.max(0, this.view.min), IN_VIEW.most));
+    this.#showAround(stretchFrom(this.#allItems, Math.max(0, this.view.min), IN_VIEW.most));
   }
 
   /** Follows the page's filter by node, unless the diagram has its own. */
@@ -120,7 +123,7 @@ export class DiagramControls {
     this.#filter();
   }
 
-  /** Follows the viewer's selection. The period of an operation ends with its response, which the messages led to. */
+  /** Follows the viewer's selection. For an operation, it shows the messages that led to the response. */
   select(selection: Selection | undefined): void {
     this.#selection = selection;
     this.view.anchor = selection?.at;
@@ -136,12 +139,10 @@ export class DiagramControls {
     // Events long before the selection would squeeze its own into a few pixels.
     const earliest = from - Math.max(at - from, CONTEXT_NS);
     const [first] = stretchTo(this.#items, [from, at], IN_VIEW);
-    // A fault and a call without a response matter by what follows them.
+    // For a fault, or a call without a response, the later events are the interesting ones.
     const looksAhead = selection.fault !== undefined || call?.outcome === 'info';
-    this.#showAround([
-      Math.max(first, earliest),
-      looksAhead ? stretchFrom(this.#items, at, IN_VIEW.most)[1] : at,
-    ]);
+    const last = looksAhead ? stretchFrom(this.#items, at, IN_VIEW.most)[1] : at;
+    this.#showAround([Math.max(first, earliest), last]);
   }
 
   draw(): void {
@@ -161,8 +162,9 @@ export class DiagramControls {
   }
 
   #hit({ x, y }: Point): Selection {
-    const [item, fault] = [this.#diagram.hit(x, y), this.#diagram.hitFault(x, y)];
+    const item = this.#diagram.hit(x, y);
     if (item !== undefined) return itemSelection(item);
+    const fault = this.#diagram.hitFault(x, y);
     return fault ? faultSelection(fault) : momentSelection(this.#diagram.surface.timeAt(x));
   }
 
@@ -197,23 +199,12 @@ export class DiagramControls {
       type: type.value || undefined,
       text: text.value.trim().toLowerCase() || undefined,
     };
-    const all = this.#all.all;
-    this.#items = new TraceItems(all.filter((item) => passesTrace(filter, item)));
+    const allItems = this.#allItems.all;
+    this.#items = new TraceItems(allItems.filter((item) => passesTrace(filter, item)));
     const hidden = KINDS.flatMap((kind) => (filter.kinds.has(kind) ? [] : TRACE_KINDS[kind]));
     const active = nameFilters({ node: filter.node, type: filter.type, text: filter.text }, hidden);
-    const note = drawNote(active, countMatches(this.#items.all.length, all.length, 'event'));
+    const note = drawNote(active, countMatches(this.#items.all.length, allItems.length, 'event'));
     element('diagram-note', HTMLElement).replaceChildren(...note);
     this.#schedule();
-  }
-
-  #listenToButtons(timeline: TimeView): void {
-    const actions: Readonly<Record<string, () => void>> = {
-      'diagram-in': () => this.view.zoom(0.5),
-      'diagram-out': () => this.view.zoom(2),
-      'diagram-follow': () => this.view.show(timeline.from, timeline.to),
-      'diagram-lead': () => timeline.show(this.view.from, this.view.to),
-    };
-    for (const [id, action] of Object.entries(actions))
-      element(id, HTMLButtonElement).addEventListener('click', action);
   }
 }

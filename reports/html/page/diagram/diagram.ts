@@ -19,7 +19,7 @@ import {
   type Segment,
 } from '../surface.ts';
 import { isLost, type TraceItem } from './trace-items.ts';
-import type { TimeView } from '../view.ts';
+import { type TimeView, clamp } from '../view.ts';
 import type { Selection } from '../viewer/selection.ts';
 import { Labels } from './labels.ts';
 
@@ -28,13 +28,12 @@ const LANE_HEIGHT = { max: 56, min: 36, shared: 180 } as const;
 /** With more items than this in view, the diagram draws histograms. */
 export const ARROWS_MAX = 1500;
 /** Up to this many items, there is room for lines to the clients. */
-const WORDS_MAX = 120;
-/** The pointer hits items within this many pixels. */
-const REACH = 8;
+const CLIENT_LINES_MAX = 120;
+const HIT_DISTANCE = 8;
 /** The arrow of a lost message ends at this fraction of its way. */
 const LOST_SHARE = 0.45;
 /** Width of the histograms' bars, in pixels. */
-const COLUMN = 4;
+const BAR_WIDTH = 4;
 
 export interface DiagramContent {
   readonly nodes: readonly string[];
@@ -49,7 +48,7 @@ export class Diagram {
   readonly surface: Surface;
   readonly #view: TimeView;
   readonly #faultRows: readonly FaultRecord[][];
-  readonly #places: ReadonlyMap<string, number>;
+  readonly #laneIndices: ReadonlyMap<string, number>;
   #content: DiagramContent;
   #laneHeight: number = LANE_HEIGHT.max;
   #clientsY = 0;
@@ -59,7 +58,7 @@ export class Diagram {
     this.#view = view;
     this.#content = content;
     this.#faultRows = faultRows(content.faults);
-    this.#places = new Map(content.nodes.map((node, place) => [node, place]));
+    this.#laneIndices = new Map(content.nodes.map((node, place) => [node, place]));
   }
 
   /** Takes effect at the next `draw`. */
@@ -76,7 +75,7 @@ export class Diagram {
   hit(x: number, y: number): TraceItem | undefined {
     if (this.crowded || x < MARGIN_LEFT) return undefined;
     let best: TraceItem | undefined;
-    let nearest = REACH;
+    let nearest = HIT_DISTANCE;
     for (const item of this.#content.items) {
       const distance = distanceTo(this.#segment(item), x, y);
       if (distance >= nearest) continue;
@@ -93,35 +92,32 @@ export class Diagram {
   draw(): void {
     const { nodes, faults, items, selection } = this.#content;
     const labels = new Labels(this.surface);
-    this.#laneHeight = Math.max(
-      LANE_HEIGHT.min,
-      Math.min(LANE_HEIGHT.max, LANE_HEIGHT.shared / nodes.length),
-    );
+    this.#laneHeight = clamp(LANE_HEIGHT.shared / nodes.length, LANE_HEIGHT.min, LANE_HEIGHT.max);
     const lanesTop = AXIS_HEIGHT + this.#faultRows.length * FAULT_ROW;
     this.#clientsY = lanesTop + 18;
     const height = Math.ceil(this.#laneY(nodes.length - 1) + this.#laneHeight / 2 + 4);
     const { surface } = this;
     surface.begin(height);
     surface.clipped(() => {
-      this.#drawStruck(faults);
+      this.#shadeFaults(faults);
       drawTimeAxis(surface);
       if (selection !== undefined) drawMoment(surface, selection.at);
       drawFaultRows(surface, this.#faultRows, AXIS_HEIGHT, selection?.fault);
       surface.line({ x1: 0, y1: this.#clientsY, x2: surface.width, y2: this.#clientsY }, 'line', 1);
       for (const node of nodes) this.#drawLane(node);
-      if (this.crowded) this.#drawCrowd(items);
+      if (this.crowded) this.#drawHistograms(items);
       else this.#drawItems(items);
       if (selection?.item !== undefined) this.#drawSelected(selection.item, labels);
       for (const node of nodes) this.#labelRoles(node, labels);
       if (!this.crowded) for (const item of items) if (item !== selection?.item) this.#label(item, labels);
     });
     surface.marginLabel('clients', this.#clientsY, 'muted');
-    for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#place(node)), 'text');
+    for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#laneIndex(node)), 'text');
     labelFaultRows(surface, this.#faultRows, AXIS_HEIGHT);
   }
 
-  #place(node: string): number {
-    return this.#places.get(node) ?? 0;
+  #laneIndex(node: string): number {
+    return this.#laneIndices.get(node) ?? 0;
   }
 
   #laneY(place: number): number {
@@ -133,25 +129,24 @@ export class Diagram {
     // A message that was still in transit at the end is drawn up to the end.
     const { kind, time, node, to, end = this.#view.max } = item;
     const x1 = this.surface.x(time);
-    const y1 = this.#laneY(this.#place(node));
+    const y1 = this.#laneY(this.#laneIndex(node));
     if (to === undefined) {
-      const y = y1 + OFFSETS[kind];
+      const y = y1 + LANE_OFFSETS[kind];
       return { x1, y1: y, x2: x1, y2: y };
     }
-    const y2 = this.#laneY(this.#place(to));
+    const y2 = this.#laneY(this.#laneIndex(to));
     // A message that was lost at once still gets a short line, which shows its direction.
     const share = isLost(item) || item.fate === undefined ? LOST_SHARE : 1;
     return { x1, y1, x2: Math.max(this.surface.x(end), share < 1 ? x1 + 6 : x1), y2: y1 + (y2 - y1) * share };
   }
 
-  /** Shades a node's lane while it is under a fault. */
-  #drawStruck(faults: readonly FaultRecord[]): void {
+  #shadeFaults(faults: readonly FaultRecord[]): void {
     const { context } = this.surface;
     context.fillStyle = colour('fault-band');
     for (const { start, end = this.#view.max, nodes } of faults) {
       const x = this.surface.x(start);
       for (const node of nodes) {
-        const place = this.#places.get(node);
+        const place = this.#laneIndices.get(node);
         if (place === undefined) continue;
         const y = this.#laneY(place) - this.#laneHeight / 2;
         context.fillRect(x, y + 1, Math.max(1, this.surface.x(end) - x), this.#laneHeight - 2);
@@ -160,7 +155,7 @@ export class Diagram {
   }
 
   #drawLane(node: string): void {
-    const y = this.#laneY(this.#place(node));
+    const y = this.#laneY(this.#laneIndex(node));
     this.surface.line({ x1: 0, y1: y, x2: this.surface.width, y2: y }, 'muted', 1);
     const { away, roles } = this.#content.spans.get(node) ?? { away: [], roles: [] };
     for (const span of roles.filter(isLeading)) this.#drawLeading(span, y);
@@ -169,16 +164,16 @@ export class Diagram {
 
   /** The leader has a thick line. */
   #drawLeading(span: Span, y: number): void {
-    const { from, to } = this.#visible(span);
+    const { from, to } = this.#visibleExtent(span);
     if (to > from) this.surface.fill('good', from, y - 3, Math.max(2, to - from), 6);
   }
 
   /** Writes the role that a node reports above the start of its span. */
   #labelRoles(node: string, labels: Labels): void {
     const { context } = this.surface;
-    const y = this.#laneY(this.#place(node)) - 11;
+    const y = this.#laneY(this.#laneIndex(node)) - 11;
     for (const span of this.#content.spans.get(node)?.roles ?? []) {
-      const { from, to } = this.#visible(span);
+      const { from, to } = this.#visibleExtent(span);
       const words = span.epoch === undefined ? span.what : `${span.what} ${span.epoch}`;
       const { width } = context.measureText(words);
       if (width + 8 > to - from) continue;
@@ -195,7 +190,7 @@ export class Diagram {
   }
 
   #drawAway(span: Span, y: number): void {
-    const { from, to } = this.#visible(span);
+    const { from, to } = this.#visibleExtent(span);
     if (to <= from) return;
     const { context } = this.surface;
     this.surface.fill('panel', from, y - 9, to - from, 18);
@@ -206,7 +201,7 @@ export class Diagram {
     this.surface.write(span.what === 'down' ? 'label' : 'text', span.what, from + 4, y + 0.5);
   }
 
-  #visible({ from, to }: Span): { from: number; to: number } {
+  #visibleExtent({ from, to }: Span): { from: number; to: number } {
     const right = MARGIN_LEFT + this.surface.plotWidth;
     return {
       from: Math.max(MARGIN_LEFT, this.surface.x(Math.max(from, this.#view.from))),
@@ -215,30 +210,30 @@ export class Diagram {
   }
 
   #drawItems(items: readonly TraceItem[]): void {
-    const roomy = items.length <= WORDS_MAX;
-    for (const item of items) if (item.kind !== 'message') this.#drawMark(item, roomy);
-    for (const item of items) if (item.kind === 'message') this.#drawMessage(item, roomy);
+    const isSparse = items.length <= CLIENT_LINES_MAX;
+    for (const item of items) if (item.kind !== 'message') this.#drawMark(item, isSparse);
+    for (const item of items) if (item.kind === 'message') this.#drawMessage(item, isSparse);
   }
 
-  #drawMessage(item: TraceItem, roomy: boolean): void {
+  #drawMessage(item: TraceItem, isSparse: boolean): void {
     const segment = this.#segment(item);
     const lost = isLost(item);
-    this.surface.context.globalAlpha = roomy || lost ? 0.9 : 0.55;
+    this.surface.context.globalAlpha = isSparse || lost ? 0.9 : 0.55;
     this.surface.line(segment, lost ? 'fault' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
-    if (lost) this.#cross(segment.x2, segment.y2);
-    else if (item.fate !== undefined) this.#head(segment);
+    if (lost) this.#drawCross(segment.x2, segment.y2);
+    else if (item.fate !== undefined) this.#drawArrowhead(segment);
     this.surface.context.globalAlpha = 1;
   }
 
-  #drawMark(item: TraceItem, roomy: boolean): void {
+  #drawMark(item: TraceItem, isSparse: boolean): void {
     const { x1: x, y1: y } = this.#segment(item);
     const { kind, fate, content } = item;
     switch (kind) {
       case 'request':
       case 'reply':
-        if (roomy) this.surface.line({ x1: x, y1: this.#clientsY, x2: x, y2: y }, 'line', 1);
-        this.#triangle(x, kind === 'request' ? this.#clientsY + 4 : this.#clientsY, kind, true);
-        this.#triangle(x, y, kind, kind === 'request' || fate === 'answer');
+        if (isSparse) this.surface.line({ x1: x, y1: this.#clientsY, x2: x, y2: y }, 'line', 1);
+        this.#drawTriangle(x, kind === 'request' ? this.#clientsY + 4 : this.#clientsY, kind, true);
+        this.#drawTriangle(x, y, kind, kind === 'request' || fate === 'answer');
         return;
       case 'disk': {
         const failed = typeof content === 'object' && content !== null && 'error' in content;
@@ -254,24 +249,26 @@ export class Diagram {
   }
 
   /** Draws a histogram on each lane: messages sent above the line, lost messages below it. */
-  #drawCrowd(items: readonly TraceItem[]): void {
-    const columns = new Map<string, { sent: number; lost: number }>();
+  #drawHistograms(items: readonly TraceItem[]): void {
+    const lanes = new Map<number, Map<number, { sent: number; lost: number }>>();
     let most = 1;
     for (const item of items) {
       if (item.kind !== 'message') continue;
-      const key = `${this.#place(item.node)}/${Math.floor((this.surface.x(item.time) - MARGIN_LEFT) / COLUMN)}`;
-      const column = getOrInsert(columns, key, () => ({ sent: 0, lost: 0 }));
-      column.sent++;
-      if (isLost(item)) column.lost++;
-      most = Math.max(most, column.sent);
+      const bars = getOrInsert(lanes, this.#laneIndex(item.node), () => new Map());
+      const column = Math.floor((this.surface.x(item.time) - MARGIN_LEFT) / BAR_WIDTH);
+      const bar = getOrInsert(bars, column, () => ({ sent: 0, lost: 0 }));
+      bar.sent++;
+      if (isLost(item)) bar.lost++;
+      most = Math.max(most, bar.sent);
     }
     const scale = (this.#laneHeight * 0.42) / most;
-    for (const [key, { sent, lost }] of columns) {
-      const [place, column] = key.split('/').map(Number);
-      const x = MARGIN_LEFT + column * COLUMN;
-      const y = this.#laneY(place);
-      this.surface.fill('ok', x, y - sent * scale, COLUMN - 1, sent * scale);
-      this.surface.fill('fault', x, y, COLUMN - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
+    for (const [lane, bars] of lanes) {
+      const y = this.#laneY(lane);
+      for (const [column, { sent, lost }] of bars) {
+        const x = MARGIN_LEFT + column * BAR_WIDTH;
+        this.surface.fill('ok', x, y - sent * scale, BAR_WIDTH - 1, sent * scale);
+        this.surface.fill('fault', x, y, BAR_WIDTH - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
+      }
     }
   }
 
@@ -281,12 +278,12 @@ export class Diagram {
       this.surface.outline('focus', 2.5, segment.x1 - 7, segment.y1 - 7, 14, 14);
     } else {
       this.surface.line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
-      if (item.fate !== undefined && !isLost(item)) this.#head(segment, 9, 'focus');
+      if (item.fate !== undefined && !isLost(item)) this.#drawArrowhead(segment, 9, 'focus');
     }
     this.#label(item, labels);
   }
 
-  #head({ x1, y1, x2, y2 }: Segment, size = 6, name: 'ok' | 'focus' = 'ok'): void {
+  #drawArrowhead({ x1, y1, x2, y2 }: Segment, size = 6, name: 'ok' | 'focus' = 'ok'): void {
     const { context } = this.surface;
     const angle = Math.atan2(y2 - y1, x2 - x1);
     context.fillStyle = colour(name);
@@ -297,14 +294,14 @@ export class Diagram {
     context.fill();
   }
 
-  #cross(x: number, y: number): void {
+  #drawCross(x: number, y: number): void {
     const size = 4;
     this.surface.line({ x1: x - size, y1: y - size, x2: x + size, y2: y + size }, 'fault', 2);
     this.surface.line({ x1: x - size, y1: y + size, x2: x + size, y2: y - size }, 'fault', 2);
   }
 
   /** Points down for a request and up for an answer. An answer other than success is hollow. */
-  #triangle(x: number, y: number, kind: 'request' | 'reply', filled: boolean): void {
+  #drawTriangle(x: number, y: number, kind: 'request' | 'reply', filled: boolean): void {
     const { context } = this.surface;
     const tip = kind === 'request' ? 4 : -4;
     context.beginPath();
@@ -320,7 +317,7 @@ export class Diagram {
 }
 
 /** Vertical distance of an item from its lane, in pixels. */
-const OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
+const LANE_OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
   message: 0,
   request: -8,
   reply: -8,
@@ -331,8 +328,9 @@ const OFFSETS: Readonly<Record<TraceItem['kind'], number>> = {
 };
 
 function distanceTo({ x1, y1, x2, y2 }: Segment, x: number, y: number): number {
-  const [dx, dy] = [x2 - x1, y2 - y1];
-  const length = dx * dx + dy * dy;
-  const share = length === 0 ? 0 : Math.min(1, Math.max(0, ((x - x1) * dx + (y - y1) * dy) / length));
+  const dx = x2 - x1;
+  const dy = y2 - y1;
+  const squaredLength = dx * dx + dy * dy;
+  const share = squaredLength === 0 ? 0 : clamp(((x - x1) * dx + (y - y1) * dy) / squaredLength, 0, 1);
   return Math.hypot(x1 + share * dx - x, y1 + share * dy - y);
 }

@@ -1,11 +1,7 @@
-/**
- * Computes the states of each node over time for its lane in the diagram: when it was down or paused, and which role
- * it reported.
- */
+/** The states of each node over time: when it was down or paused, and which role it reported. */
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import type { TraceItem } from './trace-items.ts';
 
-/** A period in which a node had one state. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -41,58 +37,58 @@ export function isLeading({ what }: Span): boolean {
 }
 
 /** The spans of each node up to `end`. `items` must be in order of time. */
-export function spansOf(
+export function computeSpans(
   items: readonly TraceItem[],
   nodes: readonly string[],
   end: number,
 ): Map<string, NodeSpans> {
   const byNode = new Map(nodes.map((node) => [node, new NodeHistory()]));
   for (const item of items) {
-    if (item.kind === 'life') byNode.get(item.node)?.live(item);
-    else if (item.kind === 'state') byNode.get(item.node)?.say(item);
+    if (item.kind === 'life') byNode.get(item.node)?.addLifeEvent(item);
+    else if (item.kind === 'state') byNode.get(item.node)?.addStatus(item);
   }
-  return new Map([...byNode].map(([node, told]) => [node, told.until(end)]));
+  return new Map([...byNode].map(([node, history]) => [node, history.finish(end)]));
 }
 
-type Open = Omit<Span, 'to'>;
+type OpenSpan = Omit<Span, 'to'>;
 
 class NodeHistory {
   readonly #away: Span[] = [];
   readonly #roles: Span[] = [];
-  #heard = false;
-  #awaySince: Open | undefined;
-  #roleSince: Open | undefined;
+  #hasLifeEvent = false;
+  #openAway: OpenSpan | undefined;
+  #openRole: OpenSpan | undefined;
 
-  live({ time, type }: TraceItem): void {
+  addLifeEvent({ time, type }: TraceItem): void {
     const change = CHANGES.get(type);
     if (change === undefined) return;
     const { before, after } = change;
-    if (!this.#heard && before !== undefined) this.#awaySince = { from: -Infinity, what: before };
-    this.#heard = true;
-    if (this.#awaySince?.what === after) return;
-    if (this.#awaySince !== undefined) this.#away.push({ ...this.#awaySince, to: time });
-    this.#awaySince = after === undefined ? undefined : { from: time, what: after };
+    // The first event also shows in which state the node was when the trace began.
+    if (!this.#hasLifeEvent && before !== undefined) this.#openAway = { from: -Infinity, what: before };
+    this.#hasLifeEvent = true;
+    if (this.#openAway?.what === after) return;
+    if (this.#openAway !== undefined) this.#away.push({ ...this.#openAway, to: time });
+    this.#openAway = after === undefined ? undefined : { from: time, what: after };
     if (after === 'down') this.#endRole(time);
   }
 
-  say({ time, content }: TraceItem): void {
+  addStatus({ time, content }: TraceItem): void {
     if (!isJsonObject(content)) return;
     const { role, epoch } = content;
     if (typeof role !== 'string') return;
-    const same = this.#roleSince?.what === role && this.#roleSince.epoch === epoch;
-    if (same) return;
+    if (this.#openRole?.what === role && this.#openRole.epoch === epoch) return;
     this.#endRole(time);
-    this.#roleSince = { from: time, what: role, ...(typeof epoch === 'number' ? { epoch } : {}) };
+    this.#openRole = { from: time, what: role, ...(typeof epoch === 'number' ? { epoch } : {}) };
   }
 
-  until(end: number): NodeSpans {
-    if (this.#awaySince !== undefined) this.#away.push({ ...this.#awaySince, to: end });
+  finish(end: number): NodeSpans {
+    if (this.#openAway !== undefined) this.#away.push({ ...this.#openAway, to: end });
     this.#endRole(end);
     return { away: this.#away, roles: this.#roles };
   }
 
   #endRole(time: number): void {
-    if (this.#roleSince !== undefined) this.#roles.push({ ...this.#roleSince, to: time });
-    this.#roleSince = undefined;
+    if (this.#openRole !== undefined) this.#roles.push({ ...this.#openRole, to: time });
+    this.#openRole = undefined;
   }
 }

@@ -1,7 +1,4 @@
-/**
- * The items of a trace on the page, in order of time. A message is one item from its sending to its arrival. The
- * diagram, the list, the filters and the keys all use these items.
- */
+/** The items of a trace on the page, in order of time. A message is one item from its sending to its arrival. */
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import { lowerBound } from '../../../../harness/base/searching.ts';
 
@@ -43,8 +40,8 @@ export const DELIVERED = 'delivered';
 export function messageType(message: Json): string {
   if (typeof message === 'string') return message;
   if (!isJsonObject(message)) return 'message';
-  const own = message['type'] ?? message['kind'];
-  return typeof own === 'string' ? own : 'message';
+  const name = message['type'] ?? message['kind'];
+  return typeof name === 'string' ? name : 'message';
 }
 
 export function isLost({ kind, fate }: TraceItem): boolean {
@@ -52,7 +49,7 @@ export function isLost({ kind, fate }: TraceItem): boolean {
 }
 
 /** Only messages last longer than a moment. A message that was still in transit at the end has no end. */
-function endOf({ kind, time, end }: TraceItem): number {
+function endTime({ kind, time, end }: TraceItem): number {
   return end ?? (kind === 'message' ? Infinity : time);
 }
 
@@ -69,7 +66,7 @@ export class TraceItems {
     let longest = 0;
     all.forEach((item, place) => {
       this.#times[place] = item.time;
-      longest = Math.max(longest, endOf(item) - item.time);
+      longest = Math.max(longest, endTime(item) - item.time);
     });
     this.#longest = longest;
   }
@@ -81,7 +78,7 @@ export class TraceItems {
     for (let place = first; place < this.all.length; place++) {
       const item = this.all[place];
       if (item.time > to) break;
-      if (endOf(item) >= from) found.push(item);
+      if (endTime(item) >= from) found.push(item);
     }
     return found;
   }

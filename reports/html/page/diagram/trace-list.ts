@@ -1,8 +1,6 @@
-/**
- * The items of the diagram as a list with pages, for screen readers and for searching and copying. It stays empty until
- * the reader opens it.
- */
-import { element, make } from '../dom.ts';
+/** The diagram's items as a list, for screen readers, searching and copying. It is filled only while it is open. */
+import { element, make, onClick } from '../dom.ts';
+import { clamp } from '../view.ts';
 import type { TraceItem } from './trace-items.ts';
 import { contentWords, fateWords, itemWords } from './trace-words.ts';
 
@@ -19,8 +17,8 @@ export class TraceList {
   constructor(choose: (item: TraceItem) => void) {
     this.#choose = choose;
     this.#frame.addEventListener('toggle', () => this.#turnTo(0));
-    element('trace-earlier', HTMLButtonElement).addEventListener('click', () => this.#turnTo(this.#page - 1));
-    element('trace-later', HTMLButtonElement).addEventListener('click', () => this.#turnTo(this.#page + 1));
+    onClick('trace-earlier', () => this.#turnTo(this.#page - 1));
+    onClick('trace-later', () => this.#turnTo(this.#page + 1));
   }
 
   /** Goes back to the first page if the items differ from the last ones. */
@@ -33,7 +31,7 @@ export class TraceList {
   #turnTo(page: number): void {
     if (!this.#frame.open) return;
     const pages = Math.max(1, Math.ceil(this.#items.length / PAGE_LINES));
-    this.#page = Math.min(Math.max(0, page), pages - 1);
+    this.#page = clamp(page, 0, pages - 1);
     const shown = this.#items.slice(this.#page * PAGE_LINES, (this.#page + 1) * PAGE_LINES);
     this.#body.replaceChildren(...shown.map((item) => this.#row(item)));
     element('trace-earlier', HTMLButtonElement).disabled = this.#page === 0;

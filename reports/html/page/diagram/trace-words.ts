@@ -1,12 +1,10 @@
-/**
- * Describes items of a trace in words, for the tooltip, the list and the full view.
- */
+/** Describes the items of a trace in words, for the tooltip, the list and the details. */
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
+import { shortened } from '../calls.ts';
 import { DELIVERED, type TraceItem } from './trace-items.ts';
 import { formatNanos } from '../view.ts';
 
-/** Most characters of `contentWords`. */
-const SHORT_MAX = 110;
+const CONTENT_LENGTH_MAX = 110;
 
 /** `append-request n1 → n3`. */
 export function itemWords({ kind, type, node, to }: TraceItem): string {
@@ -49,7 +47,7 @@ export function contentWords(content: Json): string {
         .map(([name, value]) => `${name} ${brief(value)}`)
         .join(', ')
     : brief(content);
-  return text.length <= SHORT_MAX ? text : `${text.slice(0, SHORT_MAX - 1)}…`;
+  return shortened(text, CONTENT_LENGTH_MAX);
 }
 
 function brief(value: Json): string {
@@ -60,7 +58,6 @@ function brief(value: Json): string {
 }
 
 export function traceTip(item: TraceItem): string {
-  return [itemWords(item), fateWords(item), item.content === null ? '' : contentWords(item.content)]
-    .filter((part) => part !== '')
-    .join(' · ');
+  const content = item.content === null ? '' : contentWords(item.content);
+  return [itemWords(item), fateWords(item), content].filter(Boolean).join(' · ');
 }

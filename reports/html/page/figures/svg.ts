@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /**
- * Traces a figure as the browser has laid it out, into an SVG of plain paths and texts. So no shape needs a second
- * layout, and the file needs neither a style sheet nor a viewer that knows HTML. It covers the CSS that figures use:
- * backgrounds, borders, round corners, polygons as clip paths, and pseudo-elements with an absolute position.
+ * Converts a figure, as the browser has laid it out, into an SVG of plain paths and texts, which any viewer can show.
+ * It covers only the CSS that figures use: backgrounds, borders, round corners, polygons as clip paths, and
+ * pseudo-elements with an absolute position.
  */
 
 const MARGIN = 16;
@@ -19,7 +19,7 @@ const ASCENT = 0.8;
 
 type Attributes = Readonly<Record<string, string | number | undefined>>;
 
-export function svgOf(figure: Element, title: string, background: string): string {
+export function traceToSvg(figure: Element, title: string, background: string): string {
   const box = figure.getBoundingClientRect();
   const [width, height] = [box.width, box.height].map((length) => Math.ceil(length + 2 * MARGIN));
   const svg = tag(
@@ -27,7 +27,7 @@ export function svgOf(figure: Element, title: string, background: string): strin
     { width, height, viewBox: `0 0 ${width} ${height}`, role: 'img' },
     tag('title', {}, title),
     tag('rect', { width, height, fill: background }),
-    tag('g', { transform: `translate(${MARGIN - box.x} ${MARGIN - box.y})` }, ...traced(figure)),
+    tag('g', { transform: `translate(${MARGIN - box.x} ${MARGIN - box.y})` }, ...traceElement(figure)),
   );
   // XML does not allow these characters.
   return new XMLSerializer().serializeToString(svg).replaceAll(/[\p{Cs}\uFFFE\uFFFF]/gu, '\uFFFD');
@@ -41,39 +41,40 @@ function tag(name: string, attributes: Attributes, ...children: readonly (Elemen
   return made;
 }
 
-function traced(element: Element): Element[] {
+function traceElement(element: Element): Element[] {
   const style = getComputedStyle(element);
   if (style.display === 'none') return [];
   const children = [...element.childNodes].flatMap((child) => {
-    if (child instanceof Text) return texts(child, style);
-    return child instanceof Element ? traced(child) : [];
+    if (child instanceof Text) return traceText(child, style);
+    return child instanceof Element ? traceElement(child) : [];
   });
   return [
-    ...shapes(element.getBoundingClientRect(), style),
-    ...pseudo(element, '::before'),
+    ...traceBox(element.getBoundingClientRect(), style),
+    ...tracePseudoElement(element, '::before'),
     ...children,
-    ...pseudo(element, '::after'),
+    ...tracePseudoElement(element, '::after'),
   ];
 }
 
-function pseudo(parent: Element, which: string): Element[] {
+function tracePseudoElement(parent: Element, which: string): Element[] {
   const style = getComputedStyle(parent, which);
   if (style.content === 'none') return [];
   const { x, y } = parent.getBoundingClientRect();
   const [left, top, width, height] = [style.left, style.top, style.width, style.height].map(parseFloat);
   const box = new DOMRect(x + parent.clientLeft + left, y + parent.clientTop + top, width, height);
   const transform = `rotate(${parseFloat(style.rotate) || 0} ${box.x + width / 2} ${box.y + height / 2})`;
-  return [tag('g', { transform }, ...shapes(box, style))];
+  return [tag('g', { transform }, ...traceBox(box, style))];
 }
 
 /** The background and the borders of a box. */
-function shapes(box: DOMRect, style: CSSStyleDeclaration): Element[] {
-  const polygon = polygonOf(box, style.clipPath);
-  const edges = polygon === undefined ? edgesOf(box, style) : [polygon];
+function traceBox(box: DOMRect, style: CSSStyleDeclaration): Element[] {
+  const polygon = polygonPath(box, style.clipPath);
+  const edges = polygon === undefined ? edgePaths(box, style) : [polygon];
   const fill = paint('fill', style.backgroundColor);
-  const borders = edges.flatMap((edge, at) => {
-    const border = (part: string): string => style.getPropertyValue(`border-${SIDES[at].side}-${part}`);
-    const [stroke, width] = [paint('stroke', border('color')), parseFloat(border('width'))];
+  const borders = edges.flatMap((edge, index) => {
+    const border = (part: string): string => style.getPropertyValue(`border-${SIDES[index].side}-${part}`);
+    const stroke = paint('stroke', border('color'));
+    const width = parseFloat(border('width'));
     if (stroke === undefined || width === 0) return [];
     const line = { ...stroke, 'stroke-width': width, 'stroke-dasharray': DASHES[border('style')] };
     return tag('path', { d: `M${edge}`, fill: 'none', ...line });
@@ -81,26 +82,27 @@ function shapes(box: DOMRect, style: CSSStyleDeclaration): Element[] {
   return fill === undefined ? borders : [tag('path', { d: `M${edges.join('L')}`, ...fill }), ...borders];
 }
 
-/** The path of each side, from the curve of its first corner to that of the next. Neighbours keep a pixel apart. */
-function edgesOf(box: DOMRect, style: CSSStyleDeclaration): string[] {
-  const [left, top, right, bottom] = [box.left + 0.5, box.top + 0.5, box.right - 0.5, box.bottom - 0.5];
+/** The path of each side, from its first corner's curve to the next corner. It lies half a pixel inside the box. */
+function edgePaths(box: DOMRect, style: CSSStyleDeclaration): string[] {
   const corners = SIDES.map(({ corner }) => ({
-    x: corner.endsWith('left') ? left : right,
-    y: corner.startsWith('top') ? top : bottom,
+    x: corner.endsWith('left') ? box.left + 0.5 : box.right - 0.5,
+    y: corner.startsWith('top') ? box.top + 0.5 : box.bottom - 0.5,
     r: Math.min(parseFloat(style.getPropertyValue(`border-${corner}-radius`)), box.width / 2, box.height / 2),
   }));
-  return SIDES.map(({ dx, dy }, at) => {
-    const [{ x, y, r }, next] = [corners[at], corners[(at + 1) % SIDES.length]];
+  return SIDES.map(({ dx, dy }, index) => {
+    const { x, y, r } = corners[index];
+    const next = corners[(index + 1) % SIDES.length];
     const curve = r === 0 ? '' : `A${r} ${r} 0 0 1 ${x + dx * r} ${y + dy * r}`;
     return `${x - dy * r} ${y + dx * r}${curve}L${next.x - dx * next.r} ${next.y - dy * next.r}`;
   });
 }
 
 /** The path of `polygon(0px 0px, calc(100% - 9px) 0px, …)`. */
-function polygonOf({ x, y, width, height }: DOMRect, clipPath: string): string | undefined {
+function polygonPath({ x, y, width, height }: DOMRect, clipPath: string): string | undefined {
   if (!clipPath.startsWith('polygon')) return undefined;
-  const numbers = [...clipPath.matchAll(/([\d.]+)(%|px)(?: - ([\d.]+)px)?/g)].map((match, at) => {
-    const [start, length] = at % 2 === 0 ? [x, width] : [y, height];
+  // The lengths alternate between x and y. Each is in pixels or percent, and may have pixels subtracted from it.
+  const numbers = [...clipPath.matchAll(/([\d.]+)(%|px)(?: - ([\d.]+)px)?/g)].map((match, index) => {
+    const [start, length] = index % 2 === 0 ? [x, width] : [y, height];
     return start + Number(match[1]) * (match[2] === '%' ? length / 100 : 1) - Number(match.at(3) ?? 0);
   });
   return `${numbers.join(' ')}Z`;
@@ -115,7 +117,7 @@ function paint(what: 'fill' | 'stroke', colour: string): Attributes | undefined 
 }
 
 /** An element for each line of the text. Its length is fixed, so it also fits its box in a viewer with other fonts. */
-function texts(node: Text, style: CSSStyleDeclaration): Element[] {
+function traceText(node: Text, style: CSSStyleDeclaration): Element[] {
   const lines: Range[] = [];
   let lastTop = -Infinity;
   for (const { 0: letter, index } of node.data.matchAll(/\S/gu)) {

@@ -1,12 +1,10 @@
 /**
- * What the script adds to the figures of problems: it fits a wide one into the page, and saves one as a file.
- *
- * A figure opens at its beginning, but its impossible step is usually at its end. So a figure that is a little too wide
- * is drawn smaller, and one that is much too wide says so.
+ * Adds tools to the figures of problems: fitting into the page, and saving as a file. The impossible step is usually at
+ * a figure's right end, so a figure that is too wide is scaled down, or else gets a button that scrolls to the right.
  */
 import { make } from '../dom.ts';
-import { redraws } from '../surface.ts';
-import { svgOf } from './svg.ts';
+import { createRedrawScheduler } from '../surface.ts';
+import { traceToSvg } from './svg.ts';
 
 /** Below this scale, labels are hard to read. */
 const SCALE_MIN = 0.75;
@@ -14,11 +12,8 @@ const NAME_MAX = 60;
 
 export function equipFigures(): void {
   for (const figure of document.querySelectorAll<HTMLElement>('figure[data-title]')) {
-    const tools = make(
-      'div',
-      { className: 'tools' },
-      button('Save as SVG', () => save(figure)),
-    );
+    const saveButton = button('Save as SVG', () => save(figure));
+    const tools = make('div', { className: 'tools' }, saveButton);
     figure.prepend(tools);
     const frame = figure.querySelector<HTMLElement>('.scroll');
     if (frame === null) continue;
@@ -27,7 +22,7 @@ export function equipFigures(): void {
     const adjust = (): void => {
       further.hidden = fit(frame);
     };
-    redraws(figure, adjust);
+    createRedrawScheduler(figure, adjust);
     adjust();
   }
 }
@@ -55,13 +50,10 @@ function save(figure: HTMLElement): void {
   const whole = figure.cloneNode(true) as HTMLElement;
   whole.classList.add('saving');
   document.body.append(whole);
-  const text = svgOf(whole, title, getComputedStyle(whole).getPropertyValue('--panel'));
+  const text = traceToSvg(whole, title, getComputedStyle(whole).getPropertyValue('--panel'));
   whole.remove();
-  const name =
-    title
-      .toLowerCase()
-      .match(/[\p{L}\d]+/gu)
-      ?.join('-') ?? 'figure';
+  const words = title.toLowerCase().match(/[\p{L}\d]+/gu);
+  const name = words?.join('-') ?? 'figure';
   const href = `data:image/svg+xml,${encodeURIComponent(text)}`;
   Object.assign(make('a'), { href, download: `${name.slice(0, NAME_MAX)}.svg` }).click();
 }

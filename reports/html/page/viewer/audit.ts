@@ -1,14 +1,11 @@
-/**
- * The audit in the viewer: its period, and each outage with its failed attempts. An attempt is a call of the history,
- * or a *repeat*, which the audit has sent outside the history.
- */
+/** The audit in the viewer: its period, and each outage with its failed attempts, which are calls or repeats. */
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
 import { formatCount, plural } from '../../../../harness/base/words.ts';
 import type { FailedAttempt } from '../../../../harness/history/service/repeats.ts';
 import { showKey } from '../../../../harness/history/words.ts';
 import type { Band, Tick } from '../bands.ts';
 import { OUTCOMES, type CallTable } from '../call-table.ts';
-import { sums } from '../columns.ts';
+import { runningSums } from '../columns.ts';
 import type { AuditData, OutageData } from '../data.ts';
 import type { Filtered } from '../filters.ts';
 import { callSelection, lastingSelection, periodSelection, type Selection } from './selection.ts';
@@ -42,7 +39,7 @@ export class Audit {
     this.#outages = outages.map((outage, place) => ({
       label: outage.node === undefined ? 'outage' : `outage ${outage.node}`,
       selection: outageSelection(outage, place),
-      rows: sums(outage.operations).map((index) =>
+      rows: runningSums(outage.operations).map((index) =>
         firstIndexWhere(0, calls.length, (row) => indexAt(row) >= index),
       ),
       repeats: outage.repeats.map((repeat) => repeatSelection(repeat, repeatsSoFar++)),

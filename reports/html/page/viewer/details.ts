@@ -9,7 +9,7 @@ import { fateWords } from '../diagram/trace-words.ts';
 import { facts, make, type Fact } from '../dom.ts';
 import { isTransaction, listKeys } from '../keys.ts';
 import { formatNanos, formatSeconds } from '../view.ts';
-import type { Selection } from './selection.ts';
+import { type Selection, isSentByAudit } from './selection.ts';
 
 const HINT = 'Select a step, or click in a picture, to see that moment.';
 
@@ -30,7 +30,7 @@ export function summarize(
   const outcome = call?.outcome ?? repeat?.type;
   const parts = [
     who && `${who}${node === undefined ? '' : ` on ${node}`}`,
-    (call?.isAudit ?? repeat) && 'sent by the audit',
+    isSentByAudit(selection) && 'sent by the audit',
     periodWords(selection),
     outcome && OUTCOME_WORDS[outcome],
     fault?.description,
@@ -56,13 +56,11 @@ export function listDetails(selection: Selection, faults: readonly FaultRecord[]
   const { from, to, call, fault, item } = selection;
   const active = faults.filter((other) => other.start <= to && from <= (other.end ?? Infinity));
   const words = active.flatMap((other) => (other === fault ? [] : `${other.family}: ${other.description}`));
+  const activeFaults = words.join('; ') || 'none';
   const content = item?.content ?? null;
   return [
     facts([
-      [
-        fault ? 'Other faults' : 'Active faults',
-        faults.length === 0 ? undefined : words.join('; ') || 'none',
-      ],
+      [fault ? 'Other faults' : 'Active faults', faults.length === 0 ? undefined : activeFaults],
       ...(call === undefined ? [] : callFacts(call)),
       ...(fault === undefined ? [] : faultFacts(fault)),
       ...(selection.facts ?? []),
@@ -76,31 +74,31 @@ function callFacts({ invoke, completion, outcome }: PlacedCall): Fact[] {
     value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
   const error = text(completion?.error);
   const keys = listKeys(invoke);
+  const entries = completion ? `entries ${invoke.index} and ${completion.index}` : `entry ${invoke.index}`;
   return [
     [keys.length > 1 ? 'Keys' : 'Key', keys.length === 0 ? undefined : keys.map(text).join(', ')],
     ['Group of keys', isTransaction(invoke.f, invoke.value) ? text(invoke.key) : undefined],
     ['Argument', text(invoke.value ?? undefined)],
     ['Result', outcome === 'ok' ? text(completion?.value ?? 'nil') : undefined],
     ['Error', error && withRoundedMs(error)],
-    [
-      'In the history',
-      completion === undefined ? `entry ${invoke.index}` : `entries ${invoke.index} and ${completion.index}`,
-    ],
+    ['In the history', entries],
   ];
 }
 
 function faultFacts(fault: FaultRecord): Fact[] {
   const { trigger, confirmed, masked, evidence } = fault;
+  const unconfirmed = masked === true ? 'masked' : 'no';
   return [
     ['Fault', nameFault(fault)],
     ['Trigger', trigger],
-    ['Seen by a probe', `${confirmed ? 'yes' : masked === true ? 'masked' : 'no'}: ${evidence}`],
+    ['Seen by a probe', `${confirmed ? 'yes' : unconfirmed}: ${evidence}`],
   ];
 }
 
-export function tipWords({ title, from, to, call, repeat }: Selection): string {
+export function tipWords(selection: Selection): string {
+  const { title, from, to, call, repeat } = selection;
   const outcome = call?.outcome ?? repeat?.type;
   if (outcome === undefined) return title;
-  const who = [call && `process ${call.invoke.process}`, (call?.isAudit ?? true) && 'audit'];
+  const who = [call && `process ${call.invoke.process}`, isSentByAudit(selection) && 'audit'];
   return [title, outcome, formatNanos(to - from), ...who].filter(Boolean).join(' · ');
 }

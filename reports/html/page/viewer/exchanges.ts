@@ -20,17 +20,18 @@ const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/gu;
 
 /** Empty if the run has no record of any requests. */
 export function drawExchanges(
-  kept: readonly OperationExchanges[] | undefined,
+  allExchanges: readonly OperationExchanges[] | undefined,
   { invoke }: PlacedCall,
 ): HTMLElement[] {
-  if (kept === undefined) return [];
-  const own = findExchanges(kept, invoke.index);
-  const { exchanges = [], omitted = 0 } = own ?? {};
+  if (allExchanges === undefined) return [];
+  const recorded = findExchanges(allExchanges, invoke.index);
+  const { exchanges = [], omitted = 0 } = recorded ?? {};
   const rows = exchanges.map((exchange, place) => drawExchange(exchange, place === exchanges.length - 1));
   const hint = (words: string): HTMLElement => make('p', { className: 'hint' }, words);
+  // The record keeps the first and the last requests, so the gap is in the middle.
   if (omitted > 0) rows.splice(rows.length / 2, 0, hint(`${plural(omitted, 'more request')}, not kept`));
   const none =
-    own === undefined
+    recorded === undefined
       ? 'Not kept: a long run keeps only the requests around its failure, or those of its end.'
       : 'No request of this operation was seen.';
   const content = rows.length === 0 ? [hint(none)] : rows;
@@ -40,16 +41,13 @@ export function drawExchanges(
 function drawExchange(exchange: Exchange, isOpen: boolean): HTMLElement {
   const { start, end, headers, body, response } = exchange;
   const hasFailed = !hasResponse(exchange) || hasServerError(exchange);
+  const outcome = toPrintable(withRoundedMs(describeOutcome(exchange)));
   const summary = make(
     'summary',
     {},
     make('b', {}, describeDestination(exchange)),
     ` ${toPrintable(describeRequest(exchange))} → `,
-    make(
-      'span',
-      { className: hasFailed ? 'failed' : '' },
-      toPrintable(withRoundedMs(describeOutcome(exchange))),
-    ),
+    make('span', { className: hasFailed ? 'failed' : '' }, outcome),
     make('small', {}, end === undefined ? '' : ` ${formatNanos(end - start)}`),
   );
   const details = facts([

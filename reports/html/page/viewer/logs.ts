@@ -19,7 +19,7 @@ const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 const FIRST_LINE = 'log-line';
 
 export class LogTable {
-  readonly #all: readonly LogLine[];
+  readonly #allLines: readonly LogLine[];
   readonly #address: Address;
   readonly #choose: (line: Selection | undefined) => void;
   readonly #frame = element('log-frame', HTMLElement);
@@ -37,24 +37,21 @@ export class LogTable {
   /** The position in `#lines` of the table's first line. */
   #first = 0;
 
-  /** `all` must be in order of time. A click on a line's time calls `choose`. */
-  constructor(all: readonly LogLine[], address: Address, choose: (line: Selection | undefined) => void) {
-    this.#all = all;
+  /** `lines` must be in order of time. A click on a line's time calls `choose`. */
+  constructor(lines: readonly LogLine[], address: Address, choose: (line: Selection | undefined) => void) {
+    this.#allLines = lines;
     this.#address = address;
     this.#choose = choose;
-    fillSelect(this.#node, [...new Set(all.map((line) => line.node))].sort());
-    this.#earlier.addEventListener('click', () => this.#turn(-1));
-    this.#later.addEventListener('click', () => this.#turn(1));
+    fillSelect(this.#node, [...new Set(lines.map((line) => line.node))].sort());
+    this.#earlier.addEventListener('click', () => this.#turnPage(-1));
+    this.#later.addEventListener('click', () => this.#turnPage(1));
     this.#filter();
-    bindControls(
-      address,
-      { 'log-node': this.#node, 'log-level': this.#level, 'log-text': this.#text },
-      () => {
-        this.#forgetPage();
-        this.#filter();
-        this.show(this.#selection);
-      },
-    );
+    const controls = { 'log-node': this.#node, 'log-level': this.#level, 'log-text': this.#text };
+    bindControls(address, controls, () => {
+      this.#forgetPage();
+      this.#filter();
+      this.show(this.#selection);
+    });
   }
 
   /** Follows the page's filter by node, unless the logs have their own. Takes effect at the next `show`. */
@@ -68,16 +65,18 @@ export class LogTable {
 
   /** Undefined if there is no line at this position of all lines. */
   selectionAt(place: number): Selection | undefined {
-    if (!(place in this.#all)) return undefined;
-    const { node, event, ms } = this.#all[place];
+    if (!(place in this.#allLines)) return undefined;
+    const { node, event, ms } = this.#allLines[place];
     return periodSelection(`log-${place}`, `${node} logged ${event}`, ms * 1e6);
   }
 
   show(selection: Selection | undefined): void {
     if (selection !== this.#selection) this.#forgetPage();
     this.#selection = selection;
-    const turned = Number.parseInt(this.#address.get(FIRST_LINE) ?? '') - 1;
-    this.#draw(turned in this.#lines ? turned : this.#findMoment() - PAGE_LINES * BEFORE_SHARE);
+    const firstInAddress = Number.parseInt(this.#address.get(FIRST_LINE) ?? '') - 1;
+    this.#draw(
+      firstInAddress in this.#lines ? firstInAddress : this.#findMoment() - PAGE_LINES * BEFORE_SHARE,
+    );
     const now = this.#body.querySelector<HTMLElement>('.now');
     const frame = this.#frame;
     const top = now && now.getBoundingClientRect().top - frame.getBoundingClientRect().top + frame.scrollTop;
@@ -92,29 +91,26 @@ export class LogTable {
     const node = this.#node.value || this.#pageNode;
     const text = this.#text.value.trim().toLowerCase();
     const level = this.#level.selectedIndex;
-    this.#lines = this.#all.filter(
+    this.#lines = this.#allLines.filter(
       (line) =>
         (node === undefined || line.node === node) &&
         LEVELS.indexOf(line.level) >= level &&
         (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
     );
-    const [found, all] = [this.#lines, this.#all].map(({ length }) => formatCount(length));
+    const [found, total] = [this.#lines, this.#allLines].map(({ length }) => formatCount(length));
     element('log-count', HTMLElement).textContent =
-      this.#lines.length === 0 ? `No line matches the filters (0 of ${all})` : `${found} of ${all} lines`;
+      this.#lines.length === 0 ? `No line matches the filters (0 of ${total})` : `${found} of ${total} lines`;
   }
 
   /** The position of the first line after the selected moment, or -1 without a selection. */
   #findMoment(): number {
     if (this.#selection === undefined) return -1;
     const untilThen = { ...this.#selection, from: -Infinity, to: this.#selection.at };
-    return firstIndexWhere(
-      0,
-      this.#lines.length,
-      (place) => !includesTime(untilThen, this.#lines[place].ms * 1e6),
-    );
+    const isLater = (place: number): boolean => !includesTime(untilThen, this.#lines[place].ms * 1e6);
+    return firstIndexWhere(0, this.#lines.length, isLater);
   }
 
-  #turn(direction: 1 | -1): void {
+  #turnPage(direction: 1 | -1): void {
     this.#draw(this.#first + direction * PAGE_LINES);
     this.#address.set({ [FIRST_LINE]: String(this.#first + 1) });
     this.#frame.scrollTop = direction === 1 ? 0 : this.#frame.scrollHeight;
@@ -139,7 +135,7 @@ export class LogTable {
     const { ms, node, level, event, fields } = line;
     const time = make('button', { className: 'link', title: 'Show this moment' }, (ms / 1000).toFixed(3));
     time.addEventListener('click', () => {
-      this.#choose(this.selectionAt(this.#all.indexOf(line)));
+      this.#choose(this.selectionAt(this.#allLines.indexOf(line)));
       this.#frame.focus();
     });
     const isDuring = this.#selection !== undefined && includesTime(this.#selection, ms * 1e6);

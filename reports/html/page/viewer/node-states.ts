@@ -1,14 +1,14 @@
 /**
- * The state of each node at one moment. It says only what is known. A trace tells whether a node ran, and what it said
- * about itself. Without a trace, the confirmed faults and the latest leader are all that the run has recorded, so a
- * node has "no fault" and is not called "up".
+ * The state of each node at one moment. Without a trace, only the confirmed faults and the latest leader are known, so
+ * a node then has "no fault" and is not called "up".
  */
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
 import { nameFault, readEffect } from '../../../../harness/store/fault-record.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
+import { compact } from '../../../compact.ts';
 import type { PageData } from '../data.ts';
-import { isLeading, spansOf, type NodeSpans, type Span } from '../diagram/node-spans.ts';
+import { isLeading, computeSpans, type NodeSpans, type Span } from '../diagram/node-spans.ts';
 import type { TraceItem } from '../diagram/trace-items.ts';
 import { contentWords } from '../diagram/trace-words.ts';
 import { formatSeconds } from '../view.ts';
@@ -31,16 +31,16 @@ export class NodeStates {
   readonly #spans: ReadonlyMap<string, NodeSpans>;
   readonly #statuses = new Map<string, TraceItem[]>();
   /** The nodes whose starts and stops the trace records. */
-  readonly #watched = new Set<string>();
+  readonly #tracedNodes = new Set<string>();
 
   /** `items` are those of the run's trace, in order of time. */
   constructor(run: Run, items: readonly TraceItem[]) {
     this.#run = run;
-    this.#spans = spansOf(items, run.nodes, Infinity);
+    this.#spans = computeSpans(items, run.nodes, Infinity);
     for (const node of run.nodes) this.#statuses.set(node, []);
     for (const item of items) {
       if (item.kind === 'state') this.#statuses.get(item.node)?.push(item);
-      if (item.kind === 'life') this.#watched.add(item.node);
+      if (item.kind === 'life') this.#tracedNodes.add(item.node);
     }
   }
 
@@ -55,28 +55,28 @@ export class NodeStates {
     const current = (spans: readonly Span[] = []): Span | undefined =>
       isTraced ? spans.find(({ from, to }) => from <= time && time < to) : undefined;
     const hasRoles = nodes.some((node) => current(this.#spans.get(node)?.roles) !== undefined);
-    const leader = hasRoles ? undefined : leaders.findLast((seen) => seen.time <= time);
+    const leader = hasRoles ? undefined : leaders.findLast((leaderNote) => leaderNote.time <= time);
     return nodes.map((node) => {
       const away = current(this.#spans.get(node)?.away)?.what;
       const role = current(this.#spans.get(node)?.roles);
-      const isWatched = isTraced && this.#watched.has(node);
-      // The trace knows better than the fault's record when the node stopped.
-      const effects = active.flatMap((fault) =>
-        isWatched && away !== undefined && readEffect(fault).by !== undefined
-          ? []
-          : describeEffect(fault, node),
-      );
+      const hasLifeEvents = isTraced && this.#tracedNodes.has(node);
+      // If the trace shows that the node is stopped, that replaces the less exact record of the kill or pause.
+      const isStopInTrace = hasLifeEvents && away !== undefined;
+      const effects = active
+        .filter((fault) => !isStopInTrace || readEffect(fault).by === undefined)
+        .flatMap((fault) => describeEffect(fault, node));
       const isRestarting =
-        !isWatched &&
+        !hasLifeEvents &&
         restarts.some((restart) => restart.nodes.includes(node) && restart.from <= time && time < restart.to);
-      const troubles = [...new Set([away ?? [], effects, isRestarting ? 'restarting' : []].flat())];
-      const seen = leader?.node === node ? `latest leader, seen from ${formatSeconds(leader.time)}` : '';
+      const impairments = [...new Set(compact([away, ...effects, isRestarting && 'restarting']))];
+      const leaderNote =
+        leader?.node === node ? `latest leader, seen from ${formatSeconds(leader.time)}` : '';
       return {
         node,
-        condition: troubles.join(', ') || (isWatched ? 'up' : 'no fault'),
-        isImpaired: troubles.length > 0,
-        role: role === undefined ? seen : describeRole(role),
-        leads: role === undefined ? seen !== '' : isLeading(role),
+        condition: impairments.join(', ') || (hasLifeEvents ? 'up' : 'no fault'),
+        isImpaired: impairments.length > 0,
+        role: role === undefined ? leaderNote : describeRole(role),
+        leads: role === undefined ? leaderNote !== '' : isLeading(role),
         status: isTraced && away !== 'down' ? this.#describeStatus(node, time) : '',
       };
     });
@@ -106,8 +106,8 @@ function describeEffect(fault: FaultRecord, node: string): string[] {
     return others.length === 0 ? [] : [`cut off from ${others.toSorted().join(' ')}${again}`];
   }
   if (links !== undefined) {
-    const own = links.filter((link) => link.split(/[↮↛]/).includes(node));
-    return own.length === 0 ? [] : [`${own.join(' ')} cut${again}`];
+    const cutLinks = links.filter((link) => link.split(/[↮↛]/).includes(node));
+    return cutLinks.length === 0 ? [] : [`${cutLinks.join(' ')} cut${again}`];
   }
   if (!fault.nodes.includes(node)) return [];
   if (by === 'kill') return ['down'];

@@ -18,7 +18,6 @@ import {
 
 const NOTHING = 'none';
 
-/** All that the reader can select. */
 interface Selectable {
   readonly calls: CallTable;
   readonly faults: readonly FaultRecord[];
@@ -29,18 +28,18 @@ interface Selectable {
 }
 
 export class SelectionNames {
-  readonly #all: Selectable;
+  readonly #selectable: Selectable;
   /** The elements to which ../../viewer/links.ts has given a period. */
   readonly #links = [...document.querySelectorAll<HTMLElement>('[data-from]')];
 
-  constructor(all: Selectable) {
-    this.#all = all;
+  constructor(selectable: Selectable) {
+    this.#selectable = selectable;
   }
 
   name({ call, fault, item, name = NOTHING }: Partial<Selection> = {}): string {
     if (call !== undefined) return `operation-${call.invoke.index}`;
-    if (fault !== undefined) return `fault-${this.#all.faults.indexOf(fault)}`;
-    return item === undefined ? name : `event-${this.#all.items.indexOf(item)}`;
+    if (fault !== undefined) return `fault-${this.#selectable.faults.indexOf(fault)}`;
+    return item === undefined ? name : `event-${this.#selectable.items.indexOf(item)}`;
   }
 
   /** Returns `fallback` if nothing has this name. */
@@ -51,16 +50,12 @@ export class SelectionNames {
 
   readLink(link: HTMLElement): Selection {
     const { dataset } = link;
-    return readPeriod(
-      `period-${this.#links.indexOf(link)}`,
-      dataset,
-      Number(dataset.from),
-      Number(dataset.to),
-    );
+    const name = `period-${this.#links.indexOf(link)}`;
+    return readPeriod(name, dataset, Number(dataset.from), Number(dataset.to));
   }
 
   #lookUp(name: string): Selection | undefined {
-    const { calls, faults, items, steps, logs } = this.#all;
+    const { calls, faults, items, steps, logs } = this.#selectable;
     const [, kind, digits = ''] = /^([a-z]+)-(.+)$/.exec(name) ?? [];
     const number = Number(digits);
     const time = fromSecondsField(digits);

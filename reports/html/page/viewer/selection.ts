@@ -32,7 +32,7 @@ export interface Selection {
   readonly name?: string;
 }
 
-/** The moment of a call is its response. Without a response, the state in which the call began says more. */
+/** The moment of a call is its response. If it has none, the moment is its start. */
 export function callSelection(call: PlacedCall): Selection {
   const { start, end, outcome } = call;
   return { title: callWords(call), from: start, to: end, at: outcome === 'info' ? start : end, call };
@@ -56,7 +56,7 @@ export function lastingSelection(name: string, title: string, from: number, to: 
   return { name, title, from, to, at: from };
 }
 
-/** The period from `from` to `to` of an element, or the state that began then, if it has `markLasting`'s attributes. */
+/** Reads an element's period. With the attributes of `markLasting`, it is a lasting state that begins at `to`. */
 export function readPeriod(
   name: string,
   { words = '', since, until }: DOMStringMap,
@@ -69,6 +69,10 @@ export function readPeriod(
 
 export function momentSelection(time: number): Selection {
   return periodSelection(`moment-${toSecondsField(time)}`, 'This moment', Math.round(time));
+}
+
+export function isSentByAudit({ call, repeat }: Selection): boolean {
+  return call?.isAudit ?? repeat !== undefined;
 }
 
 /** Times from logs have lost their last digits, so a moment counts as inside if it is this close. */

@@ -10,10 +10,11 @@ import type { CallTable } from '../call-table.ts';
 import { element, make, scrollWithin } from '../dom.ts';
 import { UNFILTERED, type Filtered } from '../filters.ts';
 import { onKeys } from '../input.ts';
-import { callSelection, type Selection } from './selection.ts';
+import { clamp } from '../view.ts';
+import { callSelection, type Selection, isSentByAudit } from './selection.ts';
 
 /** The list has this many steps before and after the one for which it was drawn. */
-const REACH = 60;
+const STEPS_AROUND = 60;
 const MARKED_MAX = 50;
 const PAGE_STEPS = 10;
 
@@ -26,7 +27,7 @@ export interface StepLook {
 
 interface StepHandlers {
   choose(step: Selection): void;
-  lookOf(step: Selection): StepLook;
+  findLook(step: Selection): StepLook;
 }
 
 export class StepList {
@@ -39,8 +40,8 @@ export class StepList {
   #order = new Int32Array();
   #markedRows: readonly number[] = [];
   #selection: Selection | undefined;
-  /** The position for which the list was drawn. */
-  #middle = Infinity;
+  /** The position around which the list was drawn. Infinity makes the next `show` draw it again. */
+  #drawnAround = Infinity;
 
   constructor(calls: CallTable, others: readonly Selection[], handlers: StepHandlers) {
     this.#calls = calls;
@@ -61,7 +62,9 @@ export class StepList {
   filter({ isShown, isRepeatShown }: Filtered): void {
     const { length, starts } = this.#calls;
     const order = new Int32Array(length + this.#others.length);
-    let [count, other] = [0, 0];
+    let count = 0;
+    let other = 0;
+    // Merges the calls and the other steps by time. The last round adds the other steps that follow all calls.
     for (let row = 0; row <= length; row++) {
       const time = row < length ? starts[row] : Infinity;
       for (; other < this.#others.length && this.#others[other].from <= time; other++) {
@@ -77,13 +80,13 @@ export class StepList {
   /** Keeps these calls in the list, however far they are from the selection. Takes effect at the next `show`. */
   mark(rows: readonly number[]): void {
     this.#markedRows = rows.slice(-MARKED_MAX);
-    this.#middle = Infinity;
+    this.#drawnAround = Infinity;
   }
 
   show(selection: Selection | undefined): void {
     this.#selection = selection;
     const { position, isListed } = this.#locate();
-    if (Math.abs(position - this.#middle) > REACH / 2) this.#draw(position);
+    if (Math.abs(position - this.#drawnAround) > STEPS_AROUND / 2) this.#draw(position);
     const id = `step-${position}`;
     for (const line of this.frame.children) line.ariaSelected = String(isListed && line.id === id);
     if (isListed) this.frame.setAttribute('aria-activedescendant', id);
@@ -113,8 +116,10 @@ export class StepList {
   #move(distance: number): void {
     if (this.#order.length === 0) return;
     const { position, isListed } = this.#locate();
-    const wanted = position + distance - (isListed || distance < 0 ? 0 : 1);
-    this.#handlers.choose(this.#stepAt(Math.min(Math.max(0, wanted), this.#order.length - 1)));
+    // If the selection is between two steps, `position` is already one step forward.
+    const isAhead = !isListed && distance >= 0;
+    const wanted = position + distance - (isAhead ? 1 : 0);
+    this.#handlers.choose(this.#stepAt(clamp(wanted, 0, this.#order.length - 1)));
   }
 
   #stepAt(position: number): Selection {
@@ -123,9 +128,9 @@ export class StepList {
   }
 
   #draw(middle: number): void {
-    this.#middle = middle;
+    this.#drawnAround = middle;
     const count = this.#order.length;
-    const near = Array.from({ length: 2 * REACH + 1 }, (_, place) => middle - REACH + place);
+    const near = Array.from({ length: 2 * STEPS_AROUND + 1 }, (_, place) => middle - STEPS_AROUND + place);
     const marked = this.#markedRows.map((row) => this.#order.indexOf(row));
     const positions = [...new Set([...near, ...marked])].filter(
       (position) => position >= 0 && position < count,
@@ -146,9 +151,9 @@ export class StepList {
   #line(position: number): HTMLElement {
     const step = this.#stepAt(position);
     const { call, fault, repeat, title, from } = step;
-    const { isMarked, isCulprit, hasCode } = this.#handlers.lookOf(step);
+    const { isMarked, isCulprit, hasCode } = this.#handlers.findLook(step);
     const kind = call?.outcome ?? repeat?.type ?? (fault === undefined ? 'event' : 'fault');
-    const sender = call?.isAudit === false ? `process ${call.invoke.process}` : (call ?? repeat) && 'audit';
+    const sender = isSentByAudit(step) ? 'audit' : call && `process ${call.invoke.process}`;
     const who = sender && [sender, call ? nodeOf(call) : repeat?.node].filter(Boolean).join(' · ');
     const outcome = kind === 'fail' || kind === 'info' ? `${kind}: ` : '';
     const line = this.#option(

@@ -9,13 +9,13 @@ import { toLanes, type Lane, type RowFilter } from '../calls.ts';
 import { unpackTrace } from '../columns.ts';
 import type { PageData } from '../data.ts';
 import { DiagramControls } from '../diagram/controls.ts';
-import { element } from '../dom.ts';
+import { element, onClick } from '../dom.ts';
 import { Filters, UNFILTERED, type Filtered } from '../filters.ts';
 import { listenToKeys, listenToPointer, stepFrom } from '../input.ts';
 import { periodAround } from '../marked.ts';
 import { Overview } from '../overview.ts';
 import { byCompletion, type Completed } from '../stats.ts';
-import { redraws, showTip } from '../surface.ts';
+import { createRedrawScheduler, showTip } from '../surface.ts';
 import { goTo } from '../tabs.ts';
 import { Timeline } from '../timeline.ts';
 import { TimeView } from '../view.ts';
@@ -28,7 +28,6 @@ import { StepList } from './step-list.ts';
 
 /** The elements to which ../../viewer/links.ts has given something to select. */
 const LINKS = '[data-operation], [data-fault], [data-from]';
-/** The button that selects the failure. */
 const FAILURE_ID = 'show-failure';
 /** A period without operations is shown with this share of the run around it, at least. */
 const CONTEXT_SHARE = 0.05;
@@ -45,17 +44,17 @@ export class Viewer {
   readonly #steps: StepList;
   readonly #moment: MomentPanel;
   /** Undefined if the run was not traced. */
-  readonly #trace: DiagramControls | undefined;
+  readonly #diagram: DiagramControls | undefined;
   readonly #audit: Audit | undefined;
   readonly #schedule: () => void;
-  /** The elements that mark a problem's operations. */
-  readonly #problems = [...document.querySelectorAll<HTMLElement>('[data-operations]')];
-  #problem: HTMLElement | undefined;
+  readonly #problemLinks = [...document.querySelectorAll<HTMLElement>('[data-operations]')];
+  #markedProblem: HTMLElement | undefined;
   #filtered = UNFILTERED;
   #lanes: readonly Lane[];
   #selection: Selection | undefined;
-  /** The operations of the problem that the reader looks at, and what is red: operations, or else its moment. */
+  /** The operations of the marked problem. */
   #marked: readonly PlacedCall[] = [];
+  /** What is drawn red: the problem's impossible operations, or its moment if it has no operations. */
   #culprits: readonly Selection[] = [];
 
   constructor(data: PageData, calls: CallTable, address: Address) {
@@ -71,55 +70,59 @@ export class Viewer {
     this.view = new TimeView(ends.reduce((latest, end) => Math.max(latest, end), calls.last) + 1);
     this.#audit = data.audit && new Audit(data.audit, calls);
     const content = {
-      ...{ faults, problems, marked: [], lanes: this.#lanes, isShown: UNFILTERED.isShown },
+      faults,
+      problems,
+      marked: [],
+      lanes: this.#lanes,
+      isShown: UNFILTERED.isShown,
       bands: this.#audit?.listBands(UNFILTERED) ?? [],
       isCulprit: (selection: Selection) => this.#isCulprit(selection),
     };
     this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.view, content);
     this.#overview = new Overview(element('overview-canvas', HTMLCanvasElement), this.view, data);
-    this.#trace = data.trace && new DiagramControls(data, data.trace, items, select);
+    this.#diagram = data.trace && new DiagramControls(data, data.trace, items, select);
     this.#moment = new MomentPanel(data, items, address, select);
     const steps = [...this.#moment.listSteps(), ...(this.#audit?.listSteps() ?? [])];
     this.#names = new SelectionNames({ calls, faults, items, steps, logs: this.#moment.logs });
     this.#steps = new StepList(calls, [...faults.map(faultSelection), ...steps], {
       choose: select,
-      lookOf: (step) => ({
+      findLook: (step) => ({
         isMarked: this.#marked.some(({ row }) => row === step.call?.row),
         isCulprit: this.#isCulprit(step),
         hasCode: step.fault === undefined && this.#moment.findCode(step).length > 0,
       }),
     });
-    this.#schedule = redraws(this.#timeline.surface.canvas, () => this.#drawTimeline());
+    this.#schedule = createRedrawScheduler(this.#timeline.surface.canvas, () => this.#drawTimeline());
     this.#filters = new Filters(calls, data);
   }
 
   /** Opens at what the address names. `filtered` gets the calls that pass the filters, now and at each change. */
   start(filtered: (completed: Completed) => void): void {
-    const count = (isShown?: RowFilter): void => {
+    const updateCompleted = (isShown?: RowFilter): void => {
       const completed = byCompletion(this.#calls, isShown);
       this.#overview.setCalls(completed);
       filtered(completed);
     };
-    count();
-    this.#trace?.start(this.view, this.#address, () => this.#record());
+    updateCompleted();
+    this.#diagram?.start(this.view, this.#address, () => this.#writeAddress());
     this.#filters.start(this.#address, (change) => {
-      count(change.isShown);
+      updateCompleted(change.isShown);
       this.#filter(change);
     });
     this.view.onChange(this.#schedule);
-    for (const view of [this.view, this.#trace?.view]) view?.onChange(() => this.#record());
+    for (const view of [this.view, this.#diagram?.view]) view?.onChange(() => this.#writeAddress());
     this.#listenToTimeline();
     this.#listenToPage();
-    this.#address.follow(() => this.#restore());
+    this.#address.follow(() => this.#readAddress());
     this.draw();
     // The lists can scroll to the selection only when they have their size: now, and whenever their tab opens.
     this.#showSelection();
-    redraws(element('viewer', HTMLElement), () => this.#showSelection());
+    createRedrawScheduler(element('viewer', HTMLElement), () => this.#showSelection());
   }
 
   draw(): void {
     this.#drawTimeline();
-    this.#trace?.draw();
+    this.#diagram?.draw();
   }
 
   #drawTimeline(): void {
@@ -134,36 +137,38 @@ export class Viewer {
     this.#timeline.set({ lanes: this.#lanes, bands: this.#audit?.listBands(filtered) ?? [] });
     this.#steps.filter(filtered);
     this.#moment.logs.followNode(node);
-    this.#trace?.followNode(node);
+    this.#diagram?.followNode(node);
     this.#showSelection();
     // The period of the messages around a selection depends on their filters.
-    if (this.#trace !== undefined) this.#record();
+    if (this.#diagram !== undefined) this.#writeAddress();
   }
 
-  /** Writes all that `#restore` reads, because the periods in view depend on the way that led to a selection. */
-  #record(): void {
-    const isUsual = this.#problem === undefined || this.#problem.id === FAILURE_ID;
+  /** Also writes the periods in view, because they depend on how the reader reached the selection. */
+  #writeAddress(): void {
+    const isDefault = this.#markedProblem === undefined || this.#markedProblem.id === FAILURE_ID;
     this.#address.set({
-      marked: isUsual ? undefined : String(this.#problems.findIndex((link) => link === this.#problem)),
+      marked: isDefault
+        ? undefined
+        : String(this.#problemLinks.findIndex((link) => link === this.#markedProblem)),
       select: this.#names.name(this.#selection),
       zoom: this.view.field,
-      'messages-zoom': this.#trace?.view.field,
+      'messages-zoom': this.#diagram?.view.field,
     });
   }
 
-  /** What the address leaves out or gets wrong is as in a fresh page: at the failure, if there is one. */
-  #restore(): void {
+  /** If the address lacks a field or has a wrong one, the page shows its default: the failure, if there is one. */
+  #readAddress(): void {
     const address = this.#address;
-    const named = this.#problems.find((_, place) => String(place) === address.get('marked'));
-    const problem = named ?? this.#problems.find(({ id }) => id === FAILURE_ID);
+    const named = this.#problemLinks.find((_, place) => String(place) === address.get('marked'));
+    const problem = named ?? this.#problemLinks.find(({ id }) => id === FAILURE_ID);
     this.view.reset();
-    this.#trace?.showStart();
+    this.#diagram?.showStart();
     this.#mark(undefined, [], []);
-    if (problem !== undefined) this.#follow(problem);
+    if (problem !== undefined) this.#followLink(problem);
     const selection = this.#names.find(address.get('select'), problem && this.#selection);
     if (problem === undefined || selection !== this.#selection) this.#select(selection);
     this.view.showField(address.get('zoom'));
-    this.#trace?.view.showField(address.get('messages-zoom'));
+    this.#diagram?.view.showField(address.get('messages-zoom'));
   }
 
   #mark(
@@ -171,7 +176,7 @@ export class Viewer {
     calls: readonly PlacedCall[],
     culprits: readonly Selection[],
   ): void {
-    this.#problem = problem;
+    this.#markedProblem = problem;
     this.#marked = calls;
     this.#culprits = culprits;
     this.#steps.mark(calls.map(({ row }) => row));
@@ -179,7 +184,7 @@ export class Viewer {
 
   #isCulprit({ call, title, at, to, isOutage }: Selection): boolean {
     // All outages end with the audit, and one problem names them all.
-    if (isOutage === true) return Number(this.#problem?.dataset.until) === to;
+    if (isOutage === true) return Number(this.#markedProblem?.dataset.until) === to;
     return this.#culprits.some((culprit) =>
       call === undefined ? culprit.title === title && culprit.at === at : culprit.call?.row === call.row,
     );
@@ -191,9 +196,9 @@ export class Viewer {
     view.anchor = selection?.at;
     if (selection !== undefined && (selection.to < view.from || selection.from > view.to))
       view.show(selection.at - view.span / 2, selection.at + view.span / 2);
-    this.#trace?.select(selection);
+    this.#diagram?.select(selection);
     this.#showSelection();
-    this.#record();
+    this.#writeAddress();
   }
 
   #showSelection(): void {
@@ -218,7 +223,7 @@ export class Viewer {
   }
 
   /** Selects what an element's data attributes name, and fits the timeline to it. Returns the calls that it names. */
-  #follow(link: HTMLElement): PlacedCall[] {
+  #followLink(link: HTMLElement): PlacedCall[] {
     const { operation, fault, operations, culprits = '', until } = link.dataset;
     const findCalls = (indices = ''): PlacedCall[] =>
       indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
@@ -227,12 +232,13 @@ export class Viewer {
     const call = blamed.at(-1) ?? calls.at(-1);
     let selection = call === undefined ? this.#names.readLink(link) : callSelection(call);
     if (fault !== undefined) selection = faultSelection(this.#faults[Number(fault)]);
-    if (operations !== undefined)
-      this.#mark(link, calls, call === undefined ? [selection] : blamed.map(callSelection));
-    const { from, to } = until === undefined ? selection : this.#names.readLink(link);
-    if (operations !== undefined && calls.length > 0 && until === undefined)
-      this.view.show(...periodAround(calls));
-    else if (operations !== undefined || from < this.view.from || to > this.view.to) {
+    // Only the link of a whole problem lists `operations`, and only that of a lasting state has `until`.
+    const isProblem = operations !== undefined;
+    const isLasting = until !== undefined;
+    if (isProblem) this.#mark(link, calls, call === undefined ? [selection] : blamed.map(callSelection));
+    const { from, to } = isLasting ? this.#names.readLink(link) : selection;
+    if (isProblem && calls.length > 0 && !isLasting) this.view.show(...periodAround(calls));
+    else if (isProblem || from < this.view.from || to > this.view.to) {
       const end = Math.min(to, this.view.max);
       const margin = Math.max((end - from) / 5, this.view.max * CONTEXT_SHARE);
       this.view.show(from - margin, end + margin);
@@ -242,13 +248,9 @@ export class Viewer {
   }
 
   #listenToPage(): void {
-    const zooms: Readonly<Record<string, () => void>> = {
-      'zoom-in': () => this.view.zoom(0.5),
-      'zoom-out': () => this.view.zoom(2),
-      'zoom-all': () => this.view.reset(),
-    };
-    for (const [id, zoom] of Object.entries(zooms))
-      element(id, HTMLButtonElement).addEventListener('click', zoom);
+    onClick('zoom-in', () => this.view.zoom(0.5));
+    onClick('zoom-out', () => this.view.zoom(2));
+    onClick('zoom-all', () => this.view.reset());
     document.addEventListener('click', ({ target }) => {
       const link = target instanceof Element ? target.closest<HTMLElement>(LINKS) : null;
       // A reader who has marked text in a row wants to copy it.
@@ -259,8 +261,8 @@ export class Viewer {
       const problem = link
         .closest('.problem, .first-screen')
         ?.querySelector<HTMLElement>('.actions [data-operations]');
-      const around = problem && link.dataset.operations === undefined ? this.#follow(problem) : [];
-      const calls = [...around, ...this.#follow(link)];
+      const around = problem && link.dataset.operations === undefined ? this.#followLink(problem) : [];
+      const calls = [...around, ...this.#followLink(link)];
       if (!calls.every(({ row }) => this.#filtered.isShown(row))) this.#filters.clear();
     });
   }

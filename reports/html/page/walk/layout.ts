@@ -31,7 +31,7 @@ export function layOutWalk(items: readonly WalkItem[], firstPoint: number): Walk
   const bars = items.map(() => ({ from: 0, point: 0, to: 0 }));
   let x = 0;
   let nextPoint = firstPoint;
-  for (const { place, edge } of edgesOf(items)) {
+  for (const { place, edge } of listEdges(items)) {
     const bar = bars[place];
     const { width, stateWidth = 0 } = items[place];
     x = Math.max(x + GAP, { from: 0, point: nextPoint, to: bar.from + width }[edge]);
@@ -43,7 +43,7 @@ export function layOutWalk(items: readonly WalkItem[], firstPoint: number): Walk
 }
 
 /** All starts, points and ends from left to right. Fractions put a point between two entries of the history. */
-function edgesOf(items: readonly WalkItem[]): { place: number; edge: keyof WalkBar }[] {
+function listEdges(items: readonly WalkItem[]): { place: number; edge: keyof WalkBar }[] {
   const edges: { place: number; edge: keyof WalkBar; index: number }[] = [];
   let point = 0;
   items.forEach(({ call: { invoke, completion }, stateWidth }, place) => {

@@ -11,61 +11,52 @@ import type { Point } from '../surface.ts';
 import { layOutWalk, type WalkBar } from './layout.ts';
 import type { Step } from './steps.ts';
 
-/** Pixels: the width of a character, and the height of a row and of its bars. */
-const CHARACTER = 7.3;
-const ROW = 32;
-const BAR = 22;
+/** In pixels. */
+const CHARACTER_WIDTH = 7.3;
+const ROW_HEIGHT = 32;
+const BAR_HEIGHT = 22;
 /** Most characters of a label. The words above the picture tell the current step in full. */
 const LABEL_MAX = 28;
 /** A long label keeps its end, because lists and texts grow there. */
 const LABEL_TAIL = 16;
 
-/**
- * Draws the steps, and `others` as bars without a point. Each element of a step has the step's number in `data-step`.
- */
+/** `others` become bars without a point. Each element of a step has the step's number in `data-step`. */
 export function walkPicture(steps: readonly Step[], others: readonly Call[]): HTMLElement {
-  const item = (call: Call) => ({ call, width: widthOf(callWords(call)) });
+  const item = (call: Call) => ({ call, width: labelWidth(callWords(call)) });
   const items = [
     ...steps.map(({ call, possible, after }) => ({
       ...item(call),
-      stateWidth: possible ? widthOf(after) : 0,
+      stateWidth: possible ? labelWidth(after) : 0,
     })),
     ...others.map(item),
   ];
-  const bars = layOutWalk(items, widthOf(steps[0].before));
+  const bars = layOutWalk(items, labelWidth(steps[0].before));
   const processes = [...new Set(items.map(({ call }) => Number(call.invoke.process)))].sort((a, b) => a - b);
   const rows = items.map(({ call }) => 1 + processes.indexOf(Number(call.invoke.process)));
   const end = Math.max(...bars.map(({ to }) => to)) + 2;
   const calls = items.map(({ call }, place) => {
     const step = steps.at(place);
-    const look = step === undefined ? 'aside' : step.possible ? 'taken' : 'stuck';
+    const stepLook = step?.possible ? 'taken' : 'stuck';
+    const look = step === undefined ? 'aside' : stepLook;
     const open = (call.completion?.type ?? 'info') === 'info' ? ' walk-open' : '';
-    return ofStep(step, box(`walk-${look}${open}`, callWords(call), bars[place], rows[place]));
+    return tagWithStep(step, box(`walk-${look}${open}`, callWords(call), bars[place], rows[place]));
   });
-  const points = steps.map((_, place) => ({ x: bars[place].point * CHARACTER, y: rows[place] * ROW + BAR }));
-  const plot = make(
-    'div',
-    { className: 'walk-plot' },
-    stateRow(steps, bars, end),
-    ...calls,
-    ...order(steps, points),
-  );
-  plot.style.width = `${end * CHARACTER}px`;
-  const names = ['state', ...processes.map((process) => `process ${process}`)].map((name) =>
-    make('div', {}, name),
-  );
-  const picture = make(
-    'div',
-    { className: 'walk-rows' },
-    make('div', { className: 'walk-names' }, ...names),
-    plot,
-  );
-  picture.style.setProperty('--row', `${ROW}px`);
-  picture.style.setProperty('--bar', `${BAR}px`);
+  const points = steps.map((_, place) => ({
+    x: bars[place].point * CHARACTER_WIDTH,
+    y: rows[place] * ROW_HEIGHT + BAR_HEIGHT,
+  }));
+  const parts = [stateRow(steps, bars, end), ...calls, ...drawOrder(steps, points)];
+  const plot = make('div', { className: 'walk-plot' }, ...parts);
+  plot.style.width = `${end * CHARACTER_WIDTH}px`;
+  const names = ['state', ...processes.map((process) => `process ${process}`)];
+  const margin = make('div', { className: 'walk-names' }, ...names.map((name) => make('div', {}, name)));
+  const picture = make('div', { className: 'walk-rows' }, margin, plot);
+  picture.style.setProperty('--row', `${ROW_HEIGHT}px`);
+  picture.style.setProperty('--bar', `${BAR_HEIGHT}px`);
   return picture;
 }
 
-function widthOf(words: string): number {
+function labelWidth(words: string): number {
   return Math.min(LABEL_MAX, words.length) + 2;
 }
 
@@ -75,43 +66,40 @@ function stateRow(steps: readonly Step[], bars: readonly WalkBar[], end: number)
     possible && before !== after ? [{ from: bars[place].point, state: after }] : [],
   );
   const boxes = [{ from: 0, state: steps[0].before }, ...changes].map(({ from, state }, place) => {
-    const to = changes.at(place)?.from ?? Math.max(end, from + widthOf(state));
+    const to = changes.at(place)?.from ?? Math.max(end, from + labelWidth(state));
     return box('walk-state', state, { from, to }, 0);
   });
   return make('div', { className: 'walk-states' }, ...boxes);
 }
 
 /** A point for each step, and a line to it from the last possible step before it. */
-function order(steps: readonly Step[], points: readonly Point[]): HTMLElement[] {
+function drawOrder(steps: readonly Step[], points: readonly Point[]): HTMLElement[] {
   let last: Point | undefined;
   return steps.flatMap((step, place) => {
     const point = points[place];
     const start = last ?? point;
     if (step.possible) last = point;
     const look = step.possible ? '' : ' walk-stuck';
-    const line = placed(make('div', { className: `walk-line${look}` }), start);
+    const line = moveTo(make('div', { className: `walk-line${look}` }), start);
     line.style.width = `${Math.hypot(point.x - start.x, point.y - start.y)}px`;
     line.style.rotate = `${Math.atan2(point.y - start.y, point.x - start.x)}rad`;
-    return [line, ofStep(step, placed(make('div', { className: `walk-point${look}` }), point))];
+    return [line, tagWithStep(step, moveTo(make('div', { className: `walk-point${look}` }), point))];
   });
 }
 
 function box(look: string, words: string, { from, to }: Omit<WalkBar, 'point'>, row: number): HTMLElement {
-  const made = make(
-    'div',
-    { className: `walk-bar ${look}`, title: words },
-    make('span', {}, shortened(words, LABEL_MAX, LABEL_TAIL)),
-  );
-  made.style.width = `${(to - from) * CHARACTER}px`;
-  return placed(made, { x: from * CHARACTER, y: row * ROW });
+  const label = make('span', {}, shortened(words, LABEL_MAX, LABEL_TAIL));
+  const made = make('div', { className: `walk-bar ${look}`, title: words }, label);
+  made.style.width = `${(to - from) * CHARACTER_WIDTH}px`;
+  return moveTo(made, { x: from * CHARACTER_WIDTH, y: row * ROW_HEIGHT });
 }
 
-function placed(part: HTMLElement, { x, y }: Point): HTMLElement {
+function moveTo(part: HTMLElement, { x, y }: Point): HTMLElement {
   Object.assign(part.style, { left: `${x}px`, top: `${y}px` });
   return part;
 }
 
-function ofStep(step: Step | undefined, part: HTMLElement): HTMLElement {
+function tagWithStep(step: Step | undefined, part: HTMLElement): HTMLElement {
   if (step !== undefined) part.dataset.step = String(step.number);
   return part;
 }

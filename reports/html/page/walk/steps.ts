@@ -6,10 +6,9 @@ import type { Call } from '../../../../harness/history/operation.ts';
 import { canonical } from '../../../../harness/base/json.ts';
 import type { CallTable } from '../call-table.ts';
 import { lowerBound } from '../../../../harness/base/searching.ts';
-import { sums } from '../columns.ts';
+import { runningSums } from '../columns.ts';
 import type { WalkData } from '../data.ts';
 
-/** The most calls that `othersDuring` returns. */
 const OTHERS_MAX = 12;
 
 export interface Step {
@@ -38,7 +37,7 @@ export class Steps {
     this.#invocations = new Float64Array(calls.length);
     const index = calls.invoked('index');
     for (let row = 0; row < calls.length; row++) this.#invocations[row] = index(row);
-    this.#order = sums(data.order).concat(data.stuck.map(({ operation }) => operation));
+    this.#order = runningSums(data.order).concat(data.stuck.map(({ operation }) => operation));
     this.count = this.#order.length;
     this.possible = data.order.length;
   }
@@ -55,9 +54,7 @@ export class Steps {
     };
   }
 
-  /**
-   * The first calls on the same key that began during these steps and did not fail, but are not in the linearization.
-   */
+  /** The first calls on the same key that began during these steps, did not fail, and are not in the order. */
   othersDuring(steps: readonly Step[]): Call[] {
     const from = Math.min(...steps.map(({ call }) => call.invoke.index));
     const to = Math.max(...steps.map(({ call }) => (call.completion ?? call.invoke).index));

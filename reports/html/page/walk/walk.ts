@@ -7,16 +7,16 @@ import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts
 import type { Address } from '../address.ts';
 import type { CallTable } from '../call-table.ts';
 import type { WalkData } from '../data.ts';
-import { element, facts, make } from '../dom.ts';
+import { element, facts, make, onClick } from '../dom.ts';
 import { isTransaction } from '../keys.ts';
 import { goTo } from '../tabs.ts';
-import { formatSeconds } from '../view.ts';
+import { formatSeconds, clamp } from '../view.ts';
 import { onKeys } from '../input.ts';
 import { walkPicture } from './picture.ts';
 import { Steps, type Step } from './steps.ts';
 
 /** The picture has this many steps before and after the step for which it was drawn. */
-const REACH = 24;
+const STEPS_AROUND = 24;
 
 /** Shows the first linearization, if there is one. Each `button[data-walk]` opens the one of its problem group. */
 export function startWalk(walks: readonly WalkData[], calls: CallTable, address: Address): Walk | undefined {
@@ -37,8 +37,8 @@ class Walk {
   #walk: WalkData;
   #steps: Steps;
   #current = 0;
-  /** The step for which the picture was drawn. */
-  #middle = Infinity;
+  /** The step around which the picture was drawn. Infinity makes the next move draw it again. */
+  #drawnAround = Infinity;
 
   constructor(walks: readonly WalkData[], calls: CallTable, address: Address) {
     const findNamed = (): WalkData =>
@@ -68,8 +68,8 @@ class Walk {
     const point = picture.querySelector<HTMLElement>('.walk-point.walk-current');
     const names = picture.querySelector('.walk-names');
     if (point === null || names === null) return;
-    const [width, height] = [picture.clientWidth - names.clientWidth, picture.clientHeight];
-    picture.scrollTo(point.offsetLeft - width / 2, point.offsetTop - height / 2);
+    const width = picture.clientWidth - names.clientWidth;
+    picture.scrollTo(point.offsetLeft - width / 2, point.offsetTop - picture.clientHeight / 2);
   }
 
   #open(walk: WalkData): Steps {
@@ -80,17 +80,18 @@ class Walk {
     element('walk-subject', HTMLElement).textContent =
       `: problem ${walk.number}${key === undefined ? '' : `, ${subject} ${showKey(key)}`}`;
     this.#number.max = String(steps.count);
-    this.#middle = Infinity;
+    this.#drawnAround = Infinity;
     return steps;
   }
 
   #moveTo(wanted: number): void {
     const steps = this.#steps;
-    const current = Math.min(Math.max(0, wanted), steps.count - 1);
+    const current = clamp(wanted, 0, steps.count - 1);
     this.#current = current;
-    if (Math.abs(current - this.#middle) > REACH / 2) {
-      this.#middle = current;
-      const [from, to] = [Math.max(0, current - REACH), Math.min(steps.count, current + REACH + 1)];
+    if (Math.abs(current - this.#drawnAround) > STEPS_AROUND / 2) {
+      this.#drawnAround = current;
+      const from = Math.max(0, current - STEPS_AROUND);
+      const to = Math.min(steps.count, current + STEPS_AROUND + 1);
       const near = Array.from({ length: to - from }, (_, place) => steps.at(from + place));
       this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near)));
     }
@@ -110,8 +111,7 @@ class Walk {
       next: by(1),
       last: () => this.#moveTo(this.#steps.possible),
     };
-    for (const [name, move] of Object.entries(moves))
-      element(`walk-${name}`, HTMLButtonElement).addEventListener('click', move);
+    for (const [name, move] of Object.entries(moves)) onClick(`walk-${name}`, move);
     const { first, back, next, last } = moves;
     onKeys(this.#picture, {
       Home: first,
@@ -139,16 +139,13 @@ function describe({ number, call, possible, before, after }: Step, steps: Steps)
   const choice = candidates > 1 ? ` (candidate ${number - steps.possible + 1} of ${candidates})` : '';
   const title = possible ? `Step ${position} of ${last}` : `Step ${last} is impossible${choice}`;
   const node = nodeOf(call);
+  const caller = `process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`}`;
   return [
     make('strong', { className: possible ? '' : 'walk-stuck' }, `${title}: ${callWords(call)}`),
     facts([
       ['State before', before],
       [possible ? 'State after' : 'Why it is impossible', after],
-      [
-        'Called',
-        `by process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`} ` +
-          `at ${formatSeconds(call.invoke.time)}`,
-      ],
+      ['Called', `by ${caller} at ${formatSeconds(call.invoke.time)}`],
     ]),
   ];
 }

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { countOutcomes } from '../../../../harness/history/operation.ts';
-import { decisionsIn } from '../../../../reports/decisions.ts';
+import { readDecisions } from '../../../../reports/decisions.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
 import { simulate } from '../../../support/simulate.ts';
 import { verdictOn } from '../../../support/verdict.ts';
@@ -21,7 +21,7 @@ describe('Fast Paxos in the simulator', function () {
       assert.deepEqual(run.problems, [], `seed ${seed}`);
       assert.equal(await verdictOn(run, target, workload), true, `seed ${seed}`);
       assert.ok((countOutcomes(run.history)['write']?.ok ?? 0) > 100, `seed ${seed}`);
-      const { kinds = [], collisions } = decisionsIn(run.logs) ?? {};
+      const { kinds = [], collisions } = readDecisions(run.logs) ?? {};
       assert.deepEqual(
         kinds.map(({ round }) => round),
         ['fast', 'classic', 'recovered'],

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { verify } from '../../../../harness/api/mocha.ts';
 import { countOutcomes } from '../../../../harness/history/operation.ts';
-import { decisionsIn } from '../../../../reports/decisions.ts';
+import { readDecisions } from '../../../../reports/decisions.ts';
 import { decisionsSection } from '../../../../reports/html/decisions-section.ts';
 import { inSimulator } from '../../../support/in-simulator.ts';
 import { assertRepeatable } from '../../../support/repeatable.ts';
@@ -33,7 +33,7 @@ describe('Multi-Paxos in the simulator', function () {
 
   it('should decide in three message delays, and draw them in its report without collisions', async () => {
     const run = await simulate({ target, seed: 1, workload, rate: 100, nemesis: 'none', timeLimitMs: 5000 });
-    const decisions = decisionsIn(run.logs) ?? assert.fail('nodes tell nothing');
+    const decisions = readDecisions(run.logs) ?? assert.fail('nodes tell nothing');
     const [classic = assert.fail(), ...others] = decisions.kinds;
     assert.deepEqual([classic.round, others, decisions.collisions], ['classic', [], undefined]);
     assert.deepEqual(

@@ -1,7 +1,7 @@
 /** What the page's script is given: log lines that fit a table, and one mark for each group of problems. */
 import assert from 'node:assert/strict';
 import { gunzipSync } from 'node:zlib';
-import { encodePayload, logLines, walksOf } from '../../../../reports/html/payload.ts';
+import { encodePayload, logLines, listWalks } from '../../../../reports/html/payload.ts';
 import { longRecord } from '../../../support/run-record.ts';
 
 describe('payload of the page', () => {
@@ -30,7 +30,7 @@ describe('payload of the page', () => {
   });
 
   it('should have a walk only if the history has its calls', () => {
-    assert.equal(walksOf(record).length, 1);
-    assert.equal(walksOf({ ...record, history: record.history.slice(0, 100) }).length, 0);
+    assert.equal(listWalks(record).length, 1);
+    assert.equal(listWalks({ ...record, history: record.history.slice(0, 100) }).length, 0);
   });
 });

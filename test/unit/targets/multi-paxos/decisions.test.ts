@@ -2,7 +2,7 @@
  * The leader's statistics on its decisions: message delays, as the messages counted them, and milliseconds.
  */
 import assert from 'node:assert/strict';
-import { decisionsIn, type DecidedAlike } from '../../../../reports/decisions.ts';
+import { readDecisions, type DelayBucket } from '../../../../reports/decisions.ts';
 import { node as program } from '../../../../targets/multi-paxos/node.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 
@@ -15,14 +15,14 @@ const WRITES = 5;
 async function decided(
   nodes: number,
   prepare: (fabric: Fabric) => void = () => undefined,
-): Promise<readonly DecidedAlike[]> {
+): Promise<readonly DelayBucket[]> {
   const fabric = await Fabric.up({ nodes, program });
   const leader = await fabric.leader();
   prepare(fabric);
   for (let value = 0; value < WRITES; value++) await fabric.ask(leader, 'write', { key: 'x', value });
   await fabric.run(2000);
   const lines = fabric.lines.map(({ fields, ...line }) => ({ ...line, ...fields }));
-  const { kinds = [], collisions } = decisionsIn({ all: lines }) ?? {};
+  const { kinds = [], collisions } = readDecisions({ all: lines }) ?? {};
   assert.deepEqual([kinds.map(({ round }) => round), collisions], [['classic'], undefined]);
   return kinds.flatMap(({ byDelays }) => byDelays);
 }

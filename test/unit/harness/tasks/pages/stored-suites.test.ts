@@ -8,7 +8,7 @@ import { writeJournal } from '../../../../../harness/suite/journal.ts';
 import { Catalogue } from '../../../../../harness/tasks/pages/catalogue.ts';
 import { mergeShards } from '../../../../../harness/tasks/suite/merge.ts';
 import { writeVerdict } from '../../../../../harness/tasks/suite/verdict.ts';
-import { headlineOf } from '../../../../../reports/suite/suite.ts';
+import { buildHeadline } from '../../../../../reports/suite/suite.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { entryNamed, journalWith, runLine } from '../../../../support/journals.ts';
 import { storeRun } from '../../../../support/store.ts';
@@ -22,7 +22,7 @@ describe('the suites of a store', () => {
 
   const read = () => new Catalogue(store).suite();
   const readHeadline = async () => {
-    const { state, counts } = headlineOf(await read());
+    const { state, counts } = buildHeadline(await read());
     return `${state}: ${counts}`;
   };
 
@@ -44,7 +44,7 @@ describe('the suites of a store', () => {
     await addSuite(20, [runLine(0)]);
     const suite = await read();
     assert.equal(await readHeadline(), 'pass: 1 entry: 1 passed.');
-    assert.match(headlineOf(suite).found, /also have 1 earlier run\./);
+    assert.match(buildHeadline(suite).found, /also have 1 earlier run\./);
     assert.deepEqual(
       suite.failures.map(({ isEarlier }) => isEarlier),
       [true],

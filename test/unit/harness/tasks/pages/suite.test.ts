@@ -14,8 +14,8 @@ import { basename, join } from 'node:path';
 import { Catalogue } from '../../../../../harness/tasks/pages/catalogue.ts';
 import { writeSuite } from '../../../../../harness/tasks/pages/suite-page.ts';
 import { listStore, removeFromStore } from '../../../../../harness/store/list.ts';
-import { tallyOf, under } from '../../../../../reports/suite/runs.ts';
-import { createAgeRule, distinctFailures, headlineOf } from '../../../../../reports/suite/suite.ts';
+import { tallyRuns, filterByFamily } from '../../../../../reports/suite/runs.ts';
+import { createAgeRule, distinctFailures, buildHeadline } from '../../../../../reports/suite/suite.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { sampleRecord } from '../../../../support/run-record.ts';
 import { storeRun } from '../../../../support/store.ts';
@@ -36,16 +36,18 @@ describe('the suite of a store', () => {
     storeRun(store, 1, true, { results: { faults: [partition, { ...kill, confirmed: false }] } });
     storeRun(store, 2, false, { results: { faults: [{ ...kill, family: 'progress' }] } });
     const { runs, families } = await suite();
-    const cells = ['partition', 'kill', 'no faults'].map((family) => tallyOf(under(family, runs)).words);
+    const cells = ['partition', 'kill', 'no faults'].map(
+      (family) => tallyRuns(filterByFamily(family, runs)).words,
+    );
     assert.deepEqual(cells, ['1 run: 1 passed', 'not tested', '1 run: 1 failed']);
     assert.ok(families.includes('clock') && !families.includes('progress'));
   });
 
   it('should rank a failure above an unknown, and that above a pass', async () => {
-    const states = [headlineOf(await suite()).state];
+    const states = [buildHeadline(await suite()).state];
     for (const valid of [true, 'unknown', false] as const) {
       storeRun(store, states.length, valid);
-      states.push(headlineOf(await suite()).state);
+      states.push(buildHeadline(await suite()).state);
     }
     assert.deepEqual(states, ['unknown', 'pass', 'unknown', 'fail']);
   });

@@ -7,7 +7,7 @@ import { lowerBound } from '../../../../../harness/base/searching.ts';
 import { callAt, callWords, filterRows, toLanes } from '../../../../../reports/html/page/calls.ts';
 import { packedEntries, packHistory } from '../../../../../reports/html/page/columns.ts';
 import { stepFrom } from '../../../../../reports/html/page/input.ts';
-import { keepWorst, runsOf } from '../../../../../reports/html/page/pixels.ts';
+import { keepWorst, listPixelRuns } from '../../../../../reports/html/page/pixels.ts';
 import { TimeView } from '../../../../../reports/html/page/view.ts';
 import { sampleRecord } from '../../../../support/run-record.ts';
 
@@ -177,7 +177,7 @@ describe('merged pixels', () => {
     keepWorst(pixels, 2.5, 3.2, 2);
     keepWorst(pixels, 2.7, 4.5, 1);
     assert.deepEqual(
-      [...runsOf(pixels)],
+      [...listPixelRuns(pixels)],
       [
         { from: 2, to: 4, rank: 2 },
         { from: 4, to: 5, rank: 1 },
@@ -191,7 +191,7 @@ describe('merged pixels', () => {
         const pixels = new Int8Array(20).fill(-1);
         for (const [at, rank] of marks) keepWorst(pixels, at, at + 0.5, rank);
         const painted = new Int8Array(20).fill(-1);
-        for (const { from, to, rank } of runsOf(pixels)) painted.fill(rank, from, to);
+        for (const { from, to, rank } of listPixelRuns(pixels)) painted.fill(rank, from, to);
         assert.deepEqual(painted, pixels);
       }),
     );

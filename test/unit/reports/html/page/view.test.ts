@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { placeCalls } from '../../../../../reports/html/page/calls.ts';
-import { bucketOf, byCompletion, toBuckets } from '../../../../../reports/html/page/stats.ts';
+import { summarizeBucket, byCompletion, toBuckets } from '../../../../../reports/html/page/stats.ts';
 import { faultRows } from '../../../../../reports/html/page/fault-rows.ts';
 import {
   formatMoment,
@@ -111,7 +111,7 @@ describe('statistics over time', () => {
   });
 
   it('should have no latency where nothing succeeded', () => {
-    assert.equal(bucketOf(completed, 100e9, 101e9).latencies, undefined);
+    assert.equal(summarizeBucket(completed, 100e9, 101e9).latencies, undefined);
   });
 });
 

@@ -1,7 +1,7 @@
 /** Items of a trace: found by time, filtered, put into words; and what they make of a node's lane. */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { isLeading, spansOf } from '../../../../../../reports/html/page/diagram/node-spans.ts';
+import { isLeading, computeSpans } from '../../../../../../reports/html/page/diagram/node-spans.ts';
 import {
   isLost,
   messageType,
@@ -130,7 +130,7 @@ describe("a node's lane", () => {
       life(4, 'resume', 'n2'),
       life(6, 'down', 'n2'),
     ];
-    const spans = spansOf(items, ['n1', 'n2', 'n3'], 30);
+    const spans = computeSpans(items, ['n1', 'n2', 'n3'], 30);
     assert.deepEqual(spans.get('n1')?.away, [
       { from: -Infinity, to: 3, what: 'down' },
       { from: 5, to: 6, what: 'paused' },
@@ -153,7 +153,7 @@ describe("a node's lane", () => {
       life(6, 'up'),
       state(7, 'follower', 2),
     ];
-    const roles = spansOf(items, ['n1'], 9).get('n1')?.roles ?? [];
+    const roles = computeSpans(items, ['n1'], 9).get('n1')?.roles ?? [];
     assert.deepEqual(roles, [
       { from: 1, to: 3, what: 'follower', epoch: 1 },
       { from: 3, to: 5, what: 'leader', epoch: 2 },

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { placeCalls } from '../../../../../../reports/html/page/calls.ts';
 import { layOutWalk } from '../../../../../../reports/html/page/walk/layout.ts';
 import { Steps } from '../../../../../../reports/html/page/walk/steps.ts';
-import { walksOf } from '../../../../../../reports/html/payload.ts';
+import { listWalks } from '../../../../../../reports/html/payload.ts';
 import { longRecord } from '../../../../../support/run-record.ts';
 
 describe('walk through a linearization', () => {
   const record = longRecord(200);
-  const stepsIn = (history) => new Steps(walksOf(record)[0], placeCalls(history, 10));
+  const stepsIn = (history) => new Steps(listWalks(record)[0], placeCalls(history, 10));
   const steps = stepsIn(record.history);
   const all = Array.from({ length: steps.count }, (_, number) => steps.at(number));
 
