@@ -1,9 +1,4 @@
-/**
- * The registry of fault families. `--nemesis` names them, and `splitbrain list` shows them in this order.
- *
- * Terms used in this folder: a fault *strikes* the nodes that it acts on. A value is *drawn* when it is chosen at
- * random from the seed. The *ledger* (harness/cluster/ledger.ts) records which faults affect which nodes and links.
- */
+/** The registry of fault families, which `--nemesis` names. */
 import type { FaultFamily } from '../harness/cluster/fault.ts';
 import { offline } from './application/offline.ts';
 import { outage } from './application/outage.ts';

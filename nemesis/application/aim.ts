@@ -1,6 +1,6 @@
 /**
- * Which nodes the faults of an application affect. A fault is planned from the names of the nodes alone, which do not
- * say what a node is. So a plan holds all candidates in random order, and the choice is made when the fault begins.
+ * Selects the nodes for an application's faults. A plan knows only the names of nodes, and not which are instances or
+ * databases. So it lists all candidates in random order, and the choice is made when the fault begins.
  */
 import { z } from 'zod';
 import { type Random, createRandom } from '../../harness/base/random.ts';
@@ -31,7 +31,7 @@ export function findCandidates(
 }
 
 /** The fault of another family, on one node. */
-export function borrowFault(family: FaultFamily, node: NodeId, ledger: FaultLedger): Promise<Fault | string> {
+export function aimAtNode(family: FaultFamily, node: NodeId, ledger: FaultLedger): Promise<Fault | string> {
   const plan = family.plan(node, ledger.cluster.nodes, createRandom(node));
   return family.aim(plan, ledger);
 }

@@ -7,7 +7,7 @@ import { plural } from '../../harness/base/words.ts';
 import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { confirmAnswering, maskedBecause } from '../common/confirm.ts';
+import { confirmAnswering, maskedBecause, confirmedIf } from '../common/confirm.ts';
 import { defineFamily, inState } from '../common/family.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 import { isolate } from '../network/partition-shapes.ts';
@@ -16,7 +16,7 @@ import { CANDIDATES, findCandidates } from './aim.ts';
 
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'conclude' | 'heal'>;
 
-function turnAway(node: NodeId, application: Application): Actions {
+function refuseConnections(node: NodeId, application: Application): Actions {
   let end = (): Promise<number> => Promise.resolve(0);
   return {
     async inject() {
@@ -25,8 +25,7 @@ function turnAway(node: NodeId, application: Application): Actions {
     confirm: () => Promise.resolve(maskedBecause('the proxies count the connections until the fault ends')),
     async conclude() {
       const count = await end();
-      const evidence = plural(count, 'broken connection');
-      return count > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);
+      return confirmedIf(count > 0, plural(count, 'broken connection'));
     },
     async heal() {
       await end();
@@ -35,7 +34,7 @@ function turnAway(node: NodeId, application: Application): Actions {
   };
 }
 
-function silence(kind: string, node: NodeId, application: Application, ledger: FaultLedger): Actions {
+function cutOffSilently(kind: string, node: NodeId, application: Application, ledger: FaultLedger): Actions {
   const cut = cutOff(isolate(node, ledger.cluster.nodes), ledger);
   const outage = createOutage(ledger);
   return {
@@ -86,7 +85,9 @@ export const offline = defineFamily({
     const [node] = found.nodes;
     const { application } = found;
     const actions =
-      kind === 'refused' ? turnAway(node, application) : silence(kind, node, application, ledger);
+      kind === 'refused'
+        ? refuseConnections(node, application)
+        : cutOffSilently(kind, node, application, ledger);
     return Promise.resolve({ ...inState([node], STATES[kind]), ...actions });
   },
 });

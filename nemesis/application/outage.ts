@@ -8,7 +8,7 @@ import { partition } from '../network/partition.ts';
 import { kill } from '../process/kill.ts';
 import { pause } from '../process/pause.ts';
 import { terminate } from '../process/terminate.ts';
-import { CANDIDATES, borrowFault, findCandidates } from './aim.ts';
+import { CANDIDATES, aimAtNode, findCandidates } from './aim.ts';
 
 const FAMILIES: Readonly<Record<string, FaultFamily>> = { kill, terminate, pause, partition };
 
@@ -33,8 +33,9 @@ export const outage = defineFamily({
   async aim({ kind, parameters }, ledger) {
     const found = findCandidates('databases', parameters.nodes, ledger);
     if (typeof found === 'string') return found;
-    const inner = await borrowFault(FAMILIES[kind], found.nodes[0], ledger);
+    const inner = await aimAtNode(FAMILIES[kind], found.nodes[0], ledger);
     if (typeof inner === 'string') return inner;
+    // `named` would make a replay inject the inner family's fault, without the length of an outage.
     const { named: _named, ...fault } = inner;
     return fault;
   },

@@ -1,11 +1,9 @@
 /**
- * Faults between the instances of an application and its databases, at the places in a conversation where drivers and
- * retries go wrong. A proxy that knows the protocol finds those places (harness/databases/statements). Resets at random
- * moments rarely hit them.
+ * Faults between an application's instances and its databases, at the points of the protocol where drivers and retries
+ * go wrong. Resets at random moments rarely hit those, so a proxy finds them (harness/databases/statements).
  *
- * The application's own traffic confirms a fault: the proxy counts what it has affected, and the fault is masked if no
- * occasion came. A statement that may be a read confirms `commit` only in an application that makes no certain writes,
- * such as one that writes through functions or scripts alone.
+ * The proxy counts the statements that it has affected, and the fault is masked if there were none. A statement that
+ * may be a read confirms `commit` only if the application sends no plain writes, and uses only functions or scripts.
  */
 import { z } from 'zod';
 import { eventually } from '../../harness/base/polling.ts';
@@ -23,17 +21,15 @@ type Kind = StatementTrouble['kind'];
 const PERCENT: Range = [15, 50];
 const DELAY_MS: Range = [20, 150];
 /** How many replies each type of commit loses. On a busy machine, the first ones often belong to last attempts. */
-const TURNS = 4;
-/** An application that connects on demand may not have done so when an early fault ends. It has not bypassed us. */
+const LOST_REPLIES = 4;
+/** An application that connects on demand may not have connected yet when an early fault ends. */
 const FIRST_CONNECTION = { withinMs: 3000, everyMs: 100 };
 /** On a busy machine, the planned time may pass before the commits and their retries. The fault waits for them. */
 const OPEN_TRANSACTION = { withinMs: 5000, everyMs: 50 };
-/** Further turns and retries get only this many times the fault's length, so that a short run has other faults too. */
-const PATIENCE = 4;
+/** The fault waits at most this many times its length for further retries, so that a short run has other faults too. */
+const EXTENSION_FACTOR = 4;
 
-const KINDS: Readonly<
-  Record<Kind, { readonly does: string; readonly state: string; readonly counts: string }>
-> = {
+const KINDS: Readonly<Record<Kind, Readonly<Record<'does' | 'state' | 'counts', string>>>> = {
   delay: {
     does: 'delays some statements, so that concurrent requests interleave',
     state: 'statements delayed',
@@ -80,11 +76,7 @@ export const statements = defineFamily({
   kinds: Object.fromEntries(Object.entries(KINDS).map(([kind, { does }]) => [kind, does])),
   aimed: AIMING,
   needs: ['statements'],
-  parameters: z.strictObject({
-    ...AIMED,
-    share: z.number().min(0).max(1),
-    delayMs: z.number().min(0),
-  }),
+  parameters: z.strictObject({ ...AIMED, share: z.number().min(0).max(1), delayMs: z.number().min(0) }),
   draw: (kind, nodes, random, aim = 'all') => ({
     ...drawAim(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
@@ -94,32 +86,36 @@ export const statements = defineFamily({
   aim({ kind: name, parameters: { nodes: candidates, share, delayMs } }, ledger) {
     const found = findCandidates('instances', candidates, ledger);
     if (typeof found === 'string') return Promise.resolve(found);
-    const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
-    const turns = kind === 'commit' ? TURNS : 1;
+    const kind = name as Kind;
+    const nodes = found.nodes.toSorted();
+    const turns = kind === 'commit' ? LOST_REPLIES : 1;
     let end = (): Promise<StatementTally> => Promise.resolve({ affected: 0, wasUsed: true });
     const { time } = ledger.cluster;
-    let [began, armed] = [0, 0];
+    let injectedAt = 0;
+    let armedAt = 0;
     return Promise.resolve({
       description: `${KINDS[kind].state} at ${nodes.join(' ')}`,
       nodes,
       async inject() {
-        began = time.now();
+        injectedAt = time.now();
         end = await found.application.disturb({ kind, from: nodes, share, delayMs, turns });
-        armed = time.now();
+        armedAt = time.now();
       },
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),
       async conclude() {
-        // The proxies first read their catalogs, which can take most of the planned time. The fault makes up for it.
-        const due = time.now();
-        const least = due + armed - began;
-        const most = due + PATIENCE * (due - began);
+        // The proxies first read their catalogs, which can take most of the planned time. The fault lasts that much
+        // longer.
+        const plannedEnd = time.now();
+        const earliestEnd = plannedEnd + armedAt - injectedAt;
+        const latestRetryEnd = plannedEnd + EXTENSION_FACTOR * (plannedEnd - injectedAt);
         const isDone = async (): Promise<boolean> =>
-          time.now() >= least && !(await found.application.awaitsCommit(time.now() < most));
+          time.now() >= earliestEnd && !(await found.application.awaitsCommit(time.now() < latestRetryEnd));
         // A node that another fault has stopped would keep its transactions open.
         if (kind === 'commit' && ledger.healthy().length === ledger.members().length)
           await eventually(isDone, OPEN_TRANSACTION);
         const tally = await end();
+        // `end` can be called repeatedly, and each call returns the current tally.
         await eventually(async () => (await end()).wasUsed, FIRST_CONNECTION);
         return confirm(kind, { ...tally, wasUsed: (await end()).wasUsed });
       },

@@ -1,7 +1,7 @@
 /**
- * Faults at the `step()` calls of an application. Real code does other work between two statements, and a test's code
- * does not, so the gap in which a connection can break or a process can die is far too short. These faults hold an
- * instance in that gap. The instance itself confirms them, by naming the step that it holds.
+ * Faults at the `step()` calls of an application. A test's code does no work between two statements, so the gap in
+ * which a connection can break or a process can die is far shorter than in production. These faults hold an instance in
+ * that gap. The instance confirms them by naming the step at which it is held.
  */
 import { type Random, createRandom } from '../../harness/base/random.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -9,14 +9,14 @@ import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
-import { maskedBecause } from '../common/confirm.ts';
+import { maskedBecause, confirmedIf } from '../common/confirm.ts';
 import { defineFamily } from '../common/family.ts';
 import { kill } from '../process/kill.ts';
 import { pause } from '../process/pause.ts';
-import { CANDIDATES, borrowFault, findCandidates } from './aim.ts';
+import { CANDIDATES, aimAtNode, findCandidates } from './aim.ts';
 
 /** How long one attempt waits for a step. A repeating fault cannot end during that time. */
-const CATCH_MS = { repeating: 200, once: 1500 };
+const AWAIT_STEP_MS = { repeating: 200, once: 1500 };
 const WAIT_MS = [10, 300] as const;
 /** The time between two steps that are held, so that most are not. */
 const GAP_MS = [10, 100] as const;
@@ -33,11 +33,8 @@ function repeatAtSteps(
   let count = 0;
   const holdOne = async (node: NodeId, loop: BackgroundLoop, random: Random): Promise<void> => {
     const waitMs = random.between(...WAIT_MS);
-    const release = await application.holdStep(
-      node,
-      CATCH_MS.repeating,
-      kind === 'wait' ? waitMs : HOLD_MS_MAX,
-    );
+    const holdMs = kind === 'wait' ? waitMs : HOLD_MS_MAX;
+    const release = await application.holdStep(node, AWAIT_STEP_MS.repeating, holdMs);
     if (release !== undefined && kind === 'wait') count++;
     else if (release !== undefined) {
       if ((await application.resetConnections(node)) > 0) count++;
@@ -60,9 +57,8 @@ function repeatAtSteps(
     confirm: () => Promise.resolve(maskedBecause('the steps are counted until the fault ends')),
     async conclude() {
       await stop();
-      const evidence = `${plural(count, 'step')} held`;
       const failure = loops.map((loop) => loop.failure).find(Boolean);
-      return failure ?? (count > 0 ? { confirmed: true, evidence } : maskedBecause(evidence));
+      return failure ?? confirmedIf(count > 0, `${plural(count, 'step')} held`);
     },
     async heal() {
       await stop();
@@ -74,13 +70,13 @@ function repeatAtSteps(
 /** Injects another fault while the node is inside a step. */
 function onceAtStep(inner: Fault, node: NodeId, application: Application): Fault {
   let release: (() => Promise<void>) | undefined;
-  const missed = maskedBecause(`${node} reached no step within ${CATCH_MS.once} ms`);
+  const missed = maskedBecause(`${node} reached no step within ${AWAIT_STEP_MS.once} ms`);
   const { named: _named, ...fault } = inner;
   return {
     ...fault,
     description: `${inner.description} at a step`,
     async inject() {
-      release = await application.holdStep(node, CATCH_MS.once, HOLD_MS_MAX);
+      release = await application.holdStep(node, AWAIT_STEP_MS.once, HOLD_MS_MAX);
       if (release !== undefined) await inner.inject();
     },
     confirm: () => (release === undefined ? Promise.resolve(missed) : inner.confirm()),
@@ -115,7 +111,7 @@ export const steps = defineFamily({
     if (!(await application.hasSteps())) return 'the application has not called step()';
     if (kind === 'wait') return repeatAtSteps(kind, nodes.toSorted(), application, ledger);
     if (kind === 'reset') return repeatAtSteps(kind, nodes.slice(0, 1), application, ledger);
-    const inner = await borrowFault(kind === 'kill' ? kill : pause, nodes[0], ledger);
+    const inner = await aimAtNode(kind === 'kill' ? kill : pause, nodes[0], ledger);
     return typeof inner === 'string' ? inner : onceAtStep(inner, nodes[0], application);
   },
 });

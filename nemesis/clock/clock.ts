@@ -10,25 +10,31 @@ import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { AIMED, AIMING, drawAim } from '../common/aim.ts';
-import { confirmEach, confirmHealed, observationOf, type Observation } from '../common/confirm.ts';
+import {
+  confirmEach,
+  confirmHealed,
+  observeNode,
+  type Observation,
+  otherConditions,
+} from '../common/confirm.ts';
 import { defineNodeFamily, drawWhole } from '../common/family.ts';
 
 /** Tolerance when a clock is compared with its expected value: the time that a probe takes on a busy machine. */
-const RIGHT_MS = 100;
+const TOLERANCE_MS = 100;
 /** How long drift is observed; longer where answers are slow. */
 const WATCH_MS = { least: 400, most: 1600 };
 /**
- * A clock that jumps back and forth is sampled in rounds of SAMPLES. In the first round, the gap between samples is
- * SAMPLE_AFTER times the clock's period. Each further round adds SAMPLE_LATER to that factor.
+ * A strobing clock is sampled in rounds. In the first, the gap between samples is GAP_FACTOR times the clock's period.
+ * Each further round adds GAP_FACTOR_STEP to that factor.
  */
-const SAMPLES = 6;
-const LOOKS_MAX = 3 * SAMPLES;
-const SAMPLE_AFTER = 0.7;
-const SAMPLE_LATER = 0.2;
+const ROUND_SAMPLES = 6;
+const SAMPLES_MAX = 3 * ROUND_SAMPLES;
+const GAP_FACTOR = 0.7;
+const GAP_FACTOR_STEP = 0.2;
 
 /** From half a second to some minutes, each order of magnitude equally likely, as in Jepsen's clock nemesis. */
-const offset = (random: Random): number => sign(random) * Math.round(2 ** random.between(9, 18));
-const sign = (random: Random): number => (random.chance(0.5) ? 1 : -1);
+const drawOffset = (random: Random): number => drawSign(random) * Math.round(2 ** random.between(9, 18));
+const drawSign = (random: Random): number => (random.chance(0.5) ? 1 : -1);
 
 const SKEW = z.strictObject({
   offsetMs: z.number().exactOptional(),
@@ -37,11 +43,9 @@ const SKEW = z.strictObject({
 });
 
 const DRAWS: Readonly<Record<string, (random: Random) => z.infer<typeof SKEW>>> = {
-  jump: (random) => ({ offsetMs: offset(random) }),
-  drift: (random) => ({ driftMs: sign(random) * drawWhole(random, [100, 500]) }),
-  strobe: (random) => ({
-    strobe: { offsetMs: offset(random), everyMs: drawWhole(random, [20, 100]) },
-  }),
+  jump: (random) => ({ offsetMs: drawOffset(random) }),
+  drift: (random) => ({ driftMs: drawSign(random) * drawWhole(random, [100, 500]) }),
+  strobe: (random) => ({ strobe: { offsetMs: drawOffset(random), everyMs: drawWhole(random, [20, 100]) } }),
 };
 
 interface Expected {
@@ -56,21 +60,20 @@ function predict({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs: number
   return strobe === undefined ? [ahead] : [ahead, ahead + strobe.offsetMs];
 }
 
-/** How far a clock is ahead, give or take `wrongMs`, and when it was read. All are in milliseconds. */
+/** How far a clock is ahead, give or take `errorMs`, and when it was read. All are in milliseconds. */
 interface Sample {
   readonly ahead: number;
   readonly at: number;
-  readonly wrongMs: number;
+  readonly errorMs: number;
 }
 
-/** Returns undefined when the node does not answer. */
 async function sampleClock(node: NodeId, cluster: Cluster): Promise<Sample | undefined> {
   const asked = cluster.time.now();
   const ahead = await probeClock(cluster, node, ANSWER_MS);
   const tookMs = (cluster.time.now() - asked) / NANOS_PER_MS;
   return ahead === undefined
     ? undefined
-    : { ahead, at: asked / NANOS_PER_MS + tookMs / 2, wrongMs: tookMs / 2 };
+    : { ahead, at: asked / NANOS_PER_MS + tookMs / 2, errorMs: tookMs / 2 };
 }
 
 /**
@@ -78,69 +81,77 @@ async function sampleClock(node: NodeId, cluster: Cluster): Promise<Sample | und
  * the drift is compared, because the moment at which a real node applied the skew is unknown. Slow answers are less
  * precise, so their samples are further apart. Undefined when answers are too slow to measure it.
  */
-async function drifts(node: NodeId, ownMs: number, { cluster, conditions }: Expected): Promise<Observation> {
+async function drifts(
+  node: NodeId,
+  faultDriftMs: number,
+  { cluster, conditions }: Expected,
+): Promise<Observation> {
   const { driftMs = 0, strobe } = effectOf('clocks', node, conditions);
   const first = await sampleClock(node, cluster);
   for (let watchMs = WATCH_MS.least; first !== undefined && watchMs <= WATCH_MS.most; watchMs *= 2) {
     await cluster.time.sleep(watchMs);
     const second = await sampleClock(node, cluster);
     if (second === undefined) return undefined;
-    const forS = (second.at - first.at) / 1000;
-    const marginMs = Math.abs(ownMs * forS) / 2;
+    const seconds = (second.at - first.at) / 1000;
+    const marginMs = Math.abs(faultDriftMs * seconds) / 2;
     // The uncertainty of both samples must be well below the margin.
-    if (2 * (first.wrongMs + second.wrongMs) >= marginMs) continue;
+    if (2 * (first.errorMs + second.errorMs) >= marginMs) continue;
     const jumps = strobe === undefined ? [0] : [0, strobe.offsetMs, -strobe.offsetMs];
-    return jumps.some((jump) => Math.abs(second.ahead - first.ahead - jump - driftMs * forS) < marginMs);
+    return jumps.some((jump) => Math.abs(second.ahead - first.ahead - jump - driftMs * seconds) < marginMs);
   }
   return undefined;
 }
 
 /**
- * Which of the expected offsets the sample matches: an index into `values`, or -1 for none. Undefined when the answer
- * was too slow to distinguish offsets that differ by `stepMs`.
+ * The index of the offset that the sample matches, or -1. Undefined if the response was too slow to distinguish offsets
+ * that differ by `stepMs`.
  */
-function phaseOf({ ahead, wrongMs }: Sample, values: readonly number[], stepMs: number): number | undefined {
-  const offMs = RIGHT_MS + wrongMs;
-  if (2 * offMs >= Math.abs(stepMs)) return undefined;
-  return values.findIndex((value) => Math.abs(ahead - value) < offMs);
+function matchOffset(
+  { ahead, errorMs }: Sample,
+  offsets: readonly number[],
+  stepMs: number,
+): number | undefined {
+  const marginMs = TOLERANCE_MS + errorMs;
+  if (2 * marginMs >= Math.abs(stepMs)) return undefined;
+  return offsets.findIndex((value) => Math.abs(ahead - value) < marginMs);
 }
 
 /**
- * Whether the clock shows the skew that all active faults predict since `sinceNs`. Takes samples until this fault's
- * `own` skew must have shown. Undefined when the node does not answer, or answers too slowly to measure it.
+ * Whether the clock shows the skew that all active faults predict since `sinceNs`. A strobing clock must show both of
+ * its offsets. Undefined when the node does not answer, or answers too slowly to measure the skew.
  */
-async function isSkewed(node: NodeId, own: ClockSkew, expected: Expected): Promise<Observation> {
-  if (own.driftMs !== undefined) return drifts(node, own.driftMs, expected);
+async function isSkewed(node: NodeId, faultSkew: ClockSkew, expected: Expected): Promise<Observation> {
+  if (faultSkew.driftMs !== undefined) return drifts(node, faultSkew.driftMs, expected);
   const { cluster, conditions, sinceNs } = expected;
-  const skew = effectOf('clocks', node, conditions);
-  const stepMs = own.strobe?.offsetMs ?? own.offsetMs ?? 0;
-  const phases = own.strobe === undefined || skew.strobe === undefined ? 1 : 2;
-  const least = own.strobe === undefined ? 1 : SAMPLES;
-  const seen = new Set<number>();
-  let told = 0;
-  const isOpen = (samples: number): boolean => samples < least || told === 0 || seen.size < phases;
-  for (let samples = 0; samples < (told === 0 ? SAMPLES : LOOKS_MAX) && isOpen(samples); samples++) {
-    if (samples > 0) await cluster.time.sleep(sampleAfterMs(samples, own));
-    const found = await sampleClock(node, cluster);
-    if (found === undefined) return undefined;
-    const could = predict(skew, found.at - sinceNs / NANOS_PER_MS);
-    const phase = phaseOf(found, could, stepMs);
-    if (phase === -1) return false;
-    if (phase === undefined) continue;
-    told++;
-    seen.add(phase);
+  const totalSkew = effectOf('clocks', node, conditions);
+  const stepMs = faultSkew.strobe?.offsetMs ?? faultSkew.offsetMs ?? 0;
+  const offsetsNeeded = faultSkew.strobe === undefined || totalSkew.strobe === undefined ? 1 : 2;
+  const samplesNeeded = faultSkew.strobe === undefined ? 1 : ROUND_SAMPLES;
+  const offsetsSeen = new Set<number>();
+  let conclusive = 0;
+  // If a whole round is inconclusive, the node is too slow, and further rounds would not help.
+  for (let taken = 0; taken < (conclusive === 0 ? ROUND_SAMPLES : SAMPLES_MAX); taken++) {
+    if (taken >= samplesNeeded && offsetsSeen.size >= offsetsNeeded) break;
+    if (taken > 0) await cluster.time.sleep(sampleGapMs(taken, faultSkew));
+    const sample = await sampleClock(node, cluster);
+    if (sample === undefined) return undefined;
+    const match = matchOffset(sample, predict(totalSkew, sample.at - sinceNs / NANOS_PER_MS), stepMs);
+    if (match === -1) return false;
+    if (match === undefined) continue;
+    conclusive++;
+    offsetsSeen.add(match);
   }
-  if (seen.size === phases) return true;
-  return told < least ? undefined : false;
+  if (offsetsSeen.size === offsetsNeeded) return true;
+  return conclusive < samplesNeeded ? undefined : false;
 }
 
 /**
  * Milliseconds between two samples. If the gap plus the time of an answer is exactly one period, every sample shows the
  * same value. So the gap grows with each round.
  */
-function sampleAfterMs(samples: number, { strobe }: ClockSkew): number {
+function sampleGapMs(samples: number, { strobe }: ClockSkew): number {
   const { everyMs } = strobe ?? { everyMs: WATCH_MS.least };
-  return everyMs * (SAMPLE_AFTER + SAMPLE_LATER * Math.floor(samples / SAMPLES));
+  return everyMs * (GAP_FACTOR + GAP_FACTOR_STEP * Math.floor(samples / ROUND_SAMPLES));
 }
 
 function describe({ offsetMs, driftMs, strobe }: ClockSkew): string {
@@ -172,8 +183,8 @@ export const clock = defineNodeFamily({
     const { cluster } = ledger;
     const drawn = new Map(Object.entries(parameters.skews));
     // A spare that leads has no skew of its own, because spares are unknown when faults are drawn.
-    const [usual = {}] = drawn.values();
-    const skews = new Map(nodes.map((node) => [node, drawn.get(node) ?? usual]));
+    const [fallback = {}] = drawn.values();
+    const skews = new Map(nodes.map((node) => [node, drawn.get(node) ?? fallback]));
     const condition: Condition = { of: 'clocks', skews };
     const expect = (conditions: readonly Condition[]): Expected => ({ cluster, conditions, sinceNs });
     let sinceNs = 0;
@@ -185,10 +196,9 @@ export const clock = defineNodeFamily({
         sinceNs = cluster.time.now();
       },
       confirm() {
-        const others = ledger.conditions().filter((other) => other !== condition);
-        const expected = expect([...others, condition]);
+        const expected = expect([...otherConditions(condition, ledger), condition]);
         return confirmEach(nodes, 'say that their clock is wrong in this way', (node) =>
-          observationOf(node, ledger, () => isSkewed(node, skews.get(node) ?? {}, expected)),
+          observeNode(node, ledger, () => isSkewed(node, skews.get(node) ?? {}, expected)),
         );
       },
       async heal() {

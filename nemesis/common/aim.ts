@@ -1,11 +1,9 @@
 /**
- * Which nodes a fault strikes. A *node spec*, or aim, selects them: `one`, `majority`, `leader`, or names of nodes.
- * Nodes are drawn from the seed before the cluster exists, so that the same seed gives the same faults. Who leads or
- * follows is known only when the fault begins, and is looked up then.
+ * Selects the nodes of a fault. They are drawn from the seed before the cluster exists, so that a seed always gives the
+ * same faults. Only leaders and followers are looked up when the fault begins.
  *
- * Users name the nodes of outside systems. If a node has the name of a spec, such as `primary`, the name means that
- * node. A role stands for all its nodes, which are named after it: `app` for `app-1` and `app-2`. `one-of-app` picks
- * one of them.
+ * If a node is named like a node spec, such as `primary`, the name means that node. A role stands for all its nodes:
+ * `app` for `app-1` and `app-2`. `one-of-app` picks one of them.
  */
 import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
@@ -29,7 +27,7 @@ export const AIMS: Readonly<Record<string, string>> = {
 };
 
 /** Node specs that are used only on request. They are never drawn, because `AIMS` sometimes selects the same nodes. */
-const FURTHER_AIMS: readonly string[] = [
+const EXPLICIT_AIMS: readonly string[] = [
   'minority-third',
   'follower',
   'primary',
@@ -38,9 +36,9 @@ const FURTHER_AIMS: readonly string[] = [
 ];
 
 /** These specs are drawn twice as often, because most bugs of a target show when it loses its leader. */
-export const FAVOURITES: readonly string[] = ['leader'];
+export const FAVOURITE_AIMS: readonly string[] = ['leader'];
 
-const SIZE: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
+const NODE_COUNTS: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
   one: () => 1,
   minority: (nodes) => Math.max(1, Math.ceil(nodes / 2) - 1),
   'minority-third': (nodes) => Math.max(1, Math.ceil(nodes / 3) - 1),
@@ -71,25 +69,24 @@ const isLeader = (aim: string): boolean => aim === 'leader' || aim === 'primary'
  * Splits `n1-n3` or `api-etcd-1` into node names. If several splits are possible, the longest first name wins. Text
  * that names no node stays in the result, for the caller to report.
  */
-export function namesIn(text: string, nodes: readonly NodeId[]): NodeId[] {
+export function parseNodeNames(text: string, nodes: readonly NodeId[]): NodeId[] {
   if (!nodes.some((node) => node.includes('-'))) return text.split('-');
   if (nodes.includes(text)) return [text];
   const ofRole = listRoleNodes(text, nodes);
   if (ofRole.length > 0) return ofRole;
-  const readings = nodes
+  const splits = nodes
     .filter((node) => text.startsWith(`${node}-`))
     .sort((a, b) => b.length - a.length)
-    .map((first) => [first, ...namesIn(text.slice(first.length + 1), nodes)]);
-  const isSound = (names: NodeId[]): boolean =>
+    .map((first) => [first, ...parseNodeNames(text.slice(first.length + 1), nodes)]);
+  const areDistinctNodes = (names: NodeId[]): boolean =>
     nodes.filter((node) => names.includes(node)).length === names.length;
-  return readings.find(isSound) ?? readings.at(0) ?? [text];
+  return splits.find(areDistinctNodes) ?? splits.at(0) ?? [text];
 }
 
-/** Returns what is wrong with this text as a node spec; undefined when nothing is. */
 export function aimProblem(text: string, nodes: readonly NodeId[]): string | undefined {
-  if (Object.hasOwn(AIMS, text) || FURTHER_AIMS.includes(text) || listChoices(text, nodes).length > 0)
+  if (Object.hasOwn(AIMS, text) || EXPLICIT_AIMS.includes(text) || listChoices(text, nodes).length > 0)
     return undefined;
-  const named = namesIn(text, nodes);
+  const named = parseNodeNames(text, nodes);
   const unknown = named.find((name) => !nodes.includes(name));
   if (unknown !== undefined)
     return named.length === 1
@@ -101,28 +98,28 @@ export function aimProblem(text: string, nodes: readonly NodeId[]): string | und
 
 /** For families whose kinds name an action: a node spec follows the `@`. */
 export const AIMING: Aiming = {
-  form: `${[...Object.keys(AIMS), ...FURTHER_AIMS].join(', ')}, or node names such as n1-n3`,
+  form: `${[...Object.keys(AIMS), ...EXPLICIT_AIMS].join(', ')}, or node names such as n1-n3`,
   problem: aimProblem,
 };
 
 /** For families whose kinds are node specs. */
 export const AIMED_KINDS = {
   kinds: AIMS,
-  favourites: FAVOURITES,
-  explicit: { form: `${FURTHER_AIMS.join(', ')}, or node names such as n1-n3`, problem: aimProblem },
+  favourites: FAVOURITE_AIMS,
+  explicit: { form: `${EXPLICIT_AIMS.join(', ')}, or node names such as n1-n3`, problem: aimProblem },
 } satisfies Partial<FaultFamily>;
 
-/** Returns the nodes of this spec, drawn where it leaves a choice. `strikeable` finds leaders and followers later. */
+/** Picks the nodes of this spec. `resolveNodes` finds leaders and followers later. */
 export function drawNodes(aim: string, nodes: readonly NodeId[], random: Random): NodeId[] {
   if (nodes.includes(aim)) return [aim];
   if (isLeader(aim)) return [];
   const choices = listChoices(aim, nodes);
   if (choices.length > 0) return [random.pick(choices)];
-  // Not drawn, so that all faults of a run agree. Lasting damage would otherwise add up to a majority.
-  const fixed = aim.startsWith(SAME) ? SIZE[aim.slice(SAME.length)] : undefined;
+  // `same-…` picks the same nodes for every fault of a run, so that lasting damage cannot add up to a majority.
+  const fixed = aim.startsWith(SAME) ? NODE_COUNTS[aim.slice(SAME.length)] : undefined;
   if (fixed !== undefined) return nodes.slice(-fixed(nodes.length));
-  const size = SIZE[aim];
-  return size === undefined ? namesIn(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
+  const size = NODE_COUNTS[aim];
+  return size === undefined ? parseNodeNames(aim, nodes) : random.shuffle(nodes).slice(0, size(nodes.length));
 }
 
 /** Draws a node spec, unless one is given, and its nodes. Throws a UsageError when the given spec is invalid. */
@@ -137,7 +134,7 @@ export function drawAim(
   return { aim, nodes: drawNodes(aim, nodes, random) };
 }
 
-/** As `drawAim`, but picks the leader more often than not, with a node that stands in for it (`findVictims`). */
+/** Like `drawAim`, but mostly aims at the leader. `nodes` then has a substitute for a system without a leader. */
 export function drawAimAtLeader(
   nodes: readonly NodeId[],
   random: Random,
@@ -148,25 +145,22 @@ export function drawAimAtLeader(
   return { aim: 'leader', nodes: [random.pick(nodes)] };
 }
 
-/** The running nodes for the result of `drawAimAtLeader`. A system without a leader gets its share of faults too. */
+/** The running nodes for the result of `drawAimAtLeader`. */
 export async function findVictims(
   { aim, nodes }: ReturnType<typeof drawAim>,
   ledger: FaultLedger,
 ): Promise<readonly NodeId[] | string> {
-  const found = await strikeable(aim, nodes, ['running'], ledger);
+  const found = await resolveNodes(aim, nodes, ['running'], ledger);
   const needsStandIn = typeof found === 'string' && aim === 'leader' && nodes.length > 0;
-  return needsStandIn ? strikeable('one', nodes, ['running'], ledger) : found;
+  return needsStandIn ? resolveNodes('one', nodes, ['running'], ledger) : found;
 }
 
-export function linksAround(nodes: readonly NodeId[], all: readonly NodeId[]): Link[] {
-  return allLinks(all).filter(({ from, to }) => nodes.includes(from) || nodes.includes(to));
+export function linksAround(nodes: readonly NodeId[], allNodes: readonly NodeId[]): Link[] {
+  return allLinks(allNodes).filter(({ from, to }) => nodes.includes(from) || nodes.includes(to));
 }
 
-/**
- * Returns the nodes to strike now: the leader, or the drawn nodes that are in one of these states. If there are none,
- * returns the reason as text.
- */
-export async function strikeable(
+/** The leader, or the drawn nodes that are now in one of these states. If there are none, returns the reason. */
+export async function resolveNodes(
   aim: string,
   drawn: readonly NodeId[],
   states: readonly NodeState[],
@@ -176,11 +170,11 @@ export async function strikeable(
   const isRole = !isName && (isLeader(aim) || aim === 'follower');
   const leader = isRole ? await ledger.leader() : undefined;
   if (isRole && isLeader(aim)) return leader === undefined ? NO_LEADER : [leader];
-  const meant = drawn.filter((node) => node !== leader);
+  const candidates = drawn.filter((node) => node !== leader);
   // The runtime knows the state: a node may also have died by itself.
-  const found = await Promise.all(meant.map((node) => ledger.cluster.state(node)));
-  const nodes = meant.filter((_, index) => states.includes(found[index]));
+  const currentStates = await Promise.all(candidates.map((node) => ledger.cluster.state(node)));
+  const nodes = candidates.filter((_, index) => states.includes(currentStates[index]));
   if (nodes.length === 0)
-    return `${meant.join(' ')} already ${states.includes('paused') ? 'down' : 'down or paused'}`;
+    return `${candidates.join(' ')} already ${states.includes('paused') ? 'down' : 'down or paused'}`;
   return aim === 'follower' ? nodes.slice(0, 1) : nodes;
 }

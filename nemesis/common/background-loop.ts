@@ -1,24 +1,20 @@
 /**
- * A loop that a fault runs in the background while it is in force. It uses the cluster's clock, so simulated runs stay
+ * A loop that a fault runs in the background while it is active. It uses the cluster's clock, so simulated runs stay
  * deterministic, and it never keeps a simulation alive by itself.
- *
- * Confirming and stopping a fault wait until the loop is between two steps, and hold it there.
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import { Bell, NANOS_PER_MS, type ClusterTime } from '../../harness/base/time.ts';
 import type { Confirmation } from '../../harness/cluster/fault.ts';
 import { eventually } from './confirm.ts';
 
-/** Shortest time from one step to the next. */
-const LEAST_MS = 1;
+const STEP_MS_MIN = 1;
 
-/** Repeats a step until it is stopped or a step fails. */
 export class BackgroundLoop {
   readonly #time: ClusterTime;
   readonly #step: (loop: BackgroundLoop) => Promise<void>;
-  readonly #bell = new Bell();
-  /** Resolves when the latest call of `between`, or the latest step, is over. */
-  #turn: Promise<void> = Promise.resolve();
+  readonly #stopSignal = new Bell();
+  /** A step and the work of `between` exclude each other. This resolves when the last one in the queue has ended. */
+  #lockReleased: Promise<void> = Promise.resolve();
   #running: Promise<void> | undefined;
   #failure: Confirmation | undefined;
 
@@ -39,12 +35,12 @@ export class BackgroundLoop {
   }
 
   /** Waits. Returns early when the loop is stopped. */
-  readonly pause = (ms: number): Promise<void> => this.#time.doze(ms, this.#bell);
+  readonly pause = (ms: number): Promise<void> => this.#time.doze(ms, this.#stopSignal);
 
   /** For a step: repeats the probe until it finds something. Undefined if time is up or the loop is stopped. */
   async poll<T>(limitMs: number, everyMs: number, probe: () => Promise<T | false>): Promise<T | undefined> {
     const deadline = this.#time.now() + Math.round(limitMs * NANOS_PER_MS);
-    while (this.#time.now() < deadline && !this.#bell.aborted) {
+    while (this.#time.now() < deadline && !this.#stopSignal.aborted) {
       const found = await probe();
       if (found !== false) return found;
       await this.pause(everyMs);
@@ -59,34 +55,34 @@ export class BackgroundLoop {
 
   /** Runs the work while the loop is held between two steps. */
   async between<T>(work: () => Promise<T>): Promise<T> {
-    const before = this.#turn;
-    const { promise, resolve: done } = Promise.withResolvers<undefined>();
-    this.#turn = promise;
-    await this.#time.until(before);
+    const previousHolder = this.#lockReleased;
+    const { promise, resolve: release } = Promise.withResolvers<undefined>();
+    this.#lockReleased = promise;
+    await this.#time.until(previousHolder);
     try {
       return await work();
     } finally {
-      done(undefined);
+      release(undefined);
     }
   }
 
   async stop(): Promise<void> {
-    this.#bell.ring();
+    this.#stopSignal.ring();
     if (this.#running !== undefined) await this.#time.until(this.#running);
   }
 
   async #run(): Promise<void> {
-    while (!this.#bell.aborted && this.#failure === undefined) {
+    while (!this.#stopSignal.aborted && this.#failure === undefined) {
       const begun = this.#time.now();
       await this.between(async () => {
         try {
-          if (!this.#bell.aborted) await this.#step(this);
+          if (!this.#stopSignal.aborted) await this.#step(this);
         } catch (error) {
           this.#failure = { confirmed: false, evidence: messageOf(error) };
         }
       });
       // A step that took no time would stop simulated time from advancing.
-      if (this.#time.now() === begun) await this.pause(LEAST_MS);
+      if (this.#time.now() === begun) await this.pause(STEP_MS_MIN);
     }
   }
 }

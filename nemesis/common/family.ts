@@ -1,11 +1,8 @@
 /**
- * Builds a family of faults from one declaration of its parameters, a schema. The schema gives the type that `draw`
- * returns and `aim` receives, and it checks what users write into schedules and reproductions.
- *
- * A check never changes parameters: they are recorded as they were drawn or written, with their keys in that order.
+ * Builds a fault family from the schema of its parameters. The schema gives the type that `draw` returns and `aim`
+ * receives, and validates users' schedules and repros. Validation never changes parameters, not even their order.
  */
 import { z } from 'zod';
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import {
   type Fault,
@@ -18,28 +15,24 @@ import {
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
-import { strikeable } from './aim.ts';
+import { resolveNodes } from './aim.ts';
 
 interface Plan<P extends Json> extends FaultPlan {
   readonly parameters: P;
 }
 
 interface Declaration<P extends Json> extends Omit<FaultFamily, 'parametersProblem' | 'plan' | 'aim'> {
-  /** The form of the parameters; a function where it depends on the kind. */
+  /** The schema of the parameters, or a function if it depends on the kind. */
   readonly parameters: z.ZodType<P> | ((kind: string) => z.ZodType<P>);
   readonly draw: (kind: string, nodes: readonly NodeId[], random: Random, aim?: string) => P;
   readonly aim: (plan: Plan<P>, ledger: FaultLedger) => Promise<Fault | string>;
 }
 
-export function defineFamily<P extends Json>({
-  parameters: schema,
-  draw,
-  aim,
-  ...family
-}: Declaration<P>): FaultFamily {
+export function defineFamily<P extends Json>(declaration: Declaration<P>): FaultFamily {
+  const { parameters: schema, draw, aim, ...family } = declaration;
   const parametersProblem = (kind: string, parameters: Json): string | undefined => {
-    const form = typeof schema === 'function' ? schema(kind) : schema;
-    const issue = form.safeParse(parameters, { reportInput: true }).error?.issues[0];
+    const kindSchema = typeof schema === 'function' ? schema(kind) : schema;
+    const issue = kindSchema.safeParse(parameters, { reportInput: true }).error?.issues[0];
     if (issue === undefined) return undefined;
     const path = issue.path.map((part) => `.${String(part)}`).join('');
     return `${path}: ${issue.message}: ${JSON.stringify(issue.input)}`;
@@ -88,13 +81,22 @@ export function inState(
 /** State that the faults of one run share. It is created at its first use in that run. */
 export function perRun<T>(create: () => T): (ledger: FaultLedger) => T {
   const states = new WeakMap<FaultLedger, T>();
-  return (ledger) => getOrInsert(states, ledger, create);
+  return (ledger) => states.getOrInsertComputed(ledger, create);
 }
 
 export type Range = readonly [least: number, most: number];
 
 export function drawWhole(random: Random, [least, most]: Range): number {
   return Math.round(random.between(least, most));
+}
+
+/** A fraction with two digits, which is easy to read in a plan. */
+export function drawShare(random: Random, [least, most]: Range): number {
+  return Math.round(100 * random.between(least, most)) / 100;
+}
+
+export function percent(share: number): string {
+  return `${Math.round(100 * share)}%`;
 }
 
 /** Picks the length of each phase, for this many rounds. */
@@ -106,7 +108,6 @@ export function drawRounds<Phase extends string>(
   return Array.from({ length: count }, () => mapValues(phases, (range) => drawWhole(random, range)));
 }
 
-/** The schema for the result of `drawRounds`. */
 export function roundsSchema<Phase extends string>(
   phases: Record<Phase, Range>,
 ): z.ZodType<Record<Phase, number>[]> {
@@ -129,17 +130,16 @@ interface NodeDeclaration<P extends Json & NodeParameters> extends Omit<Declarat
 }
 
 /** Builds a family whose faults strike nodes. The kind says which nodes, unless the parameters have an `aim`. */
-export function defineNodeFamily<P extends Json & NodeParameters>({
-  states,
-  strike,
-  ...family
-}: NodeDeclaration<P>): FaultFamily {
+export function defineNodeFamily<P extends Json & NodeParameters>(
+  declaration: NodeDeclaration<P>,
+): FaultFamily {
+  const { states, strike, ...family } = declaration;
   return defineFamily<P>({
     ...family,
     async aim(plan, ledger) {
       const parameters: NodeParameters = plan.parameters;
       const { aim = plan.kind, nodes: drawn } = 'nodes' in parameters ? parameters : { nodes: parameters };
-      const nodes = await strikeable(aim, drawn, states, ledger);
+      const nodes = await resolveNodes(aim, drawn, states, ledger);
       const fault = typeof nodes === 'string' ? nodes : strike(nodes, plan, ledger);
       return typeof fault === 'string' ? fault : { ...fault, named: namedPlan(plan, fault.nodes) };
     },

@@ -1,9 +1,4 @@
-/**
- * Helpers for faults that attack leaders: they wait for the next leader, and make one cut after another.
- *
- * To the rest of the harness, such a fault is an ordinary one that begins and ends. Only the fault itself watches who
- * leads, on the cluster's clock.
- */
+/** Helpers for faults that attack one leader after another. */
 import type { Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { Leader } from '../../harness/cluster/ledger.ts';
@@ -12,8 +7,7 @@ import { maskedBecause } from './confirm.ts';
 
 /** How often to poll during an election, so as not to miss its end, and how long to wait for it. */
 const ELECTION = { pollMs: 3, limitMs: 3000 };
-/** How long to wait for the first leader. */
-const FIRST_MS = 15_000;
+const FIRST_LEADER_MS = 15_000;
 /** Long enough to see a new leader before its first entry arrives, short enough for elections to succeed. */
 export const ELECTION_DELAY = { delayMs: 20, jitterMs: 30 };
 
@@ -34,8 +28,8 @@ export async function confirmFirstAttack(
   loop: BackgroundLoop,
   seen: () => Confirmation | undefined,
 ): Promise<Confirmation> {
-  await loop.waitUntil(FIRST_MS, () => seen() !== undefined);
-  return loop.failure ?? seen() ?? maskedBecause(`nobody led within ${FIRST_MS} ms`);
+  await loop.waitUntil(FIRST_LEADER_MS, () => seen() !== undefined);
+  return loop.failure ?? seen() ?? maskedBecause(`nobody led within ${FIRST_LEADER_MS} ms`);
 }
 
 /** The cuts that a strategy makes one after another. Each list of links is cut and healed as a whole. */

@@ -1,8 +1,4 @@
-/**
- * Keeps a node down until the last fault that took it down has ended. Several families kill nodes, and their faults
- * overlap.
- */
-import { getOrInsert } from '../../harness/base/collections.ts';
+/** Keeps a node down until the last fault that took it down has ended, because faults that kill nodes can overlap. */
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import { oneAtATime, settleAll } from '../../harness/base/settle.ts';
@@ -23,48 +19,44 @@ export interface Outage {
     states: readonly NodeState[],
     act: (node: NodeId) => Promise<void>,
   ): Promise<void>;
-  /**
-   * Releases these nodes, and restarts those that no other fault holds down. Ignores nodes that this outage does not
-   * hold.
-   */
+  /** Releases those of the nodes that it holds, and restarts each one that no other fault holds down. */
   end(nodes: readonly NodeId[], restart?: (node: NodeId) => Promise<void>): Promise<void>;
 }
 
-interface Entry {
+interface NodeOutages {
   readonly holders: Set<Outage>;
   /** How often faults have acted on this node while it was alive. */
-  blows: number;
+  takedowns: number;
   /** Runs the kills and restarts of this node one after another. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   /** Present while a fault starts this node in the background. */
   starting?: Promise<unknown>;
 }
 
-/** The nodes of each run, shared by all families. */
-const entriesByNode = perRun(() => new Map<NodeId, Entry>());
+const entriesByNode = perRun(() => new Map<NodeId, NodeOutages>());
 
-function entryOf(node: NodeId, ledger: FaultLedger): Entry {
-  const createEntry = (): Entry => ({ holders: new Set(), blows: 0, inTurn: oneAtATime() });
-  return getOrInsert(entriesByNode(ledger), node, createEntry);
+function getEntry(node: NodeId, ledger: FaultLedger): NodeOutages {
+  const create = (): NodeOutages => ({ holders: new Set(), takedowns: 0, inTurn: oneAtATime() });
+  return entriesByNode(ledger).getOrInsertComputed(node, create);
 }
 
-function isWantedDown({ holders }: Entry, besides: Outage): boolean {
+function isHeldByOthers({ holders }: NodeOutages, besides: Outage): boolean {
   return [...holders].some((holder) => holder !== besides);
 }
 
 export function isInOutage(node: NodeId, ledger: FaultLedger): boolean {
-  return entryOf(node, ledger).holders.size > 0;
+  return getEntry(node, ledger).holders.size > 0;
 }
 
-/** How often outages have acted on this node. If the number grows, the node's death may be another fault's work. */
-export function blowsAt(node: NodeId, ledger: FaultLedger): number {
-  return entryOf(node, ledger).blows;
+/** If this number grows, another fault may have caused the node's death. */
+export function countTakedowns(node: NodeId, ledger: FaultLedger): number {
+  return getEntry(node, ledger).takedowns;
 }
 
 /** Notes that a fault starts these nodes in the background, until `started` settles. */
 export function noteStarting(nodes: readonly NodeId[], started: Promise<unknown>, ledger: FaultLedger): void {
   for (const node of nodes) {
-    const entry = entryOf(node, ledger);
+    const entry = getEntry(node, ledger);
     const starting = Promise.allSettled([started]).then(() => {
       if (entry.starting === starting) delete entry.starting;
     });
@@ -73,8 +65,8 @@ export function noteStarting(nodes: readonly NodeId[], started: Promise<unknown>
 }
 
 /** The background starts of these nodes that are under way. A node that is paused before it is up fails to start. */
-export function startsOf(nodes: readonly NodeId[], ledger: FaultLedger): Promise<unknown>[] {
-  return nodes.flatMap((node) => entryOf(node, ledger).starting ?? []);
+export function listPendingStarts(nodes: readonly NodeId[], ledger: FaultLedger): Promise<unknown>[] {
+  return nodes.flatMap((node) => getEntry(node, ledger).starting ?? []);
 }
 
 /** Starts a node that is down, for a fault that does not hold it in an outage. */
@@ -82,7 +74,6 @@ export function startIfDown(node: NodeId, ledger: FaultLedger): Promise<void> {
   return actInTurn(node, ['down'], ledger, () => ledger.restart(node));
 }
 
-/** Kills a node that is alive, without holding it down. */
 export function killIfAlive(node: NodeId, ledger: FaultLedger): Promise<void> {
   return actInTurn(node, ALIVE, ledger, () => ledger.cluster.kill(node));
 }
@@ -95,7 +86,7 @@ async function actInTurn(
   act: () => Promise<void>,
 ): Promise<void> {
   if (!states.includes(await ledger.cluster.state(node))) return;
-  await entryOf(node, ledger).inTurn(async () => {
+  await getEntry(node, ledger).inTurn(async () => {
     // Another fault may have done the same meanwhile.
     if (states.includes(await ledger.cluster.state(node))) await act();
   });
@@ -105,7 +96,7 @@ export function createOutage(ledger: FaultLedger): Outage {
   const { cluster } = ledger;
   const outage: Outage = {
     begin(nodes, states, act) {
-      const entries = nodes.map((node) => ({ node, entry: entryOf(node, ledger) }));
+      const entries = nodes.map((node) => ({ node, entry: getEntry(node, ledger) }));
       for (const { node, entry } of entries) {
         if (!entry.holders.has(outage)) ledger.strike(node);
         entry.holders.add(outage);
@@ -115,21 +106,21 @@ export function createOutage(ledger: FaultLedger): Outage {
         entries.map(({ node, entry }) =>
           entry.inTurn(async () => {
             if (!states.includes(await cluster.state(node))) return;
-            entry.blows++;
+            entry.takedowns++;
             await act(node);
           }),
         ),
       );
     },
     end(nodes, restart = (node) => ledger.restart(node)) {
-      const entries = nodes.map((node) => ({ node, entry: entryOf(node, ledger) }));
+      const entries = nodes.map((node) => ({ node, entry: getEntry(node, ledger) }));
       return settleAll(
         entries.map(({ node, entry }) =>
           entry.inTurn(async () => {
             if (!entry.holders.has(outage)) return;
             const isDown = (await cluster.state(node)) === 'down';
             // The holder is removed only after the restart, so that a failed restart is tried again.
-            if (isDown && !isWantedDown(entry, outage)) await restart(node);
+            if (isDown && !isHeldByOthers(entry, outage)) await restart(node);
             entry.holders.delete(outage);
             ledger.release(node);
             ledger.noteUpheaval();

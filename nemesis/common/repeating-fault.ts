@@ -1,7 +1,4 @@
-/**
- * The life cycle of a fault that repeats a step for as long as it is in force: a hunt, a chain of crashes, a storm. To
- * the rest of the harness it is an ordinary fault, which begins and ends.
- */
+/** The base of faults that repeat a step while they are active, such as hunts, chains of crashes and storms. */
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import { BackgroundLoop } from './background-loop.ts';
 

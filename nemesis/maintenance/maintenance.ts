@@ -10,7 +10,7 @@ import type { Confirmation } from '../../harness/cluster/fault.ts';
 import type { Operator } from '../../harness/cluster/operator.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim } from '../common/aim.ts';
-import { confirmAnswering, maskedBecause } from '../common/confirm.ts';
+import { confirmAnswering, confirmedIf } from '../common/confirm.ts';
 import { defineNodeFamily, drawWhole, inState } from '../common/family.ts';
 import { ALIVE } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
@@ -18,7 +18,7 @@ import { RepeatingFault } from '../common/repeating-fault.ts';
 const ANY = 'any';
 const EVERY_MS = [100, 1000] as const;
 /** How long the end of the fault waits for a first action to complete. */
-const GRACE_MS = 1500;
+const FIRST_ACTION_MS = 1500;
 
 interface Job {
   readonly node: NodeId;
@@ -30,23 +30,19 @@ class Maintenance extends RepeatingFault<{ operator: Operator; jobs: readonly Jo
   /** The latest reason why each action did nothing. */
   readonly #obstacles = new Map<string, string>();
   #bug: string | undefined;
-  #turn = 0;
+  #jobsStarted = 0;
   #isBusy = false;
 
   async confirm(): Promise<Confirmation> {
-    await this.loop.waitUntil(
-      GRACE_MS,
-      () => this.#completed.length > 0 || (this.#turn > 0 && !this.#isBusy),
-    );
+    const hasResult = (): boolean => this.#completed.length > 0 || (this.#jobsStarted > 0 && !this.#isBusy);
+    await this.loop.waitUntil(FIRST_ACTION_MS, hasResult);
     if (this.#bug !== undefined) return { confirmed: false, evidence: this.#bug };
     const byAction = Map.groupBy(this.#completed, ({ action }) => action);
     const evidence = [
       ...[...byAction].map(([action, { length }]) => `${action} completed ${plural(length, 'time')}`),
       ...[...this.#obstacles].flatMap(([action, why]) => (byAction.has(action) ? [] : `${action} ${why}`)),
     ].join('; ');
-    return byAction.size > 0
-      ? { confirmed: true, evidence }
-      : maskedBecause(evidence || 'no action completed');
+    return confirmedIf(byAction.size > 0, evidence || 'no action completed');
   }
 
   protected restore(): Promise<Confirmation> {
@@ -61,7 +57,7 @@ class Maintenance extends RepeatingFault<{ operator: Operator; jobs: readonly Jo
 
   async #performNext(): Promise<void> {
     const { operator, jobs } = this.plan;
-    const job = jobs[this.#turn++ % jobs.length];
+    const job = jobs[this.#jobsStarted++ % jobs.length];
     this.#isBusy = true;
     try {
       if (!this.ledger.healthy().includes(job.node)) return;
@@ -95,13 +91,14 @@ export const maintenance = defineNodeFamily({
 
   strike(nodes, { kind, parameters: { everyMs, first } }, ledger) {
     const operator = ledger.cluster.system?.operator;
-    const all = nodes
+    const available = nodes
       .flatMap((node) => operator?.listActions(node).map((action) => ({ node, action })) ?? [])
       .filter(({ action }) => kind === ANY || kind === action);
-    if (operator === undefined || all.length === 0) return `no such maintenance action on ${nodes.join(' ')}`;
-    // A short fault would never get to the last actions.
-    const jobs = all.map((_, index) => all[(first + index) % all.length]);
-    const list = (field: keyof Job): string[] => [...new Set(all.map((job) => job[field]))];
+    if (operator === undefined || available.length === 0)
+      return `no such maintenance action on ${nodes.join(' ')}`;
+    // The list starts at a random job, because a short fault would never get to the last ones.
+    const jobs = available.map((_, index) => available[(first + index) % available.length]);
+    const list = (field: keyof Job): string[] => [...new Set(available.map((job) => job[field]))];
     const fault = new Maintenance({ operator, jobs, everyMs }, ledger);
     return fault.toFault({
       ...inState(list('node'), `under maintenance (${list('action').join(', ')})`),

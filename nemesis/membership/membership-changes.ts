@@ -1,11 +1,10 @@
 /**
- * Requests changes of membership until they have succeeded, as jepsen.nemesis.membership does. A request may be refused
- * or lost, and a change may stay pending as long as other faults last. The nemesis must not wait for that. So the
- * changes go on in the background: each is requested again, from other nodes, until the nodes' views show it.
+ * Requests changes of membership in the background until the nodes' views show them, as jepsen.nemesis.membership does.
+ * A request may be refused, lost or pending for as long as other faults last, and the nemesis must not wait for that.
  */
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
-import type { MembershipChange } from '../../harness/cluster/membership.ts';
+import type { Membership, MembershipChange } from '../../harness/cluster/membership.ts';
 import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import { messageOf } from '../../harness/base/errors.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -13,9 +12,9 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
 
 /** How long to wait for a change that no fault hinders. A hindered one goes on in the background. */
-const PATIENCE_MS = 5000;
+const UNHINDERED_WAIT_MS = 5000;
 /** How long to wait even for a hindered change, because the other fault may end soon. */
-const GRACE_MS = 500;
+const HINDERED_WAIT_MS = 500;
 const POLL_MS = 50;
 
 type OnRemoved = (node: NodeId) => Promise<void>;
@@ -27,8 +26,8 @@ export class MembershipChanges {
   readonly #loop: BackgroundLoop;
   /** The number of requests so far. It picks the next node to ask. */
   #requests = 0;
-  #underWay = false;
-  #hint: NodeId | undefined;
+  #isRequestPending = false;
+  #leaderHint: NodeId | undefined;
   #lastReply = 'nobody answered yet';
 
   constructor(ledger: FaultLedger, changes: readonly MembershipChange[], onRemoved?: OnRemoved) {
@@ -44,14 +43,15 @@ export class MembershipChanges {
     const begun = time.now();
     for (;;) {
       const waitedMs = (time.now() - begun) / NANOS_PER_MS;
-      if (this.#changes.length === 0 || this.#loop.failure !== undefined || waitedMs > PATIENCE_MS) return;
-      if (waitedMs > GRACE_MS && (await hindered())) return;
+      if (this.#changes.length === 0 || this.#loop.failure !== undefined || waitedMs > UNHINDERED_WAIT_MS)
+        return;
+      if (waitedMs > HINDERED_WAIT_MS && (await hindered())) return;
       await time.sleep(POLL_MS);
     }
   }
 
   /** The change that has not succeeded yet and the last answer to it; undefined when there is none. */
-  get open(): string | undefined {
+  get obstacle(): string | undefined {
     if (this.#loop.failure !== undefined) return this.#loop.failure.evidence;
     const next = this.#changes.at(0);
     return next === undefined ? undefined : `to ${next.change} ${next.node} is open: ${this.#lastReply}`;
@@ -71,41 +71,47 @@ export class MembershipChanges {
         this.#changes.shift();
         return;
       }
-      if (!this.#underWay && view?.pending !== true) await this.#ask(next);
+      if (!this.#isRequestPending && view?.pending !== true) await this.#ask(next);
     }
     await pause(POLL_MS);
   }
 
   /** Asks the node that an answer named, else the leader, else one node after another. */
   async #ask(change: MembershipChange): Promise<void> {
-    const { cluster, membership } = this.#ledger;
+    const { membership } = this.#ledger;
     const healthy = this.#ledger.healthy();
-    const at = this.#hint ?? (await this.#ledger.leader()) ?? healthy.at(this.#requests % healthy.length);
-    this.#hint = undefined;
-    if (at === undefined || membership === undefined) return;
+    const node =
+      this.#leaderHint ?? (await this.#ledger.leader()) ?? healthy.at(this.#requests % healthy.length);
+    this.#leaderHint = undefined;
+    if (node === undefined || membership === undefined) return;
     this.#requests++;
-    this.#underWay = true;
-    // No caller waits for the answer: it may take long, and the nodes' views show the result sooner.
-    void membership
-      .request(cluster, at, change)
-      .catch((error: unknown): Reply => ({ kind: 'lost', error: messageOf(error) }))
-      .then((reply) => {
-        this.#underWay = false;
-        this.#lastReply = `${at}: ${reply.kind === 'answer' ? 'taken up' : reply.error}`;
-        const leader = reply.kind === 'refused' ? reply.details['leader'] : undefined;
-        if (typeof leader === 'string' && leader !== at) this.#hint = leader;
-      });
+    this.#isRequestPending = true;
+    void requestChange(membership, this.#ledger, node, change).then((reply) => {
+      this.#isRequestPending = false;
+      this.#lastReply = `${node}: ${reply.kind === 'answer' ? 'taken up' : reply.error}`;
+      const leader = reply.kind === 'refused' ? reply.details['leader'] : undefined;
+      if (typeof leader === 'string' && leader !== node) this.#leaderHint = leader;
+    });
   }
+}
+
+/** Never rejects, so that callers need not wait for the reply. The nodes' views show the result sooner. */
+export function requestChange(
+  membership: Membership,
+  { cluster }: FaultLedger,
+  node: NodeId,
+  change: MembershipChange,
+): Promise<Reply> {
+  return membership
+    .request(cluster, node, change)
+    .catch((error: unknown): Reply => ({ kind: 'lost', error: messageOf(error) }));
 }
 
 function isDone({ change, node }: MembershipChange, members: readonly NodeId[]): boolean {
   return members.includes(node) === (change === 'add');
 }
 
-/**
- * Whether other faults may explain why a change does not succeed. Ignores the `silent` nodes, which the calling fault
- * has killed itself.
- */
+/** Whether other faults may explain why a change does not succeed. The calling fault has killed the `silent` nodes. */
 export async function mayBeHindered(ledger: FaultLedger, silent: readonly NodeId[] = []): Promise<boolean> {
   const { cluster } = ledger;
   const members = ledger.members().filter((node) => !silent.includes(node));

@@ -15,25 +15,25 @@ import { MembershipChanges, mayBeHindered } from './membership-changes.ts';
 import { leaveAndRejoin } from './rejoin.ts';
 import { drawRivals, RIVAL_CHANGES, rivalChanges } from './rival-changes.ts';
 
-/** This kind has parameters of its own. */
 const RIVALS = 'rival-changes';
 
 /** The node that leaves; null for the leader, and for a join. */
 const LEAVER = z.strictObject({ node: z.string().nullable() });
 
 interface Swap {
-  readonly comes?: NodeId | undefined;
-  readonly goes?: NodeId | undefined;
+  readonly joiner?: NodeId | undefined;
+  readonly leaver?: NodeId | undefined;
   /** Whether the leaving node dies first and is removed only then. */
   readonly dies: boolean;
+  /** Whether one request adds the joiner and removes the leaver. */
   readonly atOnce?: boolean;
 }
 
-class Swapping {
+class MemberSwap {
   readonly #ledger: FaultLedger;
   readonly #swap: Swap;
   #changes: MembershipChanges | undefined;
-  #held = false;
+  #isMarkedDead = false;
 
   constructor(ledger: FaultLedger, swap: Swap) {
     this.#ledger = ledger;
@@ -42,81 +42,81 @@ class Swapping {
 
   /** Begins the changes, which then go on in the background. */
   async apply(): Promise<void> {
-    const { comes, goes, dies } = this.#swap;
-    if (goes !== undefined && dies) {
-      this.#hold(goes, true);
-      await killIfAlive(goes, this.#ledger);
+    const { joiner, leaver, dies } = this.#swap;
+    if (leaver !== undefined && dies) {
+      this.#markDead(leaver, true);
+      await killIfAlive(leaver, this.#ledger);
     }
-    if (comes !== undefined) await startIfDown(comes, this.#ledger);
-    this.#changes = this.#exchange(comes, goes, dies);
+    if (joiner !== undefined) await startIfDown(joiner, this.#ledger);
+    this.#changes = this.#exchange(joiner, leaver, dies);
   }
 
   /** Reverts the changes, as far as other faults allow it now. */
   async revert(): Promise<void> {
-    const { comes, goes } = this.#swap;
+    const { joiner, leaver } = this.#swap;
     await this.#changes?.stop();
-    if (goes !== undefined) {
-      await startIfDown(goes, this.#ledger);
-      this.#hold(goes, false);
+    if (leaver !== undefined) {
+      await startIfDown(leaver, this.#ledger);
+      this.#markDead(leaver, false);
     }
-    this.#changes = this.#exchange(goes, comes, false);
+    this.#changes = this.#exchange(leaver, joiner, false);
     await this.#changes.settled(() => this.isHindered());
     await this.#changes.stop();
   }
 
   /** Whether the members are as expected after `apply` or `revert`. Waits for changes that can still succeed. */
   async confirm(applied: boolean): Promise<Confirmation> {
-    const { comes, goes } = this.#swap;
+    const { joiner, leaver } = this.#swap;
     await this.#changes?.settled(() => this.isHindered());
     const view = await this.#ledger.surveyMembers();
-    const within = (node: NodeId | undefined, wanted: boolean): boolean =>
+    const hasMembership = (node: NodeId | undefined, wanted: boolean): boolean =>
       node === undefined || view?.members.includes(node) === wanted;
-    const confirmed = view?.pending === false && within(comes, applied) && within(goes, !applied);
-    const who =
+    const confirmed =
+      view?.pending === false && hasMembership(joiner, applied) && hasMembership(leaver, !applied);
+    const members =
       view === undefined ? 'nobody says who the members are' : `the members are ${view.members.join(' ')}`;
-    const open = this.#changes?.open;
-    return { confirmed, evidence: open === undefined ? who : `${who}; ${open}` };
+    const obstacle = this.#changes?.obstacle;
+    return { confirmed, evidence: obstacle === undefined ? members : `${members}; ${obstacle}` };
   }
 
-  /** Whether other faults may explain that a change does not succeed. */
   isHindered(): Promise<boolean> {
-    const { goes, dies } = this.#swap;
-    return mayBeHindered(this.#ledger, dies && goes !== undefined ? [goes] : []);
+    const { leaver, dies } = this.#swap;
+    return mayBeHindered(this.#ledger, dies && leaver !== undefined ? [leaver] : []);
   }
 
   /** Begins to add one node and then to remove the other, which is shut down unless it is dead already. */
-  #exchange(comes: NodeId | undefined, goes: NodeId | undefined, isDead: boolean): MembershipChanges {
-    const isOneStep = this.#swap.atOnce === true && goes !== undefined;
+  #exchange(joiner: NodeId | undefined, leaver: NodeId | undefined, isDead: boolean): MembershipChanges {
+    const isOneStep = this.#swap.atOnce === true && leaver !== undefined;
     const changes: MembershipChange[] = [];
-    if (comes !== undefined)
-      changes.push({ change: 'add', node: comes, ...(isOneStep && { inPlaceOf: goes }) });
-    if (goes !== undefined) changes.push({ change: 'remove', node: goes });
+    if (joiner !== undefined)
+      changes.push({ change: 'add', node: joiner, ...(isOneStep && { inPlaceOf: leaver }) });
+    if (leaver !== undefined) changes.push({ change: 'remove', node: leaver });
     const shutDown = (node: NodeId): Promise<void> => killIfAlive(node, this.#ledger);
     return new MembershipChanges(this.#ledger, changes, isDead ? undefined : shutDown);
   }
 
   /** Tells the ledger that a dead member does not answer. */
-  #hold(node: NodeId, held: boolean): void {
-    if (held === this.#held || !this.#swap.dies) return;
-    this.#held = held;
-    if (held) this.#ledger.strike(node);
+  #markDead(node: NodeId, isDead: boolean): void {
+    if (isDead === this.#isMarkedDead || !this.#swap.dies) return;
+    this.#isMarkedDead = isDead;
+    if (isDead) this.#ledger.strike(node);
     else this.#ledger.release(node);
   }
 }
 
 function createFault(kind: string, swap: Swap, description: string, ledger: FaultLedger): Fault {
-  const swapping = new Swapping(ledger, swap);
+  const swapping = new MemberSwap(ledger, swap);
   return {
     description,
     effect: swap.dies ? { stops: true } : {},
-    nodes: [swap.goes, swap.comes].filter((node) => node !== undefined),
-    named: { family: 'membership', kind, parameters: { node: swap.goes ?? null } },
+    nodes: [swap.leaver, swap.joiner].filter((node) => node !== undefined),
+    named: { family: 'membership', kind, parameters: { node: swap.leaver ?? null } },
     inject: () => swapping.apply(),
     async confirm() {
       const confirmation = await swapping.confirm(true);
       if (confirmation.confirmed) return confirmation;
-      if (!(await swapping.isHindered()) && ledger.cluster.hasBadNetwork !== true) return confirmation;
-      return { ...confirmation, masked: true };
+      const isMasked = (await swapping.isHindered()) || ledger.cluster.hasBadNetwork === true;
+      return isMasked ? { ...confirmation, masked: true } : confirmation;
     },
     async heal() {
       await swapping.revert();
@@ -127,14 +127,14 @@ function createFault(kind: string, swap: Swap, description: string, ledger: Faul
 
 /** Returns the given node or the leader, if it can leave; a sentence otherwise. */
 async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
-  const goes = node ?? (await ledger.leader());
-  if (goes === undefined) return NO_LEADER;
+  const leaver = node ?? (await ledger.leader());
+  if (leaver === undefined) return NO_LEADER;
   const members = ledger.members();
-  if (!members.includes(goes)) return `${goes} is no member`;
+  if (!members.includes(leaver)) return `${leaver} is no member`;
   const permanent = ledger.membership?.permanent ?? [];
-  if (permanent.includes(goes)) return `${goes} never leaves`;
-  const isLast = members.every((member) => member === goes || permanent.includes(member));
-  return members.length < 3 || isLast ? `of ${members.length} members none can be spared` : { node: goes };
+  if (permanent.includes(leaver)) return `${leaver} never leaves`;
+  const isLast = members.every((member) => member === leaver || permanent.includes(member));
+  return members.length < 3 || isLast ? `of ${members.length} members none can be spared` : { node: leaver };
 }
 
 export const membership = defineFamily({
@@ -180,14 +180,15 @@ export const membership = defineFamily({
     if (ledger.membership === undefined) return 'the target does not say how its members are changed';
     const [action] = kind.split('-');
     const members = ledger.members();
-    const comes = ledger.cluster.spares.find((spare) => !members.includes(spare));
-    if (action !== 'leave' && comes === undefined) return 'no node is left that could join';
-    if (action === 'join') return createFault(action, { comes, dies: false }, `${comes ?? ''} joins`, ledger);
-    const leaver = await findLeaver(parameters.node, ledger);
-    if (typeof leaver === 'string') return leaver;
-    const { node: goes } = leaver;
-    if (action === 'leave') return createFault(action, { goes, dies: false }, `${goes} leaves`, ledger);
-    const swap = { comes, goes, dies: true, atOnce: action === 'swap' };
-    return createFault(action, swap, `${goes} dies, ${comes ?? ''} takes its place`, ledger);
+    const joiner = ledger.cluster.spares.find((spare) => !members.includes(spare));
+    if (action !== 'leave' && joiner === undefined) return 'no node is left that could join';
+    if (action === 'join')
+      return createFault(action, { joiner, dies: false }, `${joiner ?? ''} joins`, ledger);
+    const found = await findLeaver(parameters.node, ledger);
+    if (typeof found === 'string') return found;
+    const leaver = found.node;
+    if (action === 'leave') return createFault(action, { leaver, dies: false }, `${leaver} leaves`, ledger);
+    const swap = { joiner, leaver, dies: true, atOnce: action === 'swap' };
+    return createFault(action, swap, `${leaver} dies, ${joiner ?? ''} takes its place`, ledger);
   },
 });

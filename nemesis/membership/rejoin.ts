@@ -10,10 +10,11 @@ import { describeThrown, isProgrammingError } from '../../harness/base/mistake.t
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { MemberGroup } from '../../harness/cluster/operator.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { holdDistrusted } from '../common/confirm.ts';
+import { createDistrustMark } from '../common/confirm.ts';
 import { inState, perRun } from '../common/family.ts';
 import { ALIVE, createOutage, isInOutage, startIfDown } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
+import { ANY_ERROR } from '../storage/file-locks.ts';
 
 const RETRY_MS = 200;
 /** Time for the remaining steps, once all other faults are healed. */
@@ -22,13 +23,17 @@ const MEMBERS_MIN = 3;
 
 const absentNodes = perRun(() => new Set<NodeId>());
 
-/** The words that complete "n1 could not …", and an attempt that tells whether the step is done. */
-type Step = readonly [goal: string, attempt: () => Promise<boolean>];
+interface Step {
+  /** Completes the sentence "n1 could not …". */
+  readonly goal: string;
+  /** Resolves to true if the step is done. */
+  attempt(): Promise<boolean>;
+}
 
 class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
   readonly #outage = createOutage(this.ledger);
   /** A new member may fail to start while it cannot reach the others. */
-  readonly #hold = holdDistrusted([this.plan.node], this.ledger, true);
+  readonly #distrust = createDistrustMark([this.plan.node], this.ledger, true);
   readonly #steps = this.#listSteps();
   #requests = 0;
   #obstacle = 'the list of members did not change';
@@ -39,17 +44,18 @@ class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
   }
 
   async confirm(): Promise<Confirmation> {
-    await (this.#finished ??= this.loop.waitUntil(FINISH_MS, () => !this.isBusy));
+    this.#finished ??= this.loop.waitUntil(FINISH_MS, () => !this.isBusy);
+    await this.#finished;
     const { node } = this.plan;
     if (!this.isBusy)
       return { confirmed: true, evidence: `${node} left the members, and is one of them again` };
     const why = this.loop.failure?.evidence ?? this.#obstacle;
-    return { confirmed: false, evidence: `${node} could not ${this.#steps[0][0]}: ${why}` };
+    return { confirmed: false, evidence: `${node} could not ${this.#steps[0].goal}: ${why}` };
   }
 
   protected override start(): Promise<void> {
     absentNodes(this.ledger).add(this.plan.node);
-    this.#hold.take();
+    this.#distrust.set();
     return super.start();
   }
 
@@ -57,14 +63,14 @@ class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
     const confirmation = await this.confirm();
     // The fault must stay active, or the system would be blamed for its missing node.
     if (!confirmation.confirmed) throw new Error(confirmation.evidence);
-    this.#hold.letGo();
+    this.#distrust.clear();
     absentNodes(this.ledger).delete(this.plan.node);
     return confirmation;
   }
 
   protected async step(): Promise<void> {
     try {
-      if ((await this.#steps.at(0)?.[1]()) === true) return void this.#steps.shift();
+      if ((await this.#steps.at(0)?.attempt()) === true) return void this.#steps.shift();
     } catch (error) {
       if (isProgrammingError(error)) throw new Error(describeThrown(error), { cause: error });
       this.#obstacle = messageOf(error);
@@ -74,11 +80,13 @@ class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
 
   #listSteps(): Step[] {
     const { node, group } = this.plan;
+    const join = async (): Promise<boolean> =>
+      (!group.startsFirst || (await this.#startNode())) && this.#change('add');
     return [
-      ['leave', () => this.#change('remove')],
-      ['be reset', () => this.#reset()],
-      ['join', async () => (!group.startsFirst || (await this.#startNode())) && this.#change('add')],
-      ['become ready', async () => (await this.#startNode()) && group.isReady(node)],
+      { goal: 'leave', attempt: () => this.#change('remove') },
+      { goal: 'be reset', attempt: () => this.#reset() },
+      { goal: 'join', attempt: join },
+      { goal: 'become ready', attempt: async () => (await this.#startNode()) && group.isReady(node) },
     ];
   }
 
@@ -87,7 +95,7 @@ class Rejoin extends RepeatingFault<{ node: NodeId; group: MemberGroup }> {
     const others = group.nodes.filter((other) => other !== node);
     // One member's list may be older than the previous change, so all must agree.
     const lists = await Promise.all(others.map((other) => group.list(other)));
-    if (lists.some((members, at) => !members.includes(others[at])))
+    if (lists.some((members, index) => !members.includes(others[index])))
       throw new Error('members.list left out the node that was asked');
     const agreeing = lists.filter((members) => members.includes(node) === (how === 'add')).length;
     if (agreeing === 0) await group.change(how, others[this.#requests++ % others.length], node);
@@ -121,7 +129,7 @@ export function leaveAndRejoin(node: NodeId, ledger: FaultLedger): Fault | strin
     ...inState([node], 'removed, and added again with an empty disk', { stops: true }),
     named: { family: 'membership', kind: 'leave', parameters: { node } },
     // Many programs exit when they learn of their removal.
-    errors: [''],
+    errors: ANY_ERROR,
     conclude: () => fault.confirm(),
     needsCalm: () => fault.isBusy,
   });

@@ -17,16 +17,16 @@ import { allLinks, type Reply } from '../../harness/cluster/cluster.ts';
 import type { Condition } from '../../harness/cluster/condition.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { Membership, MembershipChange, MembershipView } from '../../harness/cluster/membership.ts';
-import { messageOf } from '../../harness/base/errors.ts';
 import type { Leader } from '../../harness/cluster/ledger.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { NODES } from '../common/aim.ts';
-import { confirmCarrying, eventually, joint, maskedBecause } from '../common/confirm.ts';
+import { eventually, combineConfirmations, maskedBecause } from '../common/confirm.ts';
+import { confirmCarrying } from '../common/links.ts';
 import { drawRounds, roundsSchema } from '../common/family.ts';
 import { awaitLeader, Cuts, ELECTION_DELAY } from '../common/leaders.ts';
 import { killIfAlive, startIfDown } from '../common/outage.ts';
-import { MembershipChanges, mayBeHindered } from './membership-changes.ts';
+import { MembershipChanges, mayBeHindered, requestChange } from './membership-changes.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
@@ -36,9 +36,9 @@ const MEMBERS_MIN = 4;
 /** How long a leader that is cut off may take to append a change. */
 const APPEND_MS = 1500;
 /** How long to wait for the first change. This includes the time for a node to join beforehand. */
-const FIRST_MS = 5000;
+const FIRST_CHANGE_MS = 5000;
 /** How much longer to wait for the first change if no other fault hinders it. */
-const PATIENCE_MS = 15_000;
+const UNHINDERED_WAIT_MS = 15_000;
 /** How long nodes may take to agree on the members: an election or two. */
 const DECISION_MS = 3000;
 const TURNS_DRAWN = 4;
@@ -55,10 +55,7 @@ type Round = Record<keyof typeof PHASES, number>;
 
 export const RIVAL_CHANGES = z.strictObject({
   turns: roundsSchema(PHASES),
-  /**
-   * In this order: the node that is removed first, the nodes on the second leader's side, and those on the first
-   * leader's side.
-   */
+  /** The node that is removed first, then the nodes on the second leader's side, then those on the first leader's. */
   order: NODES,
 });
 type RivalDraws = z.infer<typeof RIVAL_CHANGES>;
@@ -76,25 +73,25 @@ interface RivalPlan extends RivalDraws {
 /** Repeats the rounds, and restores the members after each. */
 class Rivals extends RepeatingFault<RivalPlan> {
   readonly #cuts = new Cuts(this.ledger);
-  #late: Condition | undefined;
+  #delay: Condition | undefined;
   /** Set once a first leader was seen to change the members while it was cut off. */
-  #seen: Confirmation | undefined;
-  #taken = 0;
+  #firstChange: Confirmation | undefined;
+  #roundsPlayed = 0;
 
   protected async confirm(): Promise<Confirmation> {
     const { ledger, loop } = this;
-    const hasBegun = (): boolean => this.#seen !== undefined;
+    const hasBegun = (): boolean => this.#firstChange !== undefined;
     // Between two steps, the fault's own cuts are healed and do not count as a hindrance.
     const isHindered = (): Promise<boolean> =>
-      loop.between(async () => isAnyStruck(ledger) || (await mayBeHindered(ledger)));
-    const isEarly = await loop.waitUntil(FIRST_MS, hasBegun);
+      loop.between(async () => hasUnhealthyMember(ledger) || (await mayBeHindered(ledger)));
+    const isEarly = await loop.waitUntil(FIRST_CHANGE_MS, hasBegun);
     // A busy machine takes long to start a node. If other faults are the cause, there is no point in waiting.
-    if (!isEarly && !(await isHindered())) await loop.waitUntil(PATIENCE_MS, hasBegun);
+    if (!isEarly && !(await isHindered())) await loop.waitUntil(UNHINDERED_WAIT_MS, hasBegun);
     if (loop.failure !== undefined) return loop.failure;
     const evidence = 'no leader was cut off while it changed the members';
     if (!hasBegun() && ((await isHindered()) || ledger.cluster.hasBadNetwork === true))
       return maskedBecause(evidence);
-    return this.#seen ?? { confirmed: false, evidence };
+    return this.#firstChange ?? { confirmed: false, evidence };
   }
 
   protected async step(): Promise<void> {
@@ -104,53 +101,49 @@ class Rivals extends RepeatingFault<RivalPlan> {
     if (view === undefined || view.pending || first === undefined) {
       await this.loop.pause(POLL_MS);
     } else if (missing.length > 0) {
-      await this.#bringIn(missing);
+      await this.#addMembers(missing);
     } else {
       const { turns } = this.plan;
-      const turn = turns[this.#taken % turns.length];
+      const turn = turns[this.#roundsPlayed % turns.length];
       try {
         await this.#playRound(turn, first, view);
       } finally {
-        await this.#calm();
+        await this.#restoreNetwork();
       }
       await this.loop.pause(turn.peaceMs);
     }
   }
 
-  /** Plays one round, which begins with this first leader and these members. */
   async #playRound(turn: Round, first: Leader, { members, epoch }: MembershipView): Promise<void> {
     const others = members.filter((node) => node !== first.node);
     const order = [...new Set([...this.plan.order, ...others])].filter((node) => others.includes(node));
-    const [gone] = order;
+    const [removed] = order;
     const links = allLinks(members);
-    this.#late = { of: 'links', links, shape: ELECTION_DELAY };
-    await this.ledger.impose(this.#late);
-    const alone = isolate(first.node, members);
-    await this.#cuts.make(alone);
-    void this.#ask(first.node, { change: 'remove', node: gone });
-    const took = await this.loop.poll(APPEND_MS, POLL_MS, async () => {
-      const own = await this.plan.membership.view(this.ledger.cluster, first.node);
-      return own !== undefined && own.epoch > epoch;
+    this.#delay = { of: 'links', links, shape: ELECTION_DELAY };
+    await this.ledger.impose(this.#delay);
+    const aroundFirst = isolate(first.node, members);
+    await this.#cuts.make(aroundFirst);
+    void this.#ask(first.node, { change: 'remove', node: removed });
+    const hasAppended = await this.loop.poll(APPEND_MS, POLL_MS, async () => {
+      const leaderView = await this.plan.membership.view(this.ledger.cluster, first.node);
+      return leaderView !== undefined && leaderView.epoch > epoch;
     });
-    if (took === undefined) return;
-    this.#seen ??= {
+    if (hasAppended === undefined) return;
+    this.#firstChange ??= {
       confirmed: true,
-      evidence: `${first.node}, which is cut off, says that ${gone} is removed`,
+      evidence: `${first.node}, which is cut off, says that ${removed} is removed`,
     };
     const second = await awaitLeader(first.epoch, this.ledger, this.loop);
     // A leader that is cut off may raise its own epoch, if a change of members starts a new one.
     if (second === undefined || second.node === first.node) return;
-    this.#taken++;
+    this.#roundsPlayed++;
     const rest = order.filter((node) => node !== second.node);
     const half = members.length / 2 - 1;
-    await this.#cuts.make(
-      split([
-        [second.node, ...rest.slice(0, half)],
-        [first.node, ...rest.slice(half)],
-      ]),
-    );
+    const secondSide = [second.node, ...rest.slice(0, half)];
+    const firstSide = [first.node, ...rest.slice(half)];
+    await this.#cuts.make(split([secondSide, firstSide]));
     await this.#remove(first.node, second.node, turn.changeMs);
-    await this.#cuts.heal(alone);
+    await this.#cuts.heal(aroundFirst);
     if ((await awaitLeader(second.epoch, this.ledger, this.loop)) !== undefined)
       await this.loop.pause(turn.leadMs);
   }
@@ -165,14 +158,11 @@ class Rivals extends RepeatingFault<RivalPlan> {
     });
   }
 
-  /** No caller waits for the answer: it may take long, and the nodes' views show the result sooner. */
-  #ask(at: NodeId, change: MembershipChange): Promise<Reply> {
-    return this.plan.membership
-      .request(this.ledger.cluster, at, change)
-      .catch((error: unknown): Reply => ({ kind: 'lost', error: messageOf(error) }));
+  #ask(node: NodeId, change: MembershipChange): Promise<Reply> {
+    return requestChange(this.plan.membership, this.ledger, node, change);
   }
 
-  async #bringIn(nodes: readonly NodeId[]): Promise<void> {
+  async #addMembers(nodes: readonly NodeId[]): Promise<void> {
     for (const node of nodes) await startIfDown(node, this.ledger);
     await this.#change('add', nodes);
   }
@@ -194,36 +184,32 @@ class Rivals extends RepeatingFault<RivalPlan> {
     return (await eventually(this.ledger.cluster.time, DECISION_MS, isDecided)) ? view : undefined;
   }
 
-  /** Heals the cuts and ends the delays. */
-  async #calm(): Promise<void> {
+  async #restoreNetwork(): Promise<void> {
     await this.#cuts.healAll();
-    if (this.#late !== undefined) await this.ledger.lift(this.#late);
-    this.#late = undefined;
+    if (this.#delay !== undefined) await this.ledger.lift(this.#delay);
+    this.#delay = undefined;
   }
 
   /** Brings back the original members, removes all others, and confirms that with the nodes. */
   protected async restore(): Promise<Confirmation> {
-    await this.#calm();
+    await this.#restoreNetwork();
     const { nodes } = this.ledger.cluster;
     await this.#awaitDecision();
-    await this.#bringIn(nodes.filter((node) => !this.ledger.members().includes(node)));
-    const guests = this.plan.wanted.filter((node) => !nodes.includes(node));
-    await this.#change('remove', guests);
+    await this.#addMembers(nodes.filter((node) => !this.ledger.members().includes(node)));
+    const addedSpares = this.plan.wanted.filter((node) => !nodes.includes(node));
+    await this.#change('remove', addedSpares);
     const view = await this.#awaitDecision();
-    const within = view?.members ?? [];
-    const whole = nodes.every((node) => within.includes(node)) && within.length === nodes.length;
-    const evidence = `the members are ${within.join(' ') || 'not known'}; leaders took ${this.#taken} turns`;
-    if (!whole && (await mayBeHindered(this.ledger))) return maskedBecause(evidence);
+    const members = view?.members ?? [];
+    const isRestored = nodes.every((node) => members.includes(node)) && members.length === nodes.length;
+    const evidence = `the members are ${members.join(' ') || 'not known'}; leaders took ${this.#roundsPlayed} turns`;
+    if (!isRestored && (await mayBeHindered(this.ledger))) return maskedBecause(evidence);
     const links = await confirmCarrying(allLinks(nodes), this.ledger);
-    return joint([{ confirmed: whole, evidence }, links]);
+    return combineConfirmations([{ confirmed: isRestored, evidence }, links]);
   }
 }
 
-/**
- * Whether another fault strikes a member. Such a node does not count as leader, and may be missing when it is
- * needed.
- */
-function isAnyStruck(ledger: FaultLedger): boolean {
+/** A member under another fault does not count as leader, and may be missing when it is needed. */
+function hasUnhealthyMember(ledger: FaultLedger): boolean {
   const healthy = ledger.healthy();
   return ledger.members().some((node) => !healthy.includes(node));
 }

@@ -1,10 +1,8 @@
 /**
- * Cuts clients off from some nodes: requests and answers are lost, while the nodes still hear each other. A leader
- * that no client can reach stays leader, because the other nodes find it healthy. Confirmed by a client's request,
- * which is lost, and a probe of the harness, which is answered.
+ * Cuts clients off from some nodes, while the nodes still hear each other. So a leader that no client can reach stays
+ * leader. Confirmed when a client's request is lost and the harness's probe is answered.
  *
- * The clients of an outside system have connections of their own. Proxies cut them off, and bring about the further
- * kinds of this family (lost-answers.ts).
+ * For an external system, proxies cut the clients off, and inject the other kinds of this family (lost-answers.ts).
  */
 import type { Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
@@ -16,18 +14,18 @@ import {
   confirmEach,
   confirmHealed,
   eventuallySeen,
-  observationOf,
+  observeNode,
   type Observation,
 } from '../common/confirm.ts';
 import { defineNodeFamily, withKinds } from '../common/family.ts';
-import { byProxies, lostAnswers } from './lost-answers.ts';
+import { createProxyFault, lostAnswers } from './lost-answers.ts';
 
 /** Client timeout, about 100 times a normal answer. */
 const SILENCE_MS = 300;
 /** Client timeout for a slow node, as a multiple of the time that the node takes to answer. */
-const PATIENCE = 3;
+const SLOW_TIMEOUT_FACTOR = 3;
 /** How long a busy node has to show the fault. */
-const SHOWN_MS = 2000;
+const CONFIRM_MS = 2000;
 
 async function reaches(node: NodeId, ledger: FaultLedger, timeoutMs: number): Promise<boolean> {
   return (await ledger.callAsClient(node, '_/health', {}, timeoutMs)).kind === 'answer';
@@ -40,7 +38,7 @@ async function isUnreachable(node: NodeId, ledger: FaultLedger): Promise<Observa
   if (!(await probeHealth(cluster, node, ANSWER_MS))) return undefined;
   const tookMs = (cluster.time.now() - asked) / NANOS_PER_MS;
   // A slow node needs a longer timeout, or its clients would get no answer in any case.
-  return !(await reaches(node, ledger, Math.max(SILENCE_MS, PATIENCE * tookMs)));
+  return !(await reaches(node, ledger, Math.max(SILENCE_MS, SLOW_TIMEOUT_FACTOR * tookMs)));
 }
 
 function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
@@ -56,8 +54,8 @@ function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
     },
     confirm: () =>
       confirmEach(nodes, 'answering, but not to clients', (node) =>
-        observationOf(node, ledger, () =>
-          eventuallySeen(cluster.time, SHOWN_MS, () => isUnreachable(node, ledger)),
+        observeNode(node, ledger, () =>
+          eventuallySeen(cluster.time, CONFIRM_MS, () => isUnreachable(node, ledger)),
         ),
       ),
     heal() {
@@ -83,7 +81,7 @@ const cutOff = defineNodeFamily({
   strike: (nodes, _, ledger) =>
     ledger.cluster.system === undefined
       ? cutClientsOff(nodes, ledger)
-      : byProxies({ kind: 'cut-off', nodes, share: 1, delayMs: 0 }, ledger),
+      : createProxyFault({ kind: 'cut-off', nodes, share: 1, delayMs: 0 }, ledger),
 });
 
 export const clients: FaultFamily = {
@@ -92,7 +90,7 @@ export const clients: FaultFamily = {
   aimed: AIMING,
   needs: Object.fromEntries(Object.keys(lostAnswers.kinds).map((kind) => [kind, ['client-proxy']])),
   uses: ['client-proxy'],
-  // `twice` fails a correct system that never promised to recognize a repeated request. A cut-off loses no answer, so
-  // it must not earn the pass of a test that asks for lost answers.
+  // `twice` fails a correct system that does not claim to recognize repeated requests. A cut-off loses no response, so
+  // it must not count for a test that asks for lost responses.
   onRequest: (abilities) => (abilities.has('client-proxy') ? ['twice', ...Object.keys(cutOff.kinds)] : []),
 };

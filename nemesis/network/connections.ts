@@ -14,34 +14,30 @@ import { hangUp, probeConnections, probeLinks, ANSWER_MS } from '../../harness/c
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
+import { eventually, eventuallySeen, maskedBecause, type Observation } from '../common/confirm.ts';
 import {
   confirmByRecord,
   confirmCarrying,
-  eventually,
-  eventuallySeen,
-  maskedBecause,
   openLinks,
-  promptLinks,
+  responsiveLinks,
   observableLinks,
-  type Observation,
-} from '../common/confirm.ts';
+} from '../common/links.ts';
 import { defineNodeFamily, drawWhole, mapValues, perRun, type Range } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
+import { sum } from '../../harness/base/collections.ts';
 
 /**
  * How long the counts are observed. A sender gives up on a silent connection after a few seconds
  * (harness/node/network/peer-connection.ts).
  */
-const SHOWN_MS = 8000;
-/** How long a link may take to connect again. */
-const REDIALLED_MS = 3000;
+const CONFIRM_MS = 8000;
+const RECONNECT_MS = 3000;
 /** How long to keep closing connections until a receiver misses a close. */
-const LINGERS_MS = 4000;
-const REDIAL_MS = 60;
+const MISSED_CLOSE_MS = 4000;
+const RECHECK_MS = 60;
 /** This many observations in a row must show the missed close. */
-const SHOWN_TIMES = 2;
-/** Number of waits that are drawn. The list repeats. */
-const WAITS = 8;
+const OBSERVATIONS_NEEDED = 2;
+const WAITS_DRAWN = 8;
 
 const PARAMETERS = z.strictObject({
   ...AIMED,
@@ -52,8 +48,7 @@ const PARAMETERS = z.strictObject({
 });
 type ConnectionParameters = z.infer<typeof PARAMETERS>;
 
-/** One kind: what it does, and how to confirm it. */
-interface Method {
+interface Kind {
   readonly words: string;
   readonly needs: Ability;
   readonly waitsMs: Range;
@@ -80,67 +75,65 @@ async function readCounts(links: readonly Link[], cluster: Cluster): Promise<Map
   return new Map(
     links.flatMap((link): [Link, LinkCounts][] => {
       const out = known.get(link.from)?.[link.to]?.out;
-      const back = known.get(link.to)?.[link.from]?.in;
-      return out === undefined || back === undefined ? [] : [[link, { out, in: back }]];
+      const incoming = known.get(link.to)?.[link.from]?.in;
+      return out === undefined || incoming === undefined ? [] : [[link, { out, in: incoming }]];
     }),
   );
 }
 
-/**
- * For each run, the links whose connections a fault keeps breaking. The ledger tracks only lasting conditions, so these
- * links are tracked here.
- */
+/** The links whose connections a fault keeps breaking. The ledger tracks only lasting conditions, and not these. */
 const brokenLinks = perRun(() => new Set<readonly Link[]>());
 
 /** Whether another fault may end a connection of this link before its sender gives up on it. */
-function isEndedByOthers(link: Link, own: readonly Link[], ledger: FaultLedger): boolean {
-  const isStruck = (links: readonly Link[]): boolean =>
-    links !== own && links.some((other) => linkName(other) === linkName(link));
+function isEndedByOthers(link: Link, ownLinks: readonly Link[], ledger: FaultLedger): boolean {
+  const includesLink = (links: readonly Link[]): boolean =>
+    links !== ownLinks && links.some((other) => linkName(other) === linkName(link));
   return (
     effectOf('links', link, ledger.conditions()).corrupt !== undefined ||
-    [...brokenLinks(ledger)].some(isStruck)
+    [...brokenLinks(ledger)].some(includesLink)
   );
 }
 
 /** Observes the counts until every open link shows the fault. */
-async function watch(
+async function confirmByCounts(
   links: readonly Link[],
   ledger: FaultLedger,
   words: string,
-  shows: (now: LinkCounts, before: LinkCounts) => boolean,
+  showsFault: (now: LinkCounts, before: LinkCounts) => boolean,
 ): Promise<Confirmation> {
   const { cluster } = ledger;
-  const before = await readCounts(openLinks(links, ledger), cluster);
-  let left = [...before.keys()];
-  const lost = new Set<Link>();
-  await eventually(cluster.time, SHOWN_MS, async () => {
-    const now = await readCounts(left, cluster);
-    left = left.filter((link) => {
-      const [then, since] = [before.get(link), now.get(link)];
-      // A restarted node counts from 0 again.
-      if (isInOutage(link.from, ledger) || isInOutage(link.to, ledger)) lost.add(link);
-      // If another fault ends the connections, they may end in another way.
-      if (isEndedByOthers(link, links, ledger)) lost.add(link);
-      return then === undefined || since === undefined || !shows(since, then);
+  const initial = await readCounts(openLinks(links, ledger), cluster);
+  let pending = [...initial.keys()];
+  const disturbed = new Set<Link>();
+  await eventually(cluster.time, CONFIRM_MS, async () => {
+    const current = await readCounts(pending, cluster);
+    for (const link of pending) {
+      // A restarted node counts from 0 again, and another fault may end connections in another way.
+      const hasOutage = isInOutage(link.from, ledger) || isInOutage(link.to, ledger);
+      if (hasOutage || isEndedByOthers(link, links, ledger)) disturbed.add(link);
+    }
+    pending = pending.filter((link) => {
+      const before = initial.get(link);
+      const now = current.get(link);
+      return before === undefined || now === undefined || !showsFault(now, before);
     });
-    return left.length === 0;
+    return pending.length === 0;
   });
   // A link that another fault has cut meanwhile shows nothing, and a slowed node may answer too late.
-  const open = new Set(promptLinks(openLinks(links, ledger), ledger).filter((link) => !lost.has(link)));
-  const seen = before.size - left.length;
-  const evidence = `${seen} of ${before.size} links ${words}`;
-  if (before.size === 0 || (seen === 0 && left.every((link) => !open.has(link))))
-    return maskedBecause(`${evidence}: other faults hold them`);
-  return { confirmed: left.every((link) => !open.has(link)), evidence };
+  const observable = responsiveLinks(openLinks(links, ledger), ledger).filter((link) => !disturbed.has(link));
+  const isRefuted = pending.some((link) => observable.includes(link));
+  const seen = initial.size - pending.length;
+  const evidence = `${seen} of ${initial.size} links ${words}`;
+  if (seen === 0 && !isRefuted) return maskedBecause(`${evidence}: other faults hold them`);
+  return { confirmed: !isRefuted, evidence };
 }
 
-/** Breaks all connections, again and again. */
 function breakRepeatedly(
   how: 'reset' | 'forget',
   words: string,
   ends: readonly ConnectionEnd[],
-): Method['make'] {
-  const countEnds = ({ out }: LinkCounts): number => ends.reduce((sum, end) => sum + out.ended[end], 0);
+): Kind['make'] {
+  const countEnds = ({ out }: LinkCounts): number => sum(ends.map((end) => out.ended[end]));
   return (links, { waitsMs }, ledger) => {
     let wait = 0;
     const record = how === 'reset' ? ledger.cluster.record : undefined;
@@ -154,7 +147,7 @@ function breakRepeatedly(
     return {
       inject() {
         brokenLinks(ledger).add(links);
-        // The record is read at once, which is before the loop's first step.
+        // The simulator's record is read before the loop's first step, so the first reset happens here.
         return record === undefined
           ? loop.start()
           : ledger.cluster.links.reset(links).then(() => loop.start());
@@ -164,7 +157,12 @@ function breakRepeatedly(
           const wasReset = (link: Link): boolean => record.readLink(link).resets !== resetsBefore.get(link);
           return confirmByRecord(links, 'reset', wasReset);
         }
-        const seen = await watch(links, ledger, words, (now, before) => countEnds(now) > countEnds(before));
+        const seen = await confirmByCounts(
+          links,
+          ledger,
+          words,
+          (now, before) => countEnds(now) > countEnds(before),
+        );
         return loop.failure ?? seen;
       },
       async heal() {
@@ -186,35 +184,32 @@ async function hangUpAll(links: readonly Link[], cluster: Cluster): Promise<void
  * because damage or a reset may have ended the connection first. Looks repeatedly, because the close may only be in
  * transit. Undefined when the two ends do not answer.
  */
-function lingers(link: Link, cluster: Cluster): Promise<Observation> {
-  let shown = 0;
-  return eventuallySeen(cluster.time, LINGERS_MS, async () => {
-    if (shown === 0) await hangUp(cluster, link, ANSWER_MS);
-    await cluster.time.sleep(REDIAL_MS);
+function missesClose(link: Link, cluster: Cluster): Promise<Observation> {
+  let streak = 0;
+  return eventuallySeen(cluster.time, MISSED_CLOSE_MS, async () => {
+    if (streak === 0) await hangUp(cluster, link, ANSWER_MS);
+    await cluster.time.sleep(RECHECK_MS);
     const counts = (await readCounts([link], cluster)).get(link);
-    shown = counts !== undefined && counts.in.open > 1 ? shown + 1 : 0;
-    return counts === undefined ? undefined : shown >= SHOWN_TIMES;
+    streak = counts !== undefined && counts.in.open > 1 ? streak + 1 : 0;
+    return counts === undefined ? undefined : streak >= OBSERVATIONS_NEEDED;
   });
 }
 
 /** Confirmed when receivers miss the end of a connection, on every link that no other fault hides. */
-async function confirmLingering(links: readonly Link[], ledger: FaultLedger): Promise<Confirmation> {
+async function confirmMissedCloses(links: readonly Link[], ledger: FaultLedger): Promise<Confirmation> {
   const open = openLinks(links, ledger);
-  const sights = await Promise.all(open.map((link) => lingers(link, ledger.cluster)));
-  const lingering = sights.filter((sight) => sight === true).length;
-  const known = sights.filter((sight) => sight !== undefined).length;
+  const observations = await Promise.all(open.map((link) => missesClose(link, ledger.cluster)));
+  const lingering = observations.filter((observation) => observation === true).length;
+  const known = observations.filter((observation) => observation !== undefined).length;
   const evidence = `${lingering} of ${known} receivers know nothing of the end of a connection`;
-  const left = open.filter((_, index) => sights[index] !== true);
-  const against = await observableLinks(left, ledger);
-  if (lingering + against.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
-  return { confirmed: against.length === 0, evidence };
+  const left = open.filter((_, index) => observations[index] !== true);
+  const refuting = await observableLinks(left, ledger);
+  if (lingering + refuting.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
+  return { confirmed: refuting.length === 0, evidence };
 }
 
-/**
- * Confirmed when every receiver knows just one connection in the end. Links whose close another fault delays are
- * left out.
- */
-async function confirmEnded(
+/** Confirmed when every receiver has only one connection left. Skips links whose close another fault delays. */
+async function confirmPromptCloses(
   links: readonly Link[],
   closeMs: number,
   ledger: FaultLedger,
@@ -225,7 +220,7 @@ async function confirmEnded(
     (link) => effectOf('links', link, conditions).closeMs === undefined,
   );
   // Closes that began during the fault still take their time.
-  await eventually(cluster.time, closeMs + REDIALLED_MS, async () =>
+  await eventually(cluster.time, closeMs + RECONNECT_MS, async () =>
     [...(await readCounts(open, cluster)).values()].every((counts) => counts.in.open <= 1),
   );
   const before = await readCounts(open, cluster);
@@ -233,7 +228,7 @@ async function confirmEnded(
   let now = before;
   const isBack = (link: Link): boolean =>
     (now.get(link)?.in.opened ?? Infinity) > (before.get(link)?.in.opened ?? 0);
-  await eventually(cluster.time, REDIALLED_MS, async () => {
+  await eventually(cluster.time, RECONNECT_MS, async () => {
     now = await readCounts([...before.keys()], cluster);
     return [...before.keys()].every(isBack);
   });
@@ -242,7 +237,7 @@ async function confirmEnded(
   return now.size === 0 ? maskedBecause(evidence) : { confirmed: lingering === 0, evidence };
 }
 
-const METHODS: Readonly<Record<string, Method>> = {
+const KINDS: Readonly<Record<string, Kind>> = {
   reset: {
     words: 'reset again and again',
     needs: 'reset',
@@ -263,10 +258,10 @@ const METHODS: Readonly<Record<string, Method>> = {
       const condition: Condition = { of: 'links', links, shape: { closeMs } };
       return {
         inject: () => ledger.impose(condition),
-        confirm: () => confirmLingering(links, ledger),
+        confirm: () => confirmMissedCloses(links, ledger),
         async heal() {
           await ledger.lift(condition);
-          return confirmEnded(links, closeMs, ledger);
+          return confirmPromptCloses(links, closeMs, ledger);
         },
       };
     },
@@ -289,9 +284,10 @@ const METHODS: Readonly<Record<string, Method>> = {
           const isLost = ({ out }: LinkCounts): boolean => !out.open && out.ended.unresolved > 0;
           let lost = 0;
           let known = 0;
-          await eventually(cluster.time, REDIALLED_MS, async () => {
+          await eventually(cluster.time, RECONNECT_MS, async () => {
             const counts = [...(await readCounts(before, cluster)).values()];
-            [lost, known] = [counts.filter(isLost).length, counts.length];
+            lost = counts.filter(isLost).length;
+            known = counts.length;
             return lost === known;
           });
           const evidence = `${lost} of ${known} senders did not find their peer`;
@@ -320,18 +316,18 @@ export const connections = defineNodeFamily({
     names: 'closes the connections and makes host name lookups fail, so nodes cannot reconnect',
   },
   aimed: AIMING,
-  needs: mapValues(METHODS, ({ needs }) => [needs]),
+  needs: mapValues(KINDS, ({ needs }) => [needs]),
   parameters: PARAMETERS,
   draw(kind, nodes, random, aim) {
     const aimed = drawAim(nodes, random, aim);
     const closeMs = drawWhole(random, CLOSE_MS);
-    const waitsMs = Array.from({ length: WAITS }, () => drawWhole(random, METHODS[kind].waitsMs));
+    const waitsMs = Array.from({ length: WAITS_DRAWN }, () => drawWhole(random, KINDS[kind].waitsMs));
     return { ...aimed, waitsMs, closeMs };
   },
   states: ['running', 'paused'],
 
   strike(nodes, { kind, parameters }, ledger) {
-    const method = METHODS[kind];
+    const method = KINDS[kind];
     const links = linksAround(nodes, ledger.cluster.nodes);
     return {
       description: `connections to and from ${nodes.join(' ')} ${method.words}`,

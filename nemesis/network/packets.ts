@@ -13,10 +13,12 @@ import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { addPings, countPingsOnEach, type PingCounts } from '../../harness/cluster/probe.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
-import { LONG_DELAY_MS, longestDelayMs, maskedBecause, openLinks } from '../common/confirm.ts';
+import { maskedBecause, otherConditions } from '../common/confirm.ts';
+import { LONG_DELAY_MS, longestDelayMs, openLinks, LINKS_HIDDEN } from '../common/links.ts';
 import { confirmDamaged, confirmUndamaged } from './damage.ts';
-import { defineNodeFamily, drawWhole, type Range } from '../common/family.ts';
+import { defineNodeFamily, drawWhole, type Range, drawShare, percent } from '../common/family.ts';
 import { confirmRateLimited, confirmUnlimited } from './throughput.ts';
+import { sum } from '../../harness/base/collections.ts';
 
 /** Pings on each link, enough to detect the lowest drawn fraction on the links of a single node. */
 const PINGS = 50;
@@ -26,17 +28,19 @@ const PINGS_MAX = 100;
 const ON_TIME_MS = 120;
 /** The most attempts. Pings are sent again while fewer than half of the links gave counts. */
 const TRIES = 5;
-/** All pings leave at once, so one stall of a real machine makes them all late. Another fault does so every time. */
+/**
+ * All pings leave at once, so one stall of a real machine makes them all late. The probe is repeated to rule that out.
+ */
 const BURSTS_MAX = 3;
 const HELD_BACK_MS: Range = [150, 400];
 /** How much a fraction may differ by chance when nearly all messages are affected. */
-const CHANCE = 0.03;
+const NOISE = 0.03;
 /** If a link loses this much more than expected, another fault is dropping its messages. */
-const TAKEN = 0.25;
+const EXCESS_LOSS_MAX = 0.25;
 /** A fraction is significant only if half of the change that the fault causes exceeds this many standard deviations. */
 const DEVIATIONS = 2;
 /** A fraction that has moved less than this part of the expected change speaks against the fault. */
-const WAY_LEAST = 0.25;
+const PROGRESS_MIN = 0.25;
 /** Time for a ping to arrive beyond the longest delay, in milliseconds. */
 const MARGIN_MS = 130;
 
@@ -65,25 +69,24 @@ const NONE: Shares = { lost: 0, doubled: 0, late: 0 };
 const LEAST: Shares = { lost: 0.2, doubled: 0.3, late: 0.3 };
 const MOST: Shares = { lost: 0.7, doubled: 1, late: 0.8 };
 /** Low enough for some messages to arrive between two broken connections. */
-const CORRUPT = { least: 0.05, most: 0.4 };
+const CORRUPT: Range = [0.05, 0.4];
 /** Bytes a second: from enough for heartbeats alone, to enough for a cluster in which no node lags. */
 const RATE = { least: 20_000, most: 80_000 };
 /** When several effects are mixed, each is rarer, so that some messages still arrive. */
 const MOST_MIXED: Shares = { lost: 0.4, doubled: 0.6, late: 0.6 };
 
-const PARTS = Object.keys(NONE) as readonly (keyof Shares)[];
-const PART_OF: Readonly<Partial<Record<string, keyof Shares>>> = {
+const EFFECTS = Object.keys(NONE) as readonly (keyof Shares)[];
+const KIND_EFFECTS: Readonly<Partial<Record<string, keyof Shares>>> = {
   loss: 'lost',
   duplicate: 'doubled',
   reorder: 'late',
 };
 
 function drawShares(kind: string, random: Random): Shares {
-  // Two digits are enough, and easy to read.
-  const drawn = (part: keyof Shares, most: Shares): number =>
-    Math.round(100 * random.between(LEAST[part], most[part])) / 100;
-  const part = PART_OF[kind];
-  if (part !== undefined) return { ...NONE, [part]: drawn(part, MOST) };
+  const drawn = (effect: keyof Shares, most: Shares): number =>
+    drawShare(random, [LEAST[effect], most[effect]]);
+  const effect = KIND_EFFECTS[kind];
+  if (effect !== undefined) return { ...NONE, [effect]: drawn(effect, MOST) };
   if (kind !== 'mixed') return NONE;
   return {
     lost: drawn('lost', MOST_MIXED),
@@ -92,7 +95,7 @@ function drawShares(kind: string, random: Random): Shares {
   };
 }
 
-function shapeFrom({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters): LinkShape {
+function toLinkShape({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters): LinkShape {
   return {
     ...(corrupt === 0 ? {} : { corrupt }),
     ...(rate === 0 ? {} : { rate }),
@@ -104,23 +107,23 @@ function shapeFrom({ lost, doubled, late, byMs, corrupt, rate }: PacketParameter
 
 function describe({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters): string {
   if (rate > 0) return `${rate} bytes a second`;
-  if (corrupt > 0) return `${Math.round(100 * corrupt)}% damaged`;
+  if (corrupt > 0) return `${percent(corrupt)} damaged`;
   const words = { lost: 'lost', doubled: 'doubled', late: `held back by ${byMs} ms` };
   const shares: Shares = { lost, doubled, late };
-  return PARTS.filter((part) => shares[part] > 0)
-    .map((part) => `${Math.round(100 * shares[part])}% ${words[part]}`)
+  return EFFECTS.filter((effect) => shares[effect] > 0)
+    .map((effect) => `${percent(shares[effect])} ${words[effect]}`)
     .join(', ');
 }
 
 /** The expected fractions under these conditions, averaged over the links. `slowestMs` is the longest delay. */
-function expect(
+function predictMean(
   links: readonly Link[],
   conditions: readonly Condition[],
   onTimeMs: number,
 ): Shares & { readonly slowestMs: number } {
-  const shapes = links.map((link) => expectedOf(link, conditions, onTimeMs));
-  const mean = (part: keyof Shares): number =>
-    shapes.reduce((sum, shape) => sum + shape[part], 0) / Math.max(1, shapes.length);
+  const shapes = links.map((link) => predictLink(link, conditions, onTimeMs));
+  const mean = (effect: keyof Shares): number =>
+    sum(shapes.map((shape) => shape[effect])) / Math.max(1, shapes.length);
   return {
     lost: mean('lost'),
     doubled: mean('doubled'),
@@ -129,11 +132,11 @@ function expect(
   };
 }
 
-function expectedOf(
+function predictLink(
   link: Link,
   conditions: readonly Condition[],
   onTimeMs: number,
-): ReturnType<typeof expect> {
+): ReturnType<typeof predictMean> {
   const { loss = 0, duplicate = 0, reorder, delayMs = 0 } = effectOf('links', link, conditions);
   return {
     lost: loss,
@@ -144,21 +147,21 @@ function expectedOf(
 }
 
 /**
- * The fractions (lost, doubled, late) in which this many pings can distinguish `expected` from `otherwise`. While other
- * faults are active, the difference may be too small.
+ * The effects in which this many pings can distinguish `expected` from `alternative`. While other faults are active,
+ * the difference may be too small.
  */
-function significantParts(
+function significantEffects(
   asked: Shares,
   expected: Shares,
-  otherwise: Shares,
+  alternative: Shares,
   pings: number,
 ): (keyof Shares)[] {
-  return PARTS.filter((part) => {
-    const difference = Math.abs(expected[part] - otherwise[part]);
-    const share = expected[part];
-    const struck = Math.max(1, part === 'lost' ? pings : pings * (1 - expected.lost));
-    const deviation = Math.sqrt((share * (1 - share)) / struck);
-    return asked[part] > 0 && difference > CHANCE && difference / 2 > DEVIATIONS * deviation;
+  return EFFECTS.filter((effect) => {
+    const difference = Math.abs(expected[effect] - alternative[effect]);
+    const share = expected[effect];
+    const sampleSize = Math.max(1, effect === 'lost' ? pings : pings * (1 - expected.lost));
+    const deviation = Math.sqrt((share * (1 - share)) / sampleSize);
+    return asked[effect] > 0 && difference > NOISE && difference / 2 > DEVIATIONS * deviation;
   });
 }
 
@@ -169,38 +172,39 @@ function isBrief({ late, byMs }: PacketParameters): boolean {
 
 /**
  * Sends pings over the links. Confirmed when each requested fraction is closer to what the active conditions predict
- * than to what the `other` conditions would. A fraction far beyond both has another cause, so the fault is masked.
+ * than to what the alternative would. A fraction far beyond both has another cause, so the fault is masked.
  */
-async function confirmNearer(
+async function confirmShares(
   links: readonly Link[],
   asked: PacketParameters,
-  other: readonly Condition[],
+  alternativeConditions: readonly Condition[],
   ledger: FaultLedger,
-  bursts = BURSTS_MAX,
+  burstsLeft = BURSTS_MAX,
 ): Promise<Confirmation> {
   // Damage breaks connections, which distorts the fractions.
   const open = openLinks(links, ledger).filter(
     (link) => effectOf('links', link, ledger.conditions()).corrupt === undefined,
   );
-  if (open.length === 0) return maskedBecause('other faults hold all of its links');
+  if (open.length === 0) return maskedBecause(LINKS_HIDDEN);
   const onTimeMs = isBrief(asked) ? asked.byMs / 2 : ON_TIME_MS;
-  const expected = expect(open, ledger.conditions(), onTimeMs);
-  const otherwise = expect(open, other, onTimeMs);
-  // Long enough for both cases: a message that is late by mistake must not count as lost.
-  const waitMs = Math.max(expected.slowestMs, otherwise.slowestMs) + MARGIN_MS;
-  const significantWith = (times: number): (keyof Shares)[] =>
-    significantParts(asked, expected, otherwise, times * open.length);
-  const times = significantWith(PINGS).length < significantWith(PINGS_MAX).length ? PINGS_MAX : PINGS;
+  const expected = predictMean(open, ledger.conditions(), onTimeMs);
+  const alternative = predictMean(open, alternativeConditions, onTimeMs);
+  // Long enough for both cases, so that a late message does not count as lost.
+  const waitMs = Math.max(expected.slowestMs, alternative.slowestMs) + MARGIN_MS;
+  const significantWith = (pingsEach: number): (keyof Shares)[] =>
+    significantEffects(asked, expected, alternative, pingsEach * open.length);
+  const pingsEach = significantWith(PINGS).length < significantWith(PINGS_MAX).length ? PINGS_MAX : PINGS;
   const waits = { onTimeMs, waitMs, atAnyTime: asked.late === 0 };
-  let each: (PingCounts | undefined)[] = [];
-  const counted = (): number => each.filter((counts) => counts !== undefined).length;
-  for (let tries = 0; tries < TRIES && counted() < open.length / 2; tries++)
-    each = await countPingsOnEach(ledger.cluster, open, times, waits);
-  // A flapping cut drops late messages and spares the others, which distorts the fractions.
-  const lostMax = Math.max(expected.lost, otherwise.lost) + TAKEN;
-  const isWhole = ({ sent, heard }: PingCounts): boolean => 1 - heard / sent <= lostMax;
-  const whole = each.filter((counts) => counts !== undefined && isWhole(counts));
-  const { sent, heard, copies, onTime } = addPings(whole.length > 0 ? whole : each);
+  let perLink: (PingCounts | undefined)[] = [];
+  for (let tries = 0; tries < TRIES && perLink.filter(Boolean).length < open.length / 2; tries++)
+    perLink = await countPingsOnEach(ledger.cluster, open, pingsEach, waits);
+
+  // A flapping cut drops late messages and spares the others, so links with too many losses are left out.
+  const lostMax = Math.max(expected.lost, alternative.lost) + EXCESS_LOSS_MAX;
+  const usable = perLink.filter(
+    (counts) => counts !== undefined && 1 - counts.heard / counts.sent <= lostMax,
+  );
+  const { sent, heard, copies, onTime } = addPings(usable.length > 0 ? usable : perLink);
   const seen = { lost: 1 - heard / sent, doubled: copies / heard - 1, late: 1 - onTime / copies };
   const evidence = `of ${sent} pings ${sent - heard} lost, ${copies - heard} heard twice, ${copies - onTime} late`;
   if (sent === 0 && isBrief(asked))
@@ -208,27 +212,31 @@ async function confirmNearer(
       `the nodes did not answer fast enough to tell a delay of ${asked.byMs} ms from noise`,
     );
   if (sent === 0) return maskedBecause(`${evidence}: nobody answered`);
-  if (whole.length === 0) return maskedBecause(`${evidence}: something else takes them`);
-  // If every message is late already, lateness tells us nothing.
-  const parts = significantWith(sent / open.length);
-  if (parts.length === 0) return maskedBecause(`${evidence}: it would be so without it`);
-  const isNearer = (part: keyof Shares): boolean =>
-    Math.abs(seen[part] - expected[part]) < Math.abs(seen[part] - otherwise[part]);
-  // Few pings sometimes fall short by chance. That neither shows the fault nor its absence.
-  const isInBetween = (part: keyof Shares): boolean => {
-    const way = (seen[part] - otherwise[part]) / (expected[part] - otherwise[part]);
-    const deviation = Math.sqrt((expected[part] * (1 - expected[part])) / heard);
-    return way > WAY_LEAST && Math.abs(seen[part] - expected[part]) < 2 * DEVIATIONS * deviation;
-  };
-  if (!parts.every((part) => isNearer(part) || isInBetween(part))) return { confirmed: false, evidence };
-  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few to tell`);
-  const isBeyond = (part: keyof Shares): boolean => seen[part] > (1 + expected[part]) / 2 + CHANCE;
-  const isReal = ledger.cluster.inspect === undefined;
-  if (isReal && bursts > 1 && parts.includes('late') && isBeyond('late'))
-    return confirmNearer(links, asked, other, ledger, bursts - 1);
-  return parts.some(isBeyond)
+  if (usable.length === 0) return maskedBecause(`${evidence}: something else takes them`);
+  const effects = significantWith(sent / open.length);
+  if (effects.length === 0) return maskedBecause(`${evidence}: it would be so without it`);
+
+  const matches = effects.map((effect) =>
+    compareShare(seen[effect], expected[effect], alternative[effect], heard),
+  );
+  if (matches.includes('alternative')) return { confirmed: false, evidence };
+  if (matches.includes('inconclusive')) return maskedBecause(`${evidence}: too few to tell`);
+  const excessive = effects.filter((effect) => seen[effect] > (1 + expected[effect]) / 2 + NOISE);
+  const mayHaveStalled = ledger.cluster.inspect === undefined && excessive.includes('late');
+  if (mayHaveStalled && burstsLeft > 1)
+    return confirmShares(links, asked, alternativeConditions, ledger, burstsLeft - 1);
+  return excessive.length > 0
     ? maskedBecause(`${evidence}: something else is at work`)
     : { confirmed: true, evidence };
+}
+
+/** Which prediction an observed fraction supports. With few pings, it may fall short of the expected one by chance. */
+function compareShare(seen: number, expected: number, alternative: number, pings: number) {
+  const error = Math.abs(seen - expected);
+  if (error < Math.abs(seen - alternative)) return 'expected';
+  const progress = (seen - alternative) / (expected - alternative);
+  const deviation = Math.sqrt((expected * (1 - expected)) / pings);
+  return progress > PROGRESS_MIN && error < 2 * DEVIATIONS * deviation ? 'inconclusive' : 'alternative';
 }
 
 export const packets = defineNodeFamily({
@@ -259,7 +267,7 @@ export const packets = defineNodeFamily({
       ...drawAim(nodes, random, aim),
       ...drawShares(kind, random),
       byMs,
-      corrupt: kind === 'corrupt' ? Math.round(100 * random.between(CORRUPT.least, CORRUPT.most)) / 100 : 0,
+      corrupt: kind === 'corrupt' ? drawShare(random, CORRUPT) : 0,
       rate: kind === 'rate' ? 1000 * Math.round(random.between(RATE.least, RATE.most) / 1000) : 0,
     };
   },
@@ -268,7 +276,7 @@ export const packets = defineNodeFamily({
 
   strike(nodes, { parameters: asked }, ledger) {
     const links = linksAround(nodes, ledger.cluster.nodes);
-    const condition: Condition = { of: 'links', links, shape: shapeFrom(asked) };
+    const condition: Condition = { of: 'links', links, shape: toLinkShape(asked) };
     return {
       description: `messages to and from ${nodes.join(' ')}: ${describe(asked)}`,
       nodes,
@@ -276,14 +284,13 @@ export const packets = defineNodeFamily({
       confirm() {
         if (asked.corrupt > 0) return confirmDamaged(links, ledger);
         if (asked.rate > 0) return confirmRateLimited(links, asked.rate, ledger);
-        const without = ledger.conditions().filter((other) => other !== condition);
-        return confirmNearer(links, asked, without, ledger);
+        return confirmShares(links, asked, otherConditions(condition, ledger), ledger);
       },
       async heal() {
         await ledger.lift(condition);
         if (asked.corrupt > 0) return confirmUndamaged(links, ledger);
         if (asked.rate > 0) return confirmUnlimited(links, asked.rate, ledger);
-        return confirmNearer(links, asked, [...ledger.conditions(), condition], ledger);
+        return confirmShares(links, asked, [...ledger.conditions(), condition], ledger);
       },
     };
   },

@@ -8,8 +8,8 @@ import type { Random } from '../../harness/base/random.ts';
 
 /** Cuts all links between groups, in both directions. */
 export function split(groups: readonly (readonly NodeId[])[]): Link[] {
-  const groupOf = new Map(groups.flatMap((group, index) => group.map((node) => [node, index] as const)));
-  return allLinks(groups.flat()).filter(({ from, to }) => groupOf.get(from) !== groupOf.get(to));
+  const groupIndex = new Map(groups.flatMap((group, index) => group.map((node) => [node, index] as const)));
+  return allLinks(groups.flat()).filter(({ from, to }) => groupIndex.get(from) !== groupIndex.get(to));
 }
 
 /** Two halves, in this order. The first is the smaller one if the number of nodes is odd. */
@@ -41,7 +41,7 @@ const RINGS_MAX = 100;
 export function majoritiesRing(nodes: readonly NodeId[], random: Random): Link[] {
   if (nodes.length <= EXACT_RING_MAX) return exactRing(nodes);
   for (let attempt = 0; ; attempt++) {
-    const seen = drawnMajorities(nodes, random);
+    const seen = drawMajorities(nodes, random);
     const views = new Set([...seen.values()].map((others) => [...others].sort().join(' ')));
     if (views.size === nodes.length || attempt === RINGS_MAX)
       return allLinks(nodes).filter(({ from, to }) => seen.get(from)?.has(to) !== true);
@@ -63,16 +63,16 @@ function exactRing(nodes: readonly NodeId[]): Link[] {
  * The nodes that each node sees, itself included. Repeatedly connects the node with the fewest peers to another node
  * with few peers, until every node sees a majority.
  */
-function drawnMajorities(nodes: readonly NodeId[], random: Random): Map<NodeId, Set<NodeId>> {
+function drawMajorities(nodes: readonly NodeId[], random: Random): Map<NodeId, Set<NodeId>> {
   const seen = new Map(nodes.map((node) => [node, new Set([node])]));
   const majority = Math.floor(nodes.length / 2) + 1;
-  const sees = (node: NodeId): number => seen.get(node)?.size ?? 0;
+  const countSeen = (node: NodeId): number => seen.get(node)?.size ?? 0;
   for (;;) {
-    const [poorest, ...rest] = random.shuffle(nodes).sort((a, b) => sees(a) - sees(b));
-    if (sees(poorest) >= majority) return seen;
-    const partner = rest.find((node) => seen.get(poorest)?.has(node) !== true) ?? poorest;
-    seen.get(poorest)?.add(partner);
-    seen.get(partner)?.add(poorest);
+    const [leastConnected, ...rest] = random.shuffle(nodes).sort((a, b) => countSeen(a) - countSeen(b));
+    if (countSeen(leastConnected) >= majority) return seen;
+    const partner = rest.find((node) => seen.get(leastConnected)?.has(node) !== true) ?? leastConnected;
+    seen.get(leastConnected)?.add(partner);
+    seen.get(partner)?.add(leastConnected);
   }
 }
 
@@ -84,15 +84,15 @@ export function oneWay(nodes: readonly NodeId[]): Link[] {
 }
 
 /** The groups into which these links split the nodes. Undefined if some nodes of two groups still hear each other. */
-export function sidesOf(links: readonly Link[], nodes: readonly NodeId[]): NodeId[][] | undefined {
+export function findSides(links: readonly Link[], nodes: readonly NodeId[]): NodeId[][] | undefined {
   const cut = new Set(links.map(linkName));
   const groups: NodeId[][] = [];
   for (const node of nodes) {
-    const home = groups.find((group) =>
+    const connected = groups.find((group) =>
       group.every((other) => !cut.has(`${node}>${other}`) && !cut.has(`${other}>${node}`)),
     );
-    if (home === undefined) groups.push([node]);
-    else home.push(node);
+    if (connected === undefined) groups.push([node]);
+    else connected.push(node);
   }
   return split(groups).length === links.length ? groups : undefined;
 }
@@ -107,7 +107,7 @@ export function cutLinkNames(links: readonly Link[]): string[] {
 
 /** Describes links: `n1 n2 | n3 n4 n5 cut both ways` for a split, else `n1↛n2 n1↛n3 …`. */
 export function describeLinks(links: readonly Link[], nodes: readonly NodeId[]): string {
-  const sides = sidesOf(links, nodes);
+  const sides = findSides(links, nodes);
   if (sides === undefined) return cutLinkNames(links).join(' ');
   return `${sides.map((group) => group.join(' ')).join(' | ')} cut both ways`;
 }

@@ -1,25 +1,21 @@
-/**
- * Cuts links between nodes, which then drop every message: in the shapes of Jepsen's nemesis, in one direction
- * only, around the leader, for good or again and again. Confirmed by pings between nodes: every cut link between
- * two live nodes is silent.
- */
+/** Cuts links between nodes, which then drop every message. Confirmed when pings on all cut links stay unanswered. */
 import { z } from 'zod';
 import { allLinks, type Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import { count, probeLinks } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
-import { FAVOURITES, aimProblem, drawNodes, namesIn, strikeable } from '../common/aim.ts';
+import { FAVOURITE_AIMS, aimProblem, drawNodes, parseNodeNames, resolveNodes } from '../common/aim.ts';
+import { maskedBecause } from '../common/confirm.ts';
 import {
   confirmByRecord,
   confirmCarrying,
   longestDelayMs,
   liveLinks,
-  maskedBecause,
   mayBeUnconnected,
-} from '../common/confirm.ts';
+} from '../common/links.ts';
 import { defineFamily } from '../common/family.ts';
-import { BEATS, drawBeats, type Beat } from '../common/flapping.ts';
+import { FLAP_CYCLES, drawFlapCycles, type FlapCycle } from '../common/flapping.ts';
 import {
   bridge,
   cutLinkNames,
@@ -28,7 +24,7 @@ import {
   isolate,
   majoritiesRing,
   oneWay,
-  sidesOf,
+  findSides,
   split,
 } from './partition-shapes.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
@@ -57,18 +53,17 @@ const SHAPES: Readonly<Partial<Record<string, (nodes: readonly NodeId[], random:
 const MUTED_LEADER = 'muted-leader';
 
 /** Kinds that cut off the leader, and how many nodes stay on its side. The other side is a majority. */
-const LEADER_KEEPS: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
+const LEADER_SIDE_PEERS: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
   leader: () => 0,
   primary: () => 0,
   [MUTED_LEADER]: () => 0,
   'leader-minority': (nodes) => Math.max(0, Math.ceil(nodes / 2) - 2),
 };
 
-/** Cuts and heals links again and again. */
 const FLAKY = 'flaky';
 
 const LINK = z.strictObject({ from: z.string(), to: z.string() });
-const FLAKY_PARAMETERS = z.strictObject({ links: z.array(LINK), beats: BEATS });
+const FLAKY_PARAMETERS = z.strictObject({ links: z.array(LINK), beats: FLAP_CYCLES });
 /** Links, or nodes in drawn order for kinds whose links depend on the leader. */
 const PARAMETERS = z.union(
   [z.array(LINK), z.array(z.string())],
@@ -87,62 +82,56 @@ const isOneWay = (text: string): boolean => text.includes('>');
  */
 function explicitLinks(text: string, nodes: readonly NodeId[]): Link[] {
   const parts = text.split('/');
-  const groupOf = (group: string): NodeId[] => namesIn(group, nodes);
+  const parseGroup = (group: string): NodeId[] => parseNodeNames(group, nodes);
   if (isOneWay(text)) {
-    const deaf = parts.map((part) => part.split('>', 2).map(groupOf));
+    const cuts = parts.map((part) => part.split('>', 2).map(parseGroup));
     return allLinks(nodes).filter(({ from, to }) =>
-      deaf.some(([heard, by]) => heard.includes(from) && by.includes(to)),
+      cuts.some(([senders, receivers]) => senders.includes(from) && receivers.includes(to)),
     );
   }
-  const groups = parts.map(groupOf);
+  const groups = parts.map(parseGroup);
   const rest = nodes.filter((node) => !groups.flat().includes(node));
   return split(rest.length === 0 ? groups : [...groups, rest]);
 }
 
-/**
- * Whether the text is a node spec such as `minority`. A list of node names is not: it names one side of a partition.
- */
+/** True for a node spec such as `minority`, but not for a list of node names, which is one side of a partition. */
 function isSpec(text: string, nodes: readonly NodeId[]): boolean {
-  return aimProblem(text, nodes) === undefined && !namesIn(text, nodes).every((name) => nodes.includes(name));
+  return (
+    aimProblem(text, nodes) === undefined &&
+    !parseNodeNames(text, nodes).every((name) => nodes.includes(name))
+  );
 }
+
+const CUTS_NOTHING = 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3';
 
 function explicitProblem(text: string, nodes: readonly NodeId[]): string | undefined {
   if (text === MUTED_LEADER) return undefined;
-  if (isSpec(text, nodes))
-    return text === 'all'
-      ? 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3'
-      : undefined;
+  if (isSpec(text, nodes)) return text === 'all' ? CUTS_NOTHING : undefined;
   const parts = text.split('/');
   if (isOneWay(text) && !parts.every((part) => part.split('>').length === 2))
     return 'a partition cannot mix one-way links and groups: if one part has the form "a>b", all parts must';
-  const named = text.split(/[/>]/).flatMap((group) => namesIn(group, nodes));
+  const named = text.split(/[/>]/).flatMap((group) => parseNodeNames(group, nodes));
   const unknown = named.find((node) => !nodes.includes(node));
   if (unknown !== undefined) return `there is no node "${unknown}"; the nodes are ${nodes.join(' ')}`;
   const twice = isOneWay(text) ? undefined : named.find((node, index) => named.indexOf(node) !== index);
   if (twice !== undefined) return `node ${twice} is in two groups of the partition; list each node only once`;
-  return explicitLinks(text, nodes).length === 0
-    ? 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3'
-    : undefined;
+  return explicitLinks(text, nodes).length === 0 ? CUTS_NOTHING : undefined;
 }
 
-async function linksOf(kind: string, drawn: Parameters, ledger: FaultLedger): Promise<Links | string> {
+async function resolveLinks(kind: string, drawn: Parameters, ledger: FaultLedger): Promise<Links | string> {
   if ('beats' in drawn) return drawn.links;
   if (isLinks(drawn)) return drawn;
   const { nodes } = ledger.cluster;
-  const keeps = LEADER_KEEPS[kind];
-  if (keeps === undefined && drawn.length === 0) return [];
-  const struck = await strikeable(
-    keeps === undefined ? kind : 'leader',
-    drawn,
-    ['running', 'paused'],
-    ledger,
-  );
+  const countPeers = LEADER_SIDE_PEERS[kind];
+  if (countPeers === undefined && drawn.length === 0) return [];
+  const aim = countPeers === undefined ? kind : 'leader';
+  const struck = await resolveNodes(aim, drawn, ['running', 'paused'], ledger);
   if (typeof struck === 'string') return struck;
   const others = nodes.filter((node) => !struck.includes(node));
   others.sort((a, b) => drawn.indexOf(a) - drawn.indexOf(b));
   if (kind === MUTED_LEADER) return others.map((to) => ({ from: struck[0], to }));
-  const kept = keeps?.(nodes.length) ?? 0;
-  return split([[...struck, ...others.slice(0, kept)], others.slice(kept)]);
+  const peers = countPeers?.(nodes.length) ?? 0;
+  return split([[...struck, ...others.slice(0, peers)], others.slice(peers)]);
 }
 
 /**
@@ -167,7 +156,7 @@ export async function confirmSilence(links: readonly Link[], ledger: FaultLedger
 }
 
 export function cutOff(links: readonly Link[], ledger: FaultLedger): Fault {
-  const sides = sidesOf(links, ledger.cluster.nodes);
+  const sides = findSides(links, ledger.cluster.nodes);
   return {
     description: describeLinks(links, ledger.cluster.nodes),
     nodes: [...new Set(links.map(({ to }) => to))],
@@ -182,14 +171,18 @@ export function cutOff(links: readonly Link[], ledger: FaultLedger): Fault {
 }
 
 /**
- * A cut that comes and goes. The gaps harm a protocol as much as the outages do, because in them it starts work that it
- * cannot finish. Confirmed by one outage that is seen to begin and to end.
+ * A cut that is repeatedly made and healed. In the gaps, a protocol starts work that it cannot finish. Confirmed by one
+ * cut that is seen to begin and to end.
  */
-export function flappingCut(links: readonly Link[], beats: readonly Beat[], ledger: FaultLedger): Fault {
+export function flappingCut(
+  links: readonly Link[],
+  cycles: readonly FlapCycle[],
+  ledger: FaultLedger,
+): Fault {
   const cut = cutOff(links, ledger);
-  let beat = 0;
+  let cycle = 0;
   const loop = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
-    const { onMs, offMs } = beats[beat++ % beats.length];
+    const { onMs, offMs } = cycles[cycle++ % cycles.length];
     await ledger.cut(links);
     await pause(onMs);
     await ledger.uncut(links);
@@ -237,18 +230,18 @@ export const partition = defineFamily<Parameters>({
       `or the kind ${MUTED_LEADER}, which blocks only what the leader sends`,
     problem: explicitProblem,
   },
-  favourites: FAVOURITES,
+  favourites: FAVOURITE_AIMS,
   needs: ['cut'],
   parameters: (kind) => (kind === FLAKY ? FLAKY_PARAMETERS : PARAMETERS),
 
   draw(kind, nodes, random) {
     if (kind === FLAKY) {
       const shape = random.chance(0.5) ? isolateFirst : halves;
-      return { links: shape(random.shuffle(nodes)), beats: drawBeats(random) };
+      return { links: shape(random.shuffle(nodes)), beats: drawFlapCycles(random) };
     }
     if (nodes.includes(kind)) return explicitLinks(kind, nodes);
-    const keeps = LEADER_KEEPS[kind];
-    if (keeps !== undefined) return keeps(nodes.length) === 0 ? [] : random.shuffle(nodes);
+    const countPeers = LEADER_SIDE_PEERS[kind];
+    if (countPeers !== undefined) return countPeers(nodes.length) === 0 ? [] : random.shuffle(nodes);
     const shape = SHAPES[kind];
     if (shape !== undefined) return shape(random.shuffle(nodes), random);
     return isSpec(kind, nodes) ? drawNodes(kind, nodes, random) : explicitLinks(kind, nodes);
@@ -261,7 +254,7 @@ export const partition = defineFamily<Parameters>({
 
   async aim(plan, ledger) {
     const { kind, parameters } = plan;
-    const links = await linksOf(kind, parameters, ledger);
+    const links = await resolveLinks(kind, parameters, ledger);
     if (typeof links === 'string') return links;
     if (links.length === 0) return `${kind} cuts nothing among ${ledger.cluster.nodes.length} nodes`;
     if ('beats' in parameters) return flappingCut(links, parameters.beats, ledger);

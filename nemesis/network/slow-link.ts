@@ -1,9 +1,7 @@
 /**
- * Delays every message to and from some nodes. Confirmed by pings between nodes, which arrive, but not before the
- * delay is over. A long delay keeps its pings away for longer than any normal ping takes. A short one does not, so its
- * pings are timed, and compared with those before the fault.
- *
- * With the parameter `to`, only the messages from those nodes to the listed nodes are delayed.
+ * Delays every message to and from some nodes, or with `to`, only their messages to those nodes. A long delay is
+ * confirmed by pings that miss a short timeout and arrive later. A short one is confirmed by timing pings before and
+ * during the fault.
  */
 import { z } from 'zod';
 import type { Link } from '../../harness/cluster/cluster.ts';
@@ -12,24 +10,25 @@ import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fau
 import { count, probeLinks, timePing, type LinkProbe } from '../../harness/cluster/probe.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { AIMED_KINDS, drawNodes, linksAround, NODES } from '../common/aim.ts';
+import { maskedBecause, confirmedIf, otherConditions } from '../common/confirm.ts';
 import {
   LONG_DELAY_MS,
   confirmByRecord,
   confirmCarrying,
   longestDelayMs,
-  maskedBecause,
   openLinks,
-  promptLinks,
-} from '../common/confirm.ts';
+  responsiveLinks,
+  LINKS_HIDDEN,
+} from '../common/links.ts';
 import { defineNodeFamily, inState } from '../common/family.ts';
 
 /** Longer than a ping takes on a busy machine, shorter than any delay that is drawn. */
 const TOO_EARLY_MS = 120;
-const IN_TIME_MS = 3000;
+const ARRIVAL_MS = 3000;
 /** Longer than a ping takes under a short delay. */
-const TIMING_MS = 500;
+const TIMED_PING_TIMEOUT_MS = 500;
 /** A real timer may fire this much too early. */
-const TIMER_MS = 1;
+const TIMER_ERROR_MS = 1;
 /** The most attempts. Links are probed again while every probe is inconclusive. */
 const TRIES = 5;
 /** Pings on each link, so that one arrives even where another fault loses some. */
@@ -53,8 +52,8 @@ async function confirmSlow(
   ledger: FaultLedger,
 ): Promise<Confirmation> {
   // A slow node answers so late that even a delayed ping has arrived.
-  const probed = promptLinks(openLinks(links, ledger), ledger);
-  if (probed.length === 0) return maskedBecause('other faults hold all of its links');
+  const probed = responsiveLinks(openLinks(links, ledger), ledger);
+  if (probed.length === 0) return maskedBecause(LINKS_HIDDEN);
   let early: LinkProbe[] = [];
   for (let tries = 0; tries < TRIES && early.every((probe) => probe === 'unasked'); tries++)
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));
@@ -63,14 +62,19 @@ async function confirmSlow(
   const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} heard later`;
   if (count(early, 'heard') > 0) return { confirmed: false, evidence };
   // A node that does not answer tells us nothing about its links, and neither does a ping that never arrives.
-  return silent > 0 && late > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);
+  return confirmedIf(silent > 0 && late > 0, evidence);
 }
 
-/** The time of the fastest ping. A busy machine slows single pings, so they are repeated until one beats `goalMs`. */
+/**
+ * The time of the fastest ping, or Infinity if none arrives. A busy machine slows single pings, so they are repeated
+ * until one beats `goalMs`.
+ */
 async function timeFastest(links: readonly Link[], goalMs: number, ledger: FaultLedger): Promise<number> {
   let fastestMs = Infinity;
   for (let tries = 0; tries < TRIES && fastestMs >= goalMs; tries++) {
-    const times = await Promise.all(links.map((link) => timePing(ledger.cluster, link, TIMING_MS, PINGS)));
+    const times = await Promise.all(
+      links.map((link) => timePing(ledger.cluster, link, TIMED_PING_TIMEOUT_MS, PINGS)),
+    );
     fastestMs = Math.min(fastestMs, ...times);
     if (fastestMs === Infinity) break;
   }
@@ -83,11 +87,11 @@ function delayBriefly(
   ledger: FaultLedger,
 ): Pick<Fault, 'inject' | 'confirm' | 'heal'> {
   const listUndelayed = (): Link[] => {
-    const others = ledger.conditions().filter((other) => other !== condition);
-    const open = promptLinks(openLinks(condition.links, ledger), ledger);
+    const others = otherConditions(condition, ledger);
+    const open = responsiveLinks(openLinks(condition.links, ledger), ledger);
     return open.filter((link) => longestDelayMs(link, others) === 0);
   };
-  const leastMs = delayMs - TIMER_MS;
+  const leastMs = delayMs - TIMER_ERROR_MS;
   // Half of the delay is the least difference that counts, so that noise confirms nothing.
   const marginMs = delayMs / 2;
   const words = (ms: number): string => `${Number(ms.toFixed(1))} ms`;
@@ -99,8 +103,7 @@ function delayBriefly(
     },
     async confirm() {
       const fastestMs = await timeFastest(listUndelayed(), leastMs, ledger);
-      if (Math.max(fastestMs, beforeMs) === Infinity)
-        return maskedBecause('other faults hold all of its links');
+      if (Math.max(fastestMs, beforeMs) === Infinity) return maskedBecause(LINKS_HIDDEN);
       const evidence = `the fastest ping took ${words(fastestMs)}, and ${words(beforeMs)} before the fault`;
       if (fastestMs < leastMs) return { confirmed: false, evidence };
       if (beforeMs < leastMs && fastestMs - beforeMs >= marginMs) return { confirmed: true, evidence };
@@ -128,10 +131,7 @@ export const slowLink = defineNodeFamily({
   needs: ['delay'],
   parameters: z.strictObject({ delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
   addedToGiven: (given) => ('to' in given ? { to: [] } : {}),
-  draw: (kind, nodes, random) => ({
-    delayMs: 200 + random.int(400),
-    nodes: drawNodes(kind, nodes, random),
-  }),
+  draw: (kind, nodes, random) => ({ delayMs: 200 + random.int(400), nodes: drawNodes(kind, nodes, random) }),
   states: ['running', 'paused'],
 
   strike(nodes, { parameters: { delayMs, to } }, ledger) {
@@ -141,14 +141,12 @@ export const slowLink = defineNodeFamily({
     if (to !== undefined && links.length === 0)
       return `no link leads from ${nodes.join(' ')} to ${to.join(' ')}`;
     const condition: Condition = { of: 'links', links, shape: { delayMs, jitterMs: delayMs / 4 } };
-    const state = inState(
-      nodes,
-      `slow by ${delayMs} ms${to === undefined ? '' : ` towards ${to.join(' ')}`}`,
-    );
+    const direction = to === undefined ? '' : ` towards ${to.join(' ')}`;
+    const state = inState(nodes, `slow by ${delayMs} ms${direction}`);
     const { record } = ledger.cluster;
     if (record === undefined && delayMs < LONG_DELAY_MS)
       return { ...state, ...delayBriefly(condition, delayMs, ledger) };
-    const waitMs = IN_TIME_MS + 2 * delayMs;
+    const waitMs = ARRIVAL_MS + 2 * delayMs;
     return {
       ...state,
       inject: () => ledger.impose(condition),

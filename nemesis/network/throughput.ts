@@ -3,7 +3,15 @@ import type { Link } from '../../harness/cluster/cluster.ts';
 import { effectOf } from '../../harness/cluster/condition.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { countPings } from '../../harness/cluster/probe.ts';
-import { longestDelayMs, maskedBecause, openLinks, promptLinks, observableLinks } from '../common/confirm.ts';
+import { maskedBecause } from '../common/confirm.ts';
+import {
+  longestDelayMs,
+  openLinks,
+  responsiveLinks,
+  observableLinks,
+  LINKS_HIDDEN,
+} from '../common/links.ts';
+import { percent } from '../common/family.ts';
 
 /** Pings on each link, and their least size. */
 const PINGS = 40;
@@ -24,8 +32,8 @@ async function countLate(
   rate: number,
   ledger: FaultLedger,
 ): Promise<{ readonly sent: number; readonly heard: number; readonly late: number }> {
-  const wholeMs = (1000 * PINGS * PING_BYTES) / rate;
-  const times = { onTimeMs: wholeMs / 2, waitMs: wholeMs + MARGIN_MS };
+  const batchMs = (1000 * PINGS * PING_BYTES) / rate;
+  const times = { onTimeMs: batchMs / 2, waitMs: batchMs + MARGIN_MS };
   const { sent, heard, copies, onTime } = await countPings(ledger.cluster, links, PINGS, times, PING_BYTES);
   return { sent, heard, late: 1 - onTime / Math.max(1, copies) };
 }
@@ -33,37 +41,34 @@ async function countLate(
 /** The links whose bottleneck is this rate, between nodes that answer in time. */
 function limitedLinks(links: readonly Link[], rate: number, ledger: FaultLedger): Link[] {
   const conditions = ledger.conditions();
-  return promptLinks(openLinks(links, ledger), ledger).filter((link) => {
-    const shape = effectOf('links', link, conditions);
-    const { rate: slowest, corrupt, ...others } = shape;
+  return responsiveLinks(openLinks(links, ledger), ledger).filter((link) => {
+    const { rate: slowest, corrupt, ...others } = effectOf('links', link, conditions);
     const isHeldUp = longestDelayMs(link, [{ of: 'links', links: [link], shape: others }]) > 0;
     return !isHeldUp && corrupt === undefined && (slowest ?? rate) >= rate;
   });
 }
 
-/**
- * Repeats the pings until some arrive: a node that another fault restarts again and again may be up the next time.
- */
+/** Repeats the pings until some arrive, because a node that another fault keeps restarting may be up next time. */
 async function confirmLateness(
-  select: () => readonly Link[],
+  selectLinks: () => readonly Link[],
   rate: number,
   ledger: FaultLedger,
-  isRight: (late: number) => boolean,
+  isExpected: (late: number) => boolean,
 ): Promise<Confirmation> {
   let evidence = '';
   for (let tries = 0; tries < TRIES; tries++) {
-    const open = select();
-    if (open.length === 0) return maskedBecause(`${evidence}other faults hold all of its links`);
+    const open = selectLinks();
+    if (open.length === 0) return maskedBecause(evidence + LINKS_HIDDEN);
     const { sent, heard, late } = await countLate(open, rate, ledger);
-    const percent = heard === 0 ? 'none' : `${Math.round(100 * late)}%`;
-    const counts = `of ${sent} long pings ${sent - heard} lost, ${percent} of the others late`;
+    const lateShare = heard === 0 ? 'none' : percent(late);
+    const counts = `of ${sent} long pings ${sent - heard} lost, ${lateShare} of the others late`;
     // A connection that breaks loses its queue, and with it just the pings that would have been late.
-    if (heard > 0 && !isRight(late) && isRight(1 - (heard * (1 - late)) / sent))
+    const lateOrLost = 1 - (heard * (1 - late)) / sent;
+    if (heard > 0 && !isExpected(late) && isExpected(lateOrLost))
       return maskedBecause(`${counts}: something else takes them`);
-    if (heard > 0) return { confirmed: isRight(late), evidence: counts };
+    if (heard > 0) return { confirmed: isExpected(late), evidence: counts };
     evidence = `${counts}: `;
-    if ((await observableLinks(open, ledger)).length === 0)
-      return maskedBecause(`${evidence}other faults hold all of its links`);
+    if ((await observableLinks(open, ledger)).length === 0) return maskedBecause(evidence + LINKS_HIDDEN);
   }
   return { confirmed: false, evidence: `${evidence}nobody answered` };
 }
@@ -74,8 +79,8 @@ export function confirmRateLimited(
   rate: number,
   ledger: FaultLedger,
 ): Promise<Confirmation> {
-  const select = (): Link[] => limitedLinks(links, rate, ledger);
-  return confirmLateness(select, rate, ledger, (late) => late >= LATE.least);
+  const selectLinks = (): Link[] => limitedLinks(links, rate, ledger);
+  return confirmLateness(selectLinks, rate, ledger, (late) => late >= LATE.least);
 }
 
 /** Confirmed when pings are fast again, on links whose rate no other fault limits. */
@@ -84,9 +89,9 @@ export function confirmUnlimited(
   rate: number,
   ledger: FaultLedger,
 ): Promise<Confirmation> {
-  const select = (): Link[] =>
+  const selectLinks = (): Link[] =>
     limitedLinks(links, rate, ledger).filter(
       (link) => effectOf('links', link, ledger.conditions()).rate === undefined,
     );
-  return confirmLateness(select, rate, ledger, (late) => late <= LATE.most);
+  return confirmLateness(selectLinks, rate, ledger, (late) => late <= LATE.most);
 }

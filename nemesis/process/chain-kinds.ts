@@ -1,7 +1,7 @@
 /**
- * The chains of crashes (crash-chain.ts), as kinds of the families `crash-point` and `power`. They are no family of
- * their own, because claims name families: a target that promises nothing under `power` must meet no torn write under
- * another name.
+ * The chains of crashes (crash-chain.ts), as kinds of `crash-point`, `kill` and `power`. They are not a family of their
+ * own, because claims name families: a target that claims nothing under `power` must not get torn writes under another
+ * name.
  */
 import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
@@ -10,11 +10,11 @@ import type { Ability } from '../../harness/cluster/abilities.ts';
 import { requiredAbilities, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
 import type { MomentClass } from '../../harness/node/fault-state.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';
+import { AIMED, SAME, drawAim, resolveNodes } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range, withKinds } from '../common/family.ts';
 import { CrashChain, EVERY_MOMENT, type CrashTrigger } from './crash-chain.ts';
 
-/** Short enough that messages of the earlier life are still under way, and that no peer misses the node. */
+/** Short enough that messages from before the crash are still in transit, and that no peer misses the node. */
 const BRIEFLY_MS: Range = [0, 10];
 /** Time for a few more steps, but seldom for a time-out. */
 const SOON_MS: Range = [10, 600];
@@ -26,7 +26,10 @@ const SUCCESSION_MS = 3000;
 /** Long enough for a node to give up on its peers and act alone. */
 const ALONE_MS: Range = [2000, 3500];
 
-/** A kill keeps all writes, so it can tear any change of files. A power failure matters once others rely on a write. */
+/**
+ * A kill keeps all writes, so it matters between two changes of files. A power failure matters once a peer or a client
+ * relies on a write.
+ */
 const NEW_MOMENTS: Readonly<Record<'killed' | 'torn', readonly MomentClass[]>> = {
   killed: ['compaction', 'compaction', 'disk', 'disk', 'disk', 'send'],
   torn: ['compaction', 'disk', 'send', 'send', 'answer'],
@@ -41,7 +44,7 @@ const COMPACTION: CrashTrigger = { on: ['compaction'], patienceMs: 1500 };
 /** Any step of a protocol. A node that has to die soon nearly always dies at the first step of its next request. */
 const MID_PROTOCOL: CrashTrigger = { on: ['send', 'point', 'disk'], patienceMs: 1500, meanMs: 600 };
 
-/** Classes of moments compete as equals: a program has many types of message, and few of answer. */
+/** Picks a class of moments first, because a program has many types of message, which would crowd out its responses. */
 function drawTrigger(random: Random): CrashTrigger {
   // A short fault must not spend all its time waiting for a moment that this program lacks.
   const patienceMs = random.pick([60, 200, 600]);
@@ -49,7 +52,7 @@ function drawTrigger(random: Random): CrashTrigger {
     { on: ['answer'], patienceMs },
     { on: ['answer', 'point'], patienceMs },
     { on: ['send'], patienceMs },
-    // A little later is the middle of a broadcast, or the next step of the same work.
+    // A few moments later, the node is in the middle of a broadcast, or at the next step of the same work.
     { on: ['send', 'point', 'disk'], patienceMs, later: 1 + random.int(3) },
     { on: ['disk', 'compaction'], patienceMs },
     { on: ['role', 'compaction'], patienceMs, later: random.int(4) },
@@ -61,18 +64,18 @@ async function crashFirst(
   chain: CrashChain,
   trigger = drawTrigger(chain.random),
 ): Promise<NodeId | undefined> {
-  return chain.ambush(await chain.candidates(chain.random.chance(0.5)), trigger);
+  return chain.crashOne(await chain.candidates(chain.random.chance(0.5)), trigger);
 }
 
 /** Each victim stays down until the next has died. */
-async function relay(
+async function crashInTurn(
   chain: CrashChain,
   first: NodeId | undefined,
   trigger: () => CrashTrigger,
 ): Promise<void> {
   let last = first;
   for (let more = 1 + chain.random.int(3); more > 0 && last !== undefined; more--) {
-    const next = await chain.ambush(chain.members, trigger());
+    const next = await chain.crashOne(chain.members, trigger());
     await chain.restart([last]);
     last = next;
   }
@@ -129,9 +132,10 @@ const KINDS = {
     spreads: true,
     async steps(chain) {
       const { random } = chain;
-      const leader = await chain.ambush(await chain.candidates(true), drawTrigger(random));
+      const leader = await chain.crashOne(await chain.candidates(true), drawTrigger(random));
+      // From 0 to 28, and mostly small.
       const later = (): number => Math.floor(30 ** random.next()) - 1;
-      await relay(chain, leader, () => ({ on: ['lead'], patienceMs: SUCCESSION_MS, later: later() }));
+      await crashInTurn(chain, leader, () => ({ on: ['lead'], patienceMs: SUCCESSION_MS, later: later() }));
     },
   },
   'then-next': {
@@ -139,7 +143,7 @@ const KINDS = {
     words: 'and comes back when the next node has died',
     spreads: true,
     async steps(chain) {
-      await relay(chain, await crashFirst(chain), () => drawTrigger(chain.random));
+      await crashInTurn(chain, await crashFirst(chain), () => drawTrigger(chain.random));
     },
   },
   'compaction-then-restart': {
@@ -147,12 +151,10 @@ const KINDS = {
     words: 'if possible when it has replaced or removed a file, and restarts at once',
     async steps(chain) {
       const { random } = chain;
-      // A file that holds a vote is replaced all the time, and must not always win against the snapshot.
-      await crashFirst(chain, {
-        ...COMPACTION,
-        ...(random.chance(0.5) && { meanMs: 0 }),
-        later: random.pick([0, 0, 1, 2, 8]),
-      });
+      // The file with the vote is replaced all the time. Without `later`, it would always come before the snapshot.
+      const isImmediate = random.chance(0.5);
+      const later = random.pick([0, 0, 1, 2, 8]);
+      await crashFirst(chain, { ...COMPACTION, ...(isImmediate && { meanMs: 0 }), later });
     },
   },
   // Only the last survivor knows how things ended (Skeen, "Determining the Last Process to Fail", TOCS 1985).
@@ -164,7 +166,7 @@ const KINDS = {
       const { random } = chain;
       const gap = (): Promise<void> => chain.pause(random.pick([BRIEFLY_MS, BRIEFLY_MS, SOON_MS]));
       // A survivor has most to decide when the leader dies first.
-      if ((await chain.ambush(await chain.candidates(random.chance(0.8)), MID_PROTOCOL)) === undefined)
+      if ((await chain.crashOne(await chain.candidates(random.chance(0.8)), MID_PROTOCOL)) === undefined)
         return;
       const alive = random.shuffle(chain.members.filter((node) => !chain.down.includes(node)));
       for (const node of alive.slice(1)) {
@@ -181,7 +183,7 @@ const KINDS = {
       await chain.pause(LONG_MS);
     },
   },
-  // The frequent moments are soon used up, so the node lives to see the rare ones.
+  // Each moment is used once, so the node soon survives the frequent ones and reaches the rare ones.
   'then-every-moment': {
     summary: 'restarts it immediately; repeats this for every other type of event',
     words: 'restarts at once, and does the same at each of its other moments',
@@ -191,7 +193,7 @@ const KINDS = {
       const patienceMs = random.pick([200, 600, 1500]);
       const except: string[] = [];
       for (;;) {
-        const death = await chain.death([victim], { on: EVERY_MOMENT, patienceMs, except });
+        const death = await chain.awaitCrash([victim], { on: EVERY_MOMENT, patienceMs, except });
         if (death === undefined) return;
         except.push(death.moment);
         await chain.restart([victim]);
@@ -208,8 +210,8 @@ const KINDS = {
       const on = [random.pick(NEW_MOMENTS[chain.isTorn ? 'torn' : 'killed'])];
       const trigger = { patienceMs: NEW_MOMENT_MS, meanMs: 0, except };
       const death =
-        (await chain.death(nodes, { ...trigger, on })) ??
-        (await chain.death(nodes, { ...trigger, on: EVERY_MOMENT }));
+        (await chain.awaitCrash(nodes, { ...trigger, on })) ??
+        (await chain.awaitCrash(nodes, { ...trigger, on: EVERY_MOMENT }));
       if (death !== undefined && !random.chance(SAME_MOMENT_AGAIN)) except.push(death.moment);
     },
   },
@@ -221,7 +223,7 @@ const KINDS = {
     async steps(chain) {
       const later = chain.random.int(CATCH_UP_MOMENTS);
       const trigger = { on: ['disk', 'compaction'], patienceMs: 10_000, meanMs: 0, later } as const;
-      await chain.death(await chain.awaitCandidates(), trigger);
+      await chain.awaitCrash(await chain.awaitCandidates(), trigger);
       await chain.restart(chain.down);
       // A second crash would mostly meet a node that has caught up.
       await chain.pause(ALONE_MS);
@@ -232,12 +234,8 @@ const KINDS = {
     words: 'when a message has left before a write was synced, and restarts at once',
     needsPower: true,
     async steps(chain) {
-      const trigger = {
-        on: ['unsynced'],
-        patienceMs: 10_000,
-        meanMs: chain.random.pick([0, 0, 30]),
-      } as const;
-      await chain.death(await chain.candidates(false), trigger);
+      const meanMs = chain.random.pick([0, 0, 30]);
+      await chain.awaitCrash(await chain.candidates(false), { on: ['unsynced'], patienceMs: 10_000, meanMs });
     },
   },
 } satisfies Record<string, Kind>;
@@ -285,7 +283,7 @@ function defineChains(name: string, kinds: ReadonlyMap<string, Kind>, torn: bool
       const kind = kinds.get(plan.kind);
       if (kind === undefined) return `there is no chain ${plan.kind}`;
       // A node that is down now may be back while the fault lasts.
-      const nodes = await strikeable(aim, drawn, ['running', 'paused', 'down'], ledger);
+      const nodes = await resolveNodes(aim, drawn, ['running', 'paused', 'down'], ledger);
       if (typeof nodes === 'string') return nodes;
       const chain = new CrashChain({ nodes, seed: String(seed), torn, steps: kind.steps }, ledger);
       return chain.toFault({

@@ -1,12 +1,10 @@
 /**
- * The kinds of `crash-point` for external systems: a node dies inside a sync, rename or unlink, where its files are
- * between two states. Few such moments are fatal, so the node restarts and dies again for as long as the fault lasts.
+ * The kinds of `crash-point` for external systems: a node is killed inside a sync, rename or unlink. Few such crashes
+ * do harm, so they repeat while the fault lasts. Confirmed when a node was seen inside the call, and then down.
  *
- * Nearly all syncs are those of one log. So a file at which a node has died is passed over, until no other comes up.
- * Confirmed when a node was seen to be inside the call, and then down.
+ * Nearly all syncs are those of one log. So traps skip each file at which a node has crashed, until no other is left.
  */
 import { z } from 'zod';
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { type Random, createRandom } from '../../harness/base/random.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
@@ -20,7 +18,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, drawAimAtLeader, findVictims } from '../common/aim.ts';
 import { confirmAnswering, isDown, maskedBecause } from '../common/confirm.ts';
 import { defineFamily, mapValues, namedPlan, perRun } from '../common/family.ts';
-import { ALIVE, blowsAt, createOutage, isInOutage, noteStarting } from '../common/outage.ts';
+import { ALIVE, countTakedowns, createOutage, isInOutage, noteStarting } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
 const CALLS: Readonly<Record<string, FileCall>> = {
@@ -28,10 +26,9 @@ const CALLS: Readonly<Record<string, FileCall>> = {
   'at-rename': 'rename',
   'at-unlink': 'unlink',
 };
-/** How long one trap waits. */
-const PATIENCE_MS = 1000;
+const TRAP_WAIT_MS = 1000;
 const POLL_MS = 10;
-/** A commit often takes several calls, so a trap must not always close at the first. */
+/** A commit often takes several calls, so a trap must not always catch the first. */
 const NTH = [1, 1, 2, 2, 3, 4];
 /** The time from a restart to the next trap. Without any, the node may die while it recovers. */
 const RESTS_MS = [0, 300, 700, 1500];
@@ -43,7 +40,9 @@ const usedFiles = perRun(() => new Map<FileCall, string[]>());
 interface Plan {
   readonly nodes: readonly NodeId[];
   readonly call: FileCall;
+  /** A part of the file's path. Empty for any file. */
   readonly file: string;
+  /** The number of the call at which the node is killed. With 0, each trap picks one. */
   readonly nth: number;
   readonly random: Random;
 }
@@ -56,7 +55,7 @@ interface Death {
 class CrashesAtCall extends RepeatingFault<Plan> {
   readonly #outage = createOutage(this.ledger);
   readonly #deaths: Death[] = [];
-  /** Whether a trap for all files has stayed open. The call is rare then, so later traps take the first one. */
+  /** Whether a trap for all files has caught nothing. The call is rare then, so later traps take the first one. */
   #isRare = false;
   #isOver = false;
 
@@ -68,12 +67,12 @@ class CrashesAtCall extends RepeatingFault<Plan> {
 
   protected async step(): Promise<void> {
     const { call, file, random } = this.plan;
-    const except = file === '' ? getOrInsert(usedFiles(this.ledger), call, () => []) : [];
+    const except = file === '' ? usedFiles(this.ledger).getOrInsert(call, []) : [];
     const nth = this.plan.nth || (this.#isRare ? 1 : random.pick(NTH));
     const death = await this.#killInTrap({ effect: 'trap', call, nth, except: [...except], only: file });
     if (death === undefined) {
       this.#isRare ||= except.length === 0;
-      // A trap that the end of the fault has cut short says nothing about the other files.
+      // Allows one of the skipped files again, unless the trap was cut short by the end of the fault.
       if (!this.#isOver && except.length > 0) except.splice(random.int(except.length), 1);
       return;
     }
@@ -90,13 +89,11 @@ class CrashesAtCall extends RepeatingFault<Plan> {
     const deaths = this.#deaths.map(
       ({ node, file }) => `${node} died in the ${call} of ${file || 'its files'}`,
     );
+    const { failure } = this.loop;
     if (deaths.length === 0)
-      return Promise.resolve(
-        this.loop.failure ?? maskedBecause(`no ${call} of ${nodes.join(' ')} was caught`),
-      );
+      return Promise.resolve(failure ?? maskedBecause(`no ${call} of ${nodes.join(' ')} was caught`));
     const earlier = deaths.length > DEATHS_SHOWN ? `${deaths.length} crashes, ending with: ` : '';
     const evidence = earlier + deaths.slice(-DEATHS_SHOWN).join(', ');
-    const { failure } = this.loop;
     return Promise.resolve({
       confirmed: failure === undefined,
       evidence: failure === undefined ? evidence : `${evidence}; then: ${failure.evidence}`,
@@ -111,15 +108,19 @@ class CrashesAtCall extends RepeatingFault<Plan> {
   /** Sets the trap for each node, and kills the first that it catches. */
   async #killInTrap(trap: Trap): Promise<Death | undefined> {
     const { ledger } = this;
-    const traps: SetTrap[] = [];
+    const traps: ArmedTrap[] = [];
     const set = async (node: NodeId): Promise<void> => {
-      const blows = blowsAt(node, ledger);
-      traps.push({ node, blows, interception: await ledger.cluster.fileCalls.intercept(node, trap) });
+      const takedownsBefore = countTakedowns(node, ledger);
+      traps.push({
+        node,
+        takedownsBefore,
+        interception: await ledger.cluster.fileCalls.intercept(node, trap),
+      });
     };
     try {
       await settleAll(this.plan.nodes.filter((node) => !isInOutage(node, ledger)).map(set));
       // A new trap would count from 1 again.
-      const patienceMs = this.plan.nth > 0 ? Infinity : PATIENCE_MS;
+      const patienceMs = this.plan.nth > 0 ? Infinity : TRAP_WAIT_MS;
       const caught = await this.loop.poll(patienceMs, POLL_MS, () => findCaught(traps, ledger));
       if (caught === undefined) return undefined;
       await this.#outage.begin([caught.node], ALIVE, (node) => ledger.cluster.kill(node));
@@ -131,18 +132,17 @@ class CrashesAtCall extends RepeatingFault<Plan> {
   }
 }
 
-interface SetTrap {
+interface ArmedTrap {
   readonly node: NodeId;
   readonly interception: Interception;
-  /** `blowsAt` when the trap was set. */
-  readonly blows: number;
+  readonly takedownsBefore: number;
 }
 
 /** Leaves out a node that another fault has killed meanwhile. */
-async function findCaught(traps: readonly SetTrap[], ledger: FaultLedger): Promise<Death | false> {
-  for (const { node, interception, blows } of traps) {
+async function findCaught(traps: readonly ArmedTrap[], ledger: FaultLedger): Promise<Death | false> {
+  for (const { node, interception, takedownsBefore } of traps) {
     const { count, file } = await interception.met();
-    if (count > 0 && blowsAt(node, ledger) === blows) return { node, file };
+    if (count > 0 && countTakedowns(node, ledger) === takedownsBefore) return { node, file };
   }
   return false;
 }

@@ -1,10 +1,9 @@
 /**
- * Chains of crashes. Each begins with a node that dies at a moment of its own choice (harness/node/moments.ts), and
- * goes on with what makes such a death dangerous: a quick restart, the loss of the other copies, a second crash.
+ * A chain begins with a node that crashes right after one of its own events (harness/node/moments.ts). It continues
+ * with what makes such a crash dangerous: a quick restart, the loss of the other copies, or a second crash.
  *
- * A chain waits in the background, so it holds up no other fault, and it repeats for as long as its fault lasts. A
- * waiting node counts as healthy. A death at a moment counts when the runtime has seen the node down and the node has
- * named the moment. Other deaths are confirmed like kills.
+ * Chains wait in the background and repeat while the fault lasts. A waiting node counts as healthy. A crash at a moment
+ * counts when the node has named the moment and the runtime has seen it down. Other crashes are confirmed like kills.
  */
 import { createRandom } from '../../harness/base/random.ts';
 import { Bell } from '../../harness/base/time.ts';
@@ -16,9 +15,8 @@ import { drawWhole, perRun, type Range } from '../common/family.ts';
 import { ALIVE, createOutage, noteStarting } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
-/** How long `confirm` waits for the first crash. */
-const FIRST_MS = 6000;
-/** Time between two chains, in which clients give the nodes something new to lose. */
+const FIRST_CRASH_MS = 6000;
+/** Time between two chains, in which clients write new data. */
 const REST_MS: Range = [100, 900];
 /** Mean time until a waiting node dies. */
 const MEAN_MS = [10, 30, 100, 300];
@@ -30,7 +28,7 @@ const POLL_MS: Range = [10, 20];
 const STEPS_SHOWN = 12;
 export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
 
-/** The moments at which nodes are to die. After `patienceMs`, any moment will do. */
+/** The moments at which nodes are to crash, and how long to wait for one. */
 export interface CrashTrigger {
   readonly on: readonly MomentClass[];
   readonly patienceMs: number;
@@ -54,27 +52,26 @@ export interface ChainPlan {
 
 const usedMomentsOfRun = perRun(() => new Map<boolean, string[]>());
 
-/** The steps that chains are made of, and their record. */
 export class CrashChain extends RepeatingFault<ChainPlan> {
   readonly random = createRandom(this.plan.seed);
   readonly isTorn = this.plan.torn;
   readonly #outage = createOutage(this.ledger);
   readonly #down = new Set<NodeId>();
-  readonly #struck = new Set<NodeId>();
+  readonly #victims = new Set<NodeId>();
   readonly #log: string[] = [];
   #crashes = 0;
-  #survivors = 0;
-  #bell = new Bell();
+  #unconfirmed = 0;
+  #wakeUp = new Bell();
   #isOver = false;
 
-  /** The nodes at which a chain may begin now. `leads`: only the leader, if it is one of them. */
-  async candidates(leads: boolean): Promise<readonly NodeId[]> {
-    const leader = leads ? await this.ledger.leader() : undefined;
+  /** The nodes at which a chain may begin now. With `prefersLeader`, only the leader, if it is one of them. */
+  async candidates(prefersLeader: boolean): Promise<readonly NodeId[]> {
+    const leader = prefersLeader ? await this.ledger.leader() : undefined;
     const { nodes } = this.plan;
     return leader !== undefined && nodes.includes(leader) ? [leader] : nodes;
   }
 
-  /** The same nodes, as soon as one of them can crash. So a chain can wait for a node that another fault holds. */
+  /** Waits until one of the candidates is healthy, because another fault may hold them all down. */
   async awaitCandidates(): Promise<readonly NodeId[]> {
     const { nodes } = this.plan;
     while (!this.#isOver && !this.ledger.healthy().some((node) => nodes.includes(node)))
@@ -105,24 +102,25 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   }
 
   /** Waits until one of these nodes has died at a moment, and returns it. Undefined if none has. */
-  async ambush(nodes: readonly NodeId[], trigger: CrashTrigger): Promise<NodeId | undefined> {
+  async crashOne(nodes: readonly NodeId[], trigger: CrashTrigger): Promise<NodeId | undefined> {
     const death =
-      (await this.death(nodes, trigger)) ?? (await this.death(nodes, { on: EVERY_MOMENT, patienceMs: 1000 }));
+      (await this.awaitCrash(nodes, trigger)) ??
+      (await this.awaitCrash(nodes, { on: EVERY_MOMENT, patienceMs: 1000 }));
     return death?.node;
   }
 
-  /** Like `ambush`, but takes no other moment when its patience ends. */
-  async death(
+  /** Like `crashOne`, but does not fall back to other moments when `patienceMs` has passed. */
+  async awaitCrash(
     among: readonly NodeId[],
     trigger: CrashTrigger,
   ): Promise<{ node: NodeId; moment: string } | undefined> {
     if (this.#isOver) return undefined;
     const { crashes } = this.ledger.cluster;
     const nodes = this.ledger.healthy().filter((node) => among.includes(node));
-    // Several nodes together must not die sooner than one, or no rare moment would come in time.
+    // The mean grows with the number of nodes, or one of them would always crash before a rare moment comes.
     const meanMs = trigger.meanMs ?? this.random.pick(MEAN_MS) * nodes.length;
     const except = trigger.except && { except: [...trigger.except] };
-    const laid = nodes.map((node) => ({
+    const ambushes = nodes.map((node) => ({
       node,
       ambush: { ...this.#createAmbush(trigger.on, meanMs, trigger.later ?? 0), ...except },
     }));
@@ -130,7 +128,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     const bell = new Bell();
     try {
       await Promise.all(
-        laid.map(({ node, ambush }) =>
+        ambushes.map(({ node, ambush }) =>
           crashes.ambush(node, ambush, (moment) => {
             deaths.set(node, moment);
             bell.ring();
@@ -139,19 +137,18 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
       );
       await this.#doze(trigger.patienceMs, bell);
     } finally {
-      await Promise.all(laid.map(({ node, ambush }) => crashes.callOff(node, ambush)));
+      await Promise.all(ambushes.map(({ node, ambush }) => crashes.callOff(node, ambush)));
     }
-    await this.#hold([...deaths.keys()], () => Promise.resolve());
+    await this.#holdDown([...deaths.keys()], () => Promise.resolve());
     for (const [node, moment] of deaths) this.#recordCrash(`${node} died just after it ${moment}`, true);
     return [...deaths].map(([node, moment]) => ({ node, moment })).at(0);
   }
 
-  /** Takes these nodes down at once. */
   async takeDown(nodes: readonly NodeId[]): Promise<void> {
     if (nodes.length === 0) return;
     const { cluster } = this.ledger;
     const { torn } = this.plan;
-    await this.#hold(nodes, (node) => (torn ? cluster.power.cut(node) : cluster.kill(node)));
+    await this.#holdDown(nodes, (node) => (torn ? cluster.power.cut(node) : cluster.kill(node)));
     const down = await Promise.all(nodes.map((node) => isDown(node, cluster)));
     this.#recordCrash(`${nodes.join(' ')} ${torn ? 'lost power' : 'died'} with it`, down.includes(true));
   }
@@ -172,36 +169,38 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     await this.pause(REST_MS);
   }
 
-  /** Waits for the first crash. */
   protected async confirm(): Promise<Confirmation> {
-    const hasStruck = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#survivors > 0);
-    await eventually(this.ledger.cluster.time, FIRST_MS, hasStruck);
-    return this.#seen() ?? { confirmed: false, evidence: `no node died within ${FIRST_MS} ms` };
+    const hasCrashed = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#unconfirmed > 0);
+    await eventually(this.ledger.cluster.time, FIRST_CRASH_MS, hasCrashed);
+    return this.#summarize() ?? { confirmed: false, evidence: `no node died within ${FIRST_CRASH_MS} ms` };
   }
 
   /** Ends the waiting, and reports what has happened. */
   async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
     await this.stop();
-    return { ...(this.#seen() ?? maskedBecause('no node came to such a moment')), nodes: [...this.#struck] };
+    return {
+      ...(this.#summarize() ?? maskedBecause('no node came to such a moment')),
+      nodes: [...this.#victims],
+    };
   }
 
   protected override stop(): Promise<void> {
     this.#isOver = true;
-    this.#bell.ring();
+    this.#wakeUp.ring();
     return super.stop();
   }
 
   protected async restore(): Promise<Confirmation> {
     await this.#release(this.down, (node) => this.ledger.restart(node));
     if (this.loop.failure !== undefined) throw new Error(this.loop.failure.evidence);
-    return confirmAnswering([...this.#struck], this.ledger, 'answering');
+    return confirmAnswering([...this.#victims], this.ledger, 'answering');
   }
 
-  #seen(): Confirmation | undefined {
+  #summarize(): Confirmation | undefined {
     if (this.#log.length === 0) return undefined;
     const more = this.#log.length - STEPS_SHOWN;
     const steps = [...this.#log.slice(0, STEPS_SHOWN), ...(more > 0 ? [`${more} more steps`] : [])];
-    return { confirmed: this.#crashes > 0 && this.#survivors === 0, evidence: steps.join('; ') };
+    return { confirmed: this.#crashes > 0 && this.#unconfirmed === 0, evidence: steps.join('; ') };
   }
 
   /** Starts a node with an ambush for its start. Returns true if the node has died of it and is still down. */
@@ -231,10 +230,10 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
     return { on, meanMs, later, torn: this.plan.torn, seed: String(this.random.int(2 ** 30)) };
   }
 
-  async #hold(nodes: readonly NodeId[], kill: (node: NodeId) => Promise<void>): Promise<void> {
+  async #holdDown(nodes: readonly NodeId[], kill: (node: NodeId) => Promise<void>): Promise<void> {
     for (const node of nodes) {
       this.#down.add(node);
-      this.#struck.add(node);
+      this.#victims.add(node);
     }
     await this.#outage.begin(nodes, ALIVE, kill);
   }
@@ -253,13 +252,13 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
 
   #recordCrash(text: string, isSeen: boolean): void {
     if (isSeen) this.#crashes++;
-    else this.#survivors++;
+    else this.#unconfirmed++;
     this.#log.push(isSeen ? text : `no probe saw that ${text}`);
   }
 
   /** Waits until the time is up, the bell rings or the fault is over. */
   async #doze(ms: number, bell: Bell): Promise<void> {
-    this.#bell = bell;
+    this.#wakeUp = bell;
     if (!this.#isOver) await this.ledger.cluster.time.doze(ms, bell);
   }
 }

@@ -13,7 +13,6 @@ import { confirmAnswering, confirmEach, isDown } from '../common/confirm.ts';
 import { defineNodeFamily, inState } from '../common/family.ts';
 import { createOutage } from '../common/outage.ts';
 
-/** A cause of death. */
 export interface Crash {
   readonly name: string;
   readonly summary: string;
@@ -23,7 +22,7 @@ export interface Crash {
   readonly by?: NonNullable<FaultEffect['by']>;
   /** The states in which this cause can kill a node. */
   readonly states: readonly NodeState[];
-  /** Calls `isDead` at the moment of the death, if it has more to do after that. */
+  /** Calls `isDead` as soon as the node is down, if it has more to do after that. */
   readonly die: (node: NodeId, cluster: FullCluster, isDead?: () => void) => Promise<void>;
   /** Probes what else the death of these nodes must have done. Undefined if this cluster has no such probe. */
   readonly aftermath?: (died: readonly NodeId[], cluster: FullCluster) => Promise<Confirmation> | undefined;
@@ -52,8 +51,10 @@ export function crashFamily({ word, by, die, aftermath, errors, ...family }: Cra
           }),
         confirm() {
           const down = confirmEach(nodes, 'down', (node) => isDown(node, cluster));
-          const more = aftermath?.(died, cluster);
-          return more === undefined ? down : Promise.all([down, more]).then(both);
+          const aftermathSeen = aftermath?.(died, cluster);
+          return aftermathSeen === undefined
+            ? down
+            : Promise.all([down, aftermathSeen]).then(combineWithAftermath);
         },
         async heal() {
           await outage.end(nodes);
@@ -64,7 +65,10 @@ export function crashFamily({ word, by, die, aftermath, errors, ...family }: Cra
   });
 }
 
-/** Unlike in `joint`, a masked aftermath masks the whole fault: the death alone is only a kill. */
-function both([down, more]: readonly [Confirmation, Confirmation]): Confirmation {
-  return { ...(down.confirmed ? more : down), evidence: `${down.evidence}; ${more.evidence}` };
+/** A masked aftermath masks the whole fault, because the crash alone is only a kill. */
+function combineWithAftermath([down, aftermathSeen]: readonly [Confirmation, Confirmation]): Confirmation {
+  return {
+    ...(down.confirmed ? aftermathSeen : down),
+    evidence: `${down.evidence}; ${aftermathSeen.evidence}`,
+  };
 }

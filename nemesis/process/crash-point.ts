@@ -1,23 +1,21 @@
 /**
- * Kills nodes at a named point in their program (`NodeContext.failPoint`): between an append and its sync, for
- * example, where a kill from outside hardly ever strikes. A node reports the points it has passed. Confirmed like a
- * kill; when the node does not reach the point, the fault is masked. The family's other kinds need no marked points
- * (chain-kinds.ts, and crash-at-call.ts for external systems).
+ * Kills nodes at a named point in their program (`NodeContext.failPoint`), such as between an append and its sync,
+ * which a kill from outside hardly ever hits. Confirmed like a kill, and masked if the node does not reach the point.
+ * The family's other kinds are in chain-kinds.ts and crash-at-call.ts.
  */
 import { z } from 'zod';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probePoints, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
+import { AIMED, AIMING, drawAim, resolveNodes } from '../common/aim.ts';
 import { confirmAnswering, confirmEach, eventually, isDown, type Observation } from '../common/confirm.ts';
 import { defineFamily, namedPlan, perRun, withKinds } from '../common/family.ts';
-import { blowsAt, createOutage, type Outage } from '../common/outage.ts';
+import { countTakedowns, createOutage, type Outage } from '../common/outage.ts';
 import { STEP_KINDS, withChains } from './chain-kinds.ts';
 import { crashesAtCalls } from './crash-at-call.ts';
 
-/** How long nodes have to reach their point. */
-const REACHED_MS = 3000;
+const REACH_POINT_MS = 3000;
 const PASSES_MAX = 5;
 /** How long a node is observed to learn which points it passes. */
 const WATCHED_MS = 200;
@@ -25,7 +23,7 @@ const WATCHED_MS = 200;
 const ANY = 'any';
 
 /** The point at which this node is to die; undefined when it passes none. */
-async function pointOf(
+async function choosePoint(
   node: NodeId,
   kind: string,
   place: number,
@@ -35,15 +33,15 @@ async function pointOf(
   await cluster.time.sleep(kind === ANY ? WATCHED_MS : 0);
   const passed = (await probePoints(cluster, node, ANSWER_MS)) ?? earlier;
   // Prefers points that the node passes all the time: it may never reach the others again.
-  const often = Object.keys(passed).filter((name) => (passed[name] ?? 0) > (earlier[name] ?? 0));
-  const names = (often.length > 0 ? often : Object.keys(passed)).sort();
+  const frequent = Object.keys(passed).filter((name) => (passed[name] ?? 0) > (earlier[name] ?? 0));
+  const names = (frequent.length > 0 ? frequent : Object.keys(passed)).sort();
   return kind === ANY ? names[Math.floor(place * names.length)] : kind;
 }
 
 /** In each run, the fault that has armed a node last. One fault may begin just before the other ends. */
-const lastArmers = perRun(() => new Map<NodeId, Outage>());
+const lastArmedBy = perRun(() => new Map<NodeId, Outage>());
 
-function crashes(
+function createCrashFault(
   points: ReadonlyMap<NodeId, string>,
   { passes }: { readonly passes: number },
   ledger: FaultLedger,
@@ -51,22 +49,23 @@ function crashes(
   const { cluster } = ledger;
   const nodes = [...points.keys()];
   const outage = createOutage(ledger);
-  /** How often each node had passed its point when it was armed. */
-  const before = new Map<NodeId, number>();
-  const armers = lastArmers(ledger);
-  const blows = new Map<NodeId, number>();
-  const passed = async (node: NodeId): Promise<number> =>
+  const passesBefore = new Map<NodeId, number>();
+  const armedBy = lastArmedBy(ledger);
+  const takedownsBefore = new Map<NodeId, number>();
+  const countPasses = async (node: NodeId): Promise<number> =>
     (await probePoints(cluster, node, ANSWER_MS))?.[points.get(node) ?? ''] ?? 0;
   const arm = async (node: NodeId): Promise<void> => {
-    armers.set(node, outage);
-    blows.set(node, blowsAt(node, ledger));
+    armedBy.set(node, outage);
+    takedownsBefore.set(node, countTakedowns(node, ledger));
     await cluster.crashes.arm(node, { name: points.get(node) ?? '', passes });
-    before.set(node, await passed(node));
+    passesBefore.set(node, await countPasses(node));
   };
+  // False if the node has passed its point often enough and still runs. Undefined if it has not, or another fault has
+  // killed it.
   const hasDied = async (node: NodeId, withinMs: number): Promise<Observation> => {
-    if (blowsAt(node, ledger) !== blows.get(node)) return undefined;
+    if (countTakedowns(node, ledger) !== takedownsBefore.get(node)) return undefined;
     if (await eventually(cluster.time, withinMs, () => isDown(node, cluster))) return true;
-    return (await passed(node)) - (before.get(node) ?? Infinity) >= passes ? false : undefined;
+    return (await countPasses(node)) - (passesBefore.get(node) ?? Infinity) >= passes ? false : undefined;
   };
   const confirm = async (withinMs: number, when: string): Promise<Confirmation> => {
     const { masked, ...seen } = await confirmEach(nodes, 'died there', (node) => hasDied(node, withinMs));
@@ -78,10 +77,10 @@ function crashes(
     effect: { stops: true },
     nodes,
     inject: () => outage.begin(nodes, ['running'], arm),
-    confirm: () => confirm(REACHED_MS, `within ${REACHED_MS} ms`),
+    confirm: () => confirm(REACH_POINT_MS, `within ${REACH_POINT_MS} ms`),
     conclude: () => confirm(0, 'in time'),
     async heal() {
-      for (const node of nodes) if (armers.get(node) === outage) await cluster.crashes.arm(node, undefined);
+      for (const node of nodes) if (armedBy.get(node) === outage) await cluster.crashes.arm(node, undefined);
       await outage.end(nodes);
       return confirmAnswering(nodes, ledger, 'answering');
     },
@@ -120,16 +119,19 @@ const atMarkedPoints = defineFamily({
 
   async aim(plan, ledger) {
     const { aim, nodes: drawn, place } = plan.parameters;
-    const nodes = await strikeable(aim, drawn, ['running'], ledger);
+    const nodes = await resolveNodes(aim, drawn, ['running'], ledger);
     if (typeof nodes === 'string') return nodes;
     const points = new Map<NodeId, string>();
-    const found = await Promise.all(nodes.map((node) => pointOf(node, plan.kind, place, ledger.cluster)));
+    const found = await Promise.all(nodes.map((node) => choosePoint(node, plan.kind, place, ledger.cluster)));
     for (const [index, node] of nodes.entries()) {
       const point = found[index];
       if (point !== undefined) points.set(node, point);
     }
     if (points.size === 0) return `${nodes.join(' ')} passed no point that a crash could be tied to`;
-    return { ...crashes(points, plan.parameters, ledger), named: namedPlan(plan, [...points.keys()]) };
+    return {
+      ...createCrashFault(points, plan.parameters, ledger),
+      named: namedPlan(plan, [...points.keys()]),
+    };
   },
 });
 

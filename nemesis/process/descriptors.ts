@@ -11,8 +11,8 @@ import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
 import {
   confirmEach,
   confirmHealed,
-  holdDistrusted,
-  observationOf,
+  createDistrustMark,
+  observeNode,
   type Observation,
 } from '../common/confirm.ts';
 import { defineNodeFamily } from '../common/family.ts';
@@ -36,8 +36,8 @@ export const descriptors = defineNodeFamily({
   strike(nodes, _, ledger) {
     const { cluster } = ledger;
     const condition: Condition = { of: 'descriptors', nodes };
-    const hold = holdDistrusted(nodes, ledger, true);
-    const lacks = async (node: NodeId): Promise<Observation> => {
+    const distrust = createDistrustMark(nodes, ledger, true);
+    const lacksDescriptors = async (node: NodeId): Promise<Observation> => {
       const opened = await probeDescriptors(cluster, node, ANSWER_MS);
       if (opened !== undefined) return !opened;
       const hasDied = !isInOutage(node, ledger) && (await cluster.state(node)) === 'down';
@@ -48,16 +48,16 @@ export const descriptors = defineNodeFamily({
       nodes,
       errors: ['EMFILE'],
       async inject() {
-        hold.take();
+        distrust.set();
         await ledger.impose(condition);
       },
       confirm: () =>
         confirmEach(nodes, 'could open nothing, or died of it', (node) =>
-          observationOf(node, ledger, () => lacks(node)),
+          observeNode(node, ledger, () => lacksDescriptors(node)),
         ),
       async heal() {
         await ledger.lift(condition);
-        hold.letGo();
+        distrust.clear();
         return confirmHealed(nodes, 'can open files again', ledger, (node) => canOpen(node, cluster));
       },
     };

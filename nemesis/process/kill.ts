@@ -25,7 +25,5 @@ export const kill: FaultFamily = {
   ...withChains(kills, { only: STEP_KINDS }),
   onRequest: () => STEP_KINDS,
 
-  takeAway(nodes) {
-    return { family: 'kill', kind: 'minority', parameters: nodes };
-  },
+  takeAway: (nodes) => ({ family: 'kill', kind: 'minority', parameters: nodes }),
 };

@@ -6,10 +6,17 @@
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED_KINDS, drawNodes, NODES, strikeable } from '../common/aim.ts';
-import { confirmAnswering, confirmEach, eventually, toEach, type Observation } from '../common/confirm.ts';
+import { AIMED_KINDS, drawNodes, NODES, resolveNodes } from '../common/aim.ts';
+import {
+  confirmAnswering,
+  confirmEach,
+  eventually,
+  actOnEach,
+  type Observation,
+  addEvidence,
+} from '../common/confirm.ts';
 import { defineFamily, inState, namedPlan } from '../common/family.ts';
-import { startsOf } from '../common/outage.ts';
+import { listPendingStarts } from '../common/outage.ts';
 
 /** How long to wait for an answer from a paused node, about 100 times a normal answer. */
 const SILENCE_MS = 250;
@@ -40,24 +47,23 @@ export const pause = defineFamily({
   parameters: NODES,
   draw: (kind, nodes, random) => (kind === PAST_LEASE ? [] : drawNodes(kind, nodes, random)),
 
-  takeAway(nodes) {
-    return { family: 'pause', kind: 'minority', parameters: nodes };
-  },
+  takeAway: (nodes) => ({ family: 'pause', kind: 'minority', parameters: nodes }),
 
   async aim(plan, ledger) {
     const { cluster } = ledger;
     const pastLease = plan.kind === PAST_LEASE;
-    const nodes = await strikeable(pastLease ? 'leader' : plan.kind, plan.parameters, ['running'], ledger);
+    const nodes = await resolveNodes(pastLease ? 'leader' : plan.kind, plan.parameters, ['running'], ledger);
     if (typeof nodes === 'string') return nodes;
     return {
       ...inState(nodes, `paused${pastLease ? ', until another leads' : ''}`, { stops: true, by: 'pause' }),
       named: namedPlan(plan, nodes),
       inject() {
         for (const node of nodes) ledger.strike(node);
-        const freeze = (): Promise<void> => toEach(nodes, ['running'], ledger, (node) => cluster.pause(node));
+        const freeze = (): Promise<void> =>
+          actOnEach(nodes, ['running'], ledger, (node) => cluster.pause(node));
         const freezeWhenStarted = (): Promise<void> => {
-          const starts = startsOf(nodes, ledger);
-          // Among the dense faults of a run with a record, a further start may begin during the wait.
+          const starts = listPendingStarts(nodes, ledger);
+          // The simulator injects faults so densely that another start may begin during the wait, so it checks again.
           const next = cluster.record === undefined ? freeze : freezeWhenStarted;
           return starts.length === 0 ? freeze() : Promise.all(starts).then(next);
         };
@@ -67,12 +73,11 @@ export const pause = defineFamily({
       async heal() {
         const isReplaced = async (): Promise<boolean> => (await ledger.leader()) !== undefined;
         const replaced = pastLease && (await eventually(cluster.time, ELECTION_MS, isReplaced));
-        await toEach(nodes, ['paused'], ledger, (node) => cluster.resume(node));
+        await actOnEach(nodes, ['paused'], ledger, (node) => cluster.resume(node));
         for (const node of nodes) ledger.release(node);
         // A node that another fault killed meanwhile is restarted by that fault.
         const healed = await confirmAnswering(nodes, ledger);
-        const how = replaced ? '; another led when they woke up' : '';
-        return { ...healed, evidence: `${healed.evidence}${how}` };
+        return replaced ? addEvidence(healed, 'another led when they woke up') : healed;
       },
     };
   },

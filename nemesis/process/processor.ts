@@ -13,10 +13,10 @@ import {
   confirmHealed,
   eventually,
   eventuallySeen,
-  observationOf,
+  observeNode,
   type Observation,
 } from '../common/confirm.ts';
-import { defineNodeFamily } from '../common/family.ts';
+import { defineNodeFamily, drawShare, percent } from '../common/family.ts';
 
 /** Bounds for the processor time of a probe, in milliseconds. The probe should span several scheduler periods. */
 const COMPUTED_MS = { least: 5, most: 60 };
@@ -27,18 +27,18 @@ const SHARE = { least: 0.05, most: 0.25 };
  * The part of the expected slowdown that must show. The first time slice comes at once, so a short computation is
  * slowed less.
  */
-const SHOWS = 0.6;
+const SLOWDOWN_SHARE_MIN = 0.6;
 /** How long the slowdown may take to show: schedulers hand out shares unevenly. */
-const SHOWN_MS = 2000;
+const CONFIRM_MS = 2000;
 /** How long a node may take to be as fast as before: it has much to catch up with. */
 const RECOVERY_MS = 5000;
 
 /** Whether computing slows down as this share of a processor predicts. Undefined when the node does not answer. */
-async function isStretched(node: NodeId, share: number, cluster: Cluster): Promise<Observation> {
+async function isSlowedTo(node: NodeId, share: number, cluster: Cluster): Promise<Observation> {
   // Several faults together leave so little processor time that a long computation would not end in time.
   const cpuMs = Math.max(COMPUTED_MS.least, COMPUTED_MS.most * Math.min(1, share / SHARE.least));
   const probe = await probeProcessor(cluster, node, cpuMs, ANSWER_MS);
-  return probe === undefined ? undefined : probe.ms / probe.cpuMs >= SHOWS / share;
+  return probe === undefined ? undefined : probe.ms / probe.cpuMs >= SLOWDOWN_SHARE_MIN / share;
 }
 
 export const processor = defineNodeFamily({
@@ -48,7 +48,7 @@ export const processor = defineNodeFamily({
   needs: ['cpu'],
   parameters: z.strictObject({ share: z.number(), nodes: NODES }),
   draw(kind, nodes, random) {
-    const share = Math.round(100 * random.between(SHARE.least, SHARE.most)) / 100;
+    const share = drawShare(random, [SHARE.least, SHARE.most]);
     return { share, nodes: drawNodes(kind, nodes, random) };
   },
   states: ['running'],
@@ -57,26 +57,22 @@ export const processor = defineNodeFamily({
     const { cluster } = ledger;
     const condition: Condition = { of: 'processors', nodes, share };
     return {
-      description: `${nodes.join(' ')} with ${Math.round(100 * share)}% of a processor`,
+      description: `${nodes.join(' ')} with ${percent(share)} of a processor`,
       nodes,
       inject: () => ledger.impose(condition),
       confirm: () =>
         confirmEach(nodes, 'slower at computing', (node) => {
-          const all = effectOf('processors', node, ledger.conditions());
-          const isSlower = (): Promise<Observation> => isStretched(node, all, cluster);
-          return observationOf(
-            node,
-            ledger,
-            () => eventuallySeen(cluster.time, SHOWN_MS, isSlower),
-            condition,
-          );
+          const totalShare = effectOf('processors', node, ledger.conditions());
+          const isSlower = (): Promise<Observation> => isSlowedTo(node, totalShare, cluster);
+          const probe = (): Promise<Observation> => eventuallySeen(cluster.time, CONFIRM_MS, isSlower);
+          return observeNode(node, ledger, probe, condition);
         }),
       async heal() {
         await ledger.lift(condition);
         return confirmHealed(nodes, 'as quick at computing as before', ledger, (node) => {
-          const left = effectOf('processors', node, ledger.conditions());
+          const remainingShare = effectOf('processors', node, ledger.conditions());
           const isFree = async (): Promise<boolean> =>
-            (await isStretched(node, left * share, cluster)) === false;
+            (await isSlowedTo(node, remainingShare * share, cluster)) === false;
           return eventually(cluster.time, RECOVERY_MS, isFree);
         });
       },

@@ -10,11 +10,11 @@ import {
   eventually,
   isDown,
   maskedBecause,
-  observationOf,
+  observeNode,
   RECOVERY_MS,
   type Observation,
 } from '../common/confirm.ts';
-import type { Beat } from '../common/flapping.ts';
+import type { FlapCycle } from '../common/flapping.ts';
 import { ALIVE, createOutage, isInOutage } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
@@ -28,7 +28,7 @@ export interface RestartPlan {
   /** The nodes of each round. The list repeats. */
   readonly groups: readonly (readonly NodeId[])[];
   /** For each round, how long its nodes are down, and how long all nodes are up afterwards. */
-  readonly beats: readonly Beat[];
+  readonly beats: readonly FlapCycle[];
   /** Restarts a node. The default restarts it unchanged. */
   readonly restart?: (node: NodeId) => Promise<void>;
   /** Undoes what `restart` has changed, when the rounds are over. */
@@ -37,25 +37,23 @@ export interface RestartPlan {
 
 export class RestartRounds extends RepeatingFault<RestartPlan> {
   readonly #outage = createOutage(this.ledger);
-  #begun = 0;
+  #roundsBegun = 0;
   /** Rounds whose nodes were seen to go down and to come back. */
-  #seen = 0;
+  #confirmedRounds = 0;
   /** Rounds in which at least one killed node could be observed despite other faults. */
-  #tried = 0;
+  #observedRounds = 0;
   /** The latest rounds in a row whose nodes were all held down by other faults. */
-  #empty = 0;
+  #emptyRounds = 0;
 
   protected async confirm(): Promise<Confirmation> {
     const { failure } = this.loop;
-    // The nemesis may be unable to heal those other faults before this wait has ended.
-    await this.loop.waitUntil(
-      ROUNDS_MS,
-      () => this.#seen >= ROUNDS || this.#empty >= this.plan.groups.length,
-    );
+    // Stops waiting if other faults hold all nodes down, because the nemesis may be unable to heal them meanwhile.
+    const areAllHeldDown = (): boolean => this.#emptyRounds >= this.plan.groups.length;
+    await this.loop.waitUntil(ROUNDS_MS, () => this.#confirmedRounds >= ROUNDS || areAllHeldDown());
     if (failure !== undefined) return failure;
-    const evidence = `${this.#seen} times down and back`;
-    if (this.#tried === 0) return maskedBecause(`${evidence}: other faults have the nodes`);
-    return { confirmed: this.#seen > 0, evidence };
+    const evidence = `${this.#confirmedRounds} times down and back`;
+    if (this.#observedRounds === 0) return maskedBecause(`${evidence}: other faults have the nodes`);
+    return { confirmed: this.#confirmedRounds > 0, evidence };
   }
 
   /** Restarts the nodes that did not come back in the last round. */
@@ -71,33 +69,31 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
     const { cluster } = this.ledger;
     if (isInOutage(node, this.ledger)) return Promise.resolve(undefined);
     const answers = (): Promise<boolean> => probeHealth(cluster, node, ANSWER_MS);
-    return observationOf(
-      node,
-      this.ledger,
-      async () => (await eventually(cluster.time, RECOVERY_MS, answers)) || undefined,
-    );
+    const probe = async (): Promise<Observation> =>
+      (await eventually(cluster.time, RECOVERY_MS, answers)) || undefined;
+    return observeNode(node, this.ledger, probe);
   }
 
   /** One round. Nodes that another fault holds down are left out. */
   protected async step(): Promise<void> {
     const { groups, beats, restart } = this.plan;
     const { cluster } = this.ledger;
-    const round = this.#begun++;
+    const round = this.#roundsBegun++;
     const { onMs, offMs } = beats[round % beats.length];
-    const free = (groups.at(round % groups.length) ?? []).filter((node) => !isInOutage(node, this.ledger));
-    this.#empty = free.length === 0 ? this.#empty + 1 : 0;
-    if (this.#empty > 0) {
+    const victims = (groups.at(round % groups.length) ?? []).filter((node) => !isInOutage(node, this.ledger));
+    this.#emptyRounds = victims.length === 0 ? this.#emptyRounds + 1 : 0;
+    if (this.#emptyRounds > 0) {
       await this.loop.pause(EMPTY_ROUND_MS);
       return;
     }
-    await this.#outage.begin(free, ALIVE, (node) => cluster.kill(node));
-    const down = await Promise.all(free.map((node) => isDown(node, cluster)));
+    await this.#outage.begin(victims, ALIVE, (node) => cluster.kill(node));
+    const down = await Promise.all(victims.map((node) => isDown(node, cluster)));
     await this.loop.pause(onMs);
-    await this.#outage.end(free, restart);
-    const back = await Promise.all(free.map((node) => this.#isBack(node)));
-    const observed = back.filter((sight) => sight !== undefined);
-    if (observed.length > 0) this.#tried++;
-    if (observed.length > 0 && [...down, ...observed].every(Boolean)) this.#seen++;
+    await this.#outage.end(victims, restart);
+    const back = await Promise.all(victims.map((node) => this.#isBack(node)));
+    const observed = back.filter((observation) => observation !== undefined);
+    if (observed.length > 0) this.#observedRounds++;
+    if (observed.length > 0 && [...down, ...observed].every(Boolean)) this.#confirmedRounds++;
     await this.loop.pause(offMs);
   }
 }

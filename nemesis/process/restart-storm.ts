@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
 import { defineNodeFamily, inState } from '../common/family.ts';
-import { BEATS, drawBeats } from '../common/flapping.ts';
+import { FLAP_CYCLES, drawFlapCycles } from '../common/flapping.ts';
 import { ALIVE } from '../common/outage.ts';
 import { RestartRounds } from './restart-rounds.ts';
 
@@ -14,8 +14,8 @@ export const restartStorm = defineNodeFamily({
   summary: 'repeatedly kills and restarts nodes',
   ...AIMED_KINDS,
   needs: ['kill'],
-  parameters: z.strictObject({ nodes: NODES, beats: BEATS }),
-  draw: (kind, nodes, random) => ({ nodes: drawNodes(kind, nodes, random), beats: drawBeats(random) }),
+  parameters: z.strictObject({ nodes: NODES, beats: FLAP_CYCLES }),
+  draw: (kind, nodes, random) => ({ nodes: drawNodes(kind, nodes, random), beats: drawFlapCycles(random) }),
   states: ALIVE,
 
   strike(nodes, { parameters: { beats } }, ledger) {

@@ -21,7 +21,7 @@ const ANSWER_MS = 500;
 const BASELINE_MS = 2000;
 
 /** The time of the fastest of several answers. Infinity when one did not come in time, NaN when the node is down. */
-async function fastestMs(cluster: Cluster, node: NodeId): Promise<number> {
+async function timeFastestAnswer(cluster: Cluster, node: NodeId): Promise<number> {
   let fastest = Infinity;
   for (let answer = 0; answer < ANSWERS; answer++) {
     const asked = cluster.time.now();
@@ -36,12 +36,12 @@ async function fastestMs(cluster: Cluster, node: NodeId): Promise<number> {
  * The time of an answer before the fault. A real machine has busy moments, whose answers are as slow as the fault's, so
  * this goes on measuring until an answer is faster than `quickMs`, or `BASELINE_MS` have passed.
  */
-async function baselineMs(node: NodeId, quickMs: number, ledger: FaultLedger): Promise<number> {
+async function measureBaseline(node: NodeId, quickMs: number, ledger: FaultLedger): Promise<number> {
   const { cluster } = ledger;
   const isSteady = cluster.record !== undefined || isSlowed(node, ledger.conditions());
   let fastest = Infinity;
   await eventually(cluster.time, isSteady ? 0 : BASELINE_MS, async () => {
-    fastest = Math.min(fastest, await fastestMs(cluster, node));
+    fastest = Math.min(fastest, await timeFastestAnswer(cluster, node));
     return fastest < quickMs || !Number.isFinite(fastest);
   });
   return fastest;
@@ -64,21 +64,21 @@ export const slowNode = defineNodeFamily({
     const condition: Condition = { of: 'pace', nodes, busyMs };
     const before = new Map<NodeId, number>();
     const isSlower = async (node: NodeId): Promise<Observation> => {
-      const fastest = await fastestMs(cluster, node);
+      const fastest = await timeFastestAnswer(cluster, node);
       const beforeMs = before.get(node) ?? NaN;
-      const allMs = effectOf('pace', node, ledger.conditions());
+      const totalBusyMs = effectOf('pace', node, ledger.conditions());
       if (Number.isNaN(fastest)) return undefined;
-      if (fastest < allMs) return false;
-      if (allMs > busyMs || fastest - beforeMs >= busyMs / 2) return true;
+      if (fastest < totalBusyMs) return false;
+      if (totalBusyMs > busyMs || fastest - beforeMs >= busyMs / 2) return true;
       // The node is slow enough, but its answers were nearly as slow before, so there is nothing to compare with.
       return undefined;
     };
     const isAsFast = async (node: NodeId): Promise<boolean> =>
-      (await fastestMs(cluster, node)) - (before.get(node) ?? 0) < busyMs / 2;
+      (await timeFastestAnswer(cluster, node)) - (before.get(node) ?? 0) < busyMs / 2;
     return {
       ...inState(nodes, `busy for ${busyMs} ms with everything`),
       async inject() {
-        const fastest = await Promise.all(nodes.map((node) => baselineMs(node, busyMs / 2, ledger)));
+        const fastest = await Promise.all(nodes.map((node) => measureBaseline(node, busyMs / 2, ledger)));
         nodes.forEach((node, index) => before.set(node, fastest[index]));
         await ledger.impose(condition);
       },

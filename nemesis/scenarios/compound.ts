@@ -9,11 +9,12 @@ import type {
 } from '../../harness/cluster/fault.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import type { Json } from '../../harness/base/json.ts';
+import { allLinks } from '../../harness/cluster/cluster.ts';
 import { NODES } from '../common/aim.ts';
 import { clients } from '../network/clients.ts';
-import { joint } from '../common/confirm.ts';
-import { drawWhole } from '../common/family.ts';
-import { BEATS, drawBeats } from '../common/flapping.ts';
+import { combineConfirmations } from '../common/confirm.ts';
+import { drawWhole, drawShare } from '../common/family.ts';
+import { FLAP_CYCLES, drawFlapCycles } from '../common/flapping.ts';
 import { drawHunt, HUNT, hunt, LEADER_HUNT } from './hunt.ts';
 import { packets } from '../network/packets.ts';
 import { flappingCut } from '../network/partition.ts';
@@ -32,7 +33,7 @@ interface Part {
  * Makes one fault of several: they begin in order, are confirmed together, and end in the opposite order. Returns a
  * sentence if one of them cannot apply.
  */
-async function together(parts: readonly Part[], ledger: FaultLedger): Promise<Fault | string> {
+async function combineFaults(parts: readonly Part[], ledger: FaultLedger): Promise<Fault | string> {
   const faults: Fault[] = [];
   for (const { family, kind, parameters } of parts) {
     const fault = await family.aim({ family: family.name, kind, parameters }, ledger);
@@ -41,19 +42,19 @@ async function together(parts: readonly Part[], ledger: FaultLedger): Promise<Fa
   }
   return {
     description: faults.map(({ description }) => description).join('; '),
-    effect: jointEffect(faults),
+    effect: combineEffects(faults),
     nodes: [...new Set(faults.flatMap(({ nodes }) => nodes))],
     async inject() {
       for (const fault of faults) await fault.inject();
     },
     async confirm() {
-      return joint(await Promise.all(faults.map((fault) => fault.confirm())));
+      return combineConfirmations(await Promise.all(faults.map((fault) => fault.confirm())));
     },
     heal: () => healAll(faults.toReversed()),
   };
 }
 
-function jointEffect(faults: readonly Fault[]): FaultEffect {
+function combineEffects(faults: readonly Fault[]): FaultEffect {
   if (faults.length === 1) return faults[0].effect ?? {};
   return faults.some(({ effect }) => effect?.stops) ? { stops: true } : {};
 }
@@ -61,14 +62,14 @@ function jointEffect(faults: readonly Fault[]): FaultEffect {
 /** Heals every fault, even after one has failed to heal. */
 async function healAll(faults: readonly Fault[]): Promise<Confirmation> {
   const healed: Confirmation[] = [];
-  const failures: Promise<void>[] = [];
+  const healings: Promise<void>[] = [];
   for (const fault of faults) {
     const healing = fault.heal().then((confirmation) => void healed.push(confirmation));
-    failures.push(healing);
+    healings.push(healing);
     await healing.catch(() => undefined);
   }
-  await settleAll(failures);
-  return joint(healed);
+  await settleAll(healings);
+  return combineConfirmations(healed);
 }
 
 export const datacentreLoss = defineScenario({
@@ -80,7 +81,7 @@ export const datacentreLoss = defineScenario({
 
   async begin({ away }, ledger) {
     if (away.length === 0) return 'there is only one node, and half of it is none';
-    return together(
+    return combineFaults(
       [
         { family: clients, kind: 'minority', parameters: away },
         { family: power, kind: 'minority', parameters: away },
@@ -93,27 +94,19 @@ export const datacentreLoss = defineScenario({
 export const grayFailure = defineScenario({
   summary: 'slows down one node, and drops or delays some of the messages that it sends and receives',
   needs: ['slow-node', 'loss', 'delay'],
-  parameters: z.strictObject({
-    node: z.string(),
-    busyMs: z.number(),
-    lost: z.number(),
-    delayMs: z.number(),
-  }),
+  parameters: z.strictObject({ node: z.string(), busyMs: z.number(), lost: z.number(), delayMs: z.number() }),
 
-  draw(nodes, random) {
-    const node = random.pick(nodes);
-    return {
-      node,
-      busyMs: drawWhole(random, [3, 12]),
-      lost: Math.round(100 * random.between(0.1, 0.4)) / 100,
-      delayMs: drawWhole(random, [200, 400]),
-    };
-  },
+  draw: (nodes, random) => ({
+    node: random.pick(nodes),
+    busyMs: drawWhole(random, [3, 12]),
+    lost: drawShare(random, [0.1, 0.4]),
+    delayMs: drawWhole(random, [200, 400]),
+  }),
 
   begin({ node, busyMs, lost, delayMs }, ledger) {
     const nodes = [node];
     const none = { doubled: 0, late: 0, byMs: 0, corrupt: 0, rate: 0 };
-    return together(
+    return combineFaults(
       [
         { family: slowNode, kind: 'one', parameters: { busyMs, nodes } },
         { family: packets, kind: 'loss', parameters: { aim: node, nodes, lost, ...none } },
@@ -127,17 +120,12 @@ export const grayFailure = defineScenario({
 export const flappingLink = defineScenario({
   summary: 'repeatedly cuts and restores the network link between two nodes',
   needs: ['cut'],
-  parameters: z.strictObject({ pair: NODES, beats: BEATS }),
-  draw: (nodes, random) => ({ pair: random.shuffle(nodes).slice(0, 2), beats: drawBeats(random) }),
+  parameters: z.strictObject({ pair: NODES, beats: FLAP_CYCLES }),
+  draw: (nodes, random) => ({ pair: random.shuffle(nodes).slice(0, 2), beats: drawFlapCycles(random) }),
 
   begin({ pair, beats }, ledger) {
     if (pair.length < 2) return Promise.resolve('one node has no link');
-    const [one, other] = pair;
-    const links = [
-      { from: one, to: other },
-      { from: other, to: one },
-    ];
-    return Promise.resolve(flappingCut(links, beats, ledger));
+    return Promise.resolve(flappingCut(allLinks(pair.slice(0, 2)), beats, ledger));
   },
 });
 
@@ -146,7 +134,8 @@ export const powerCut = defineScenario({
   needs: ['power'],
   parameters: z.strictObject({ nodes: NODES }),
   draw: (nodes) => ({ nodes }),
-  begin: (_, ledger) => together([{ family: power, kind: 'all', parameters: ledger.cluster.nodes }], ledger),
+  begin: (_, ledger) =>
+    combineFaults([{ family: power, kind: 'all', parameters: ledger.cluster.nodes }], ledger),
 });
 
 export const leaderHunt = defineScenario({

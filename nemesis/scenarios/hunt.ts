@@ -1,15 +1,14 @@
 /**
- * Strikes each leader soon after its election, and then the next one. Most bugs of a consensus protocol show when
- * one leader follows another, which hardly ever happens by itself. A hunt causes it about ten times in ten seconds,
- * and finds in one run what random faults find in hundreds.
+ * Strikes each leader soon after its election. Most bugs of a consensus protocol show when one leader follows another,
+ * and a hunt causes that about once a second.
  *
- * A leader may be muted before it is struck: what it appends then reaches few other nodes, or none, though the
- * leader believes that it is on its way. And an old leader may come back at the moment when the next one is struck:
- * that is how a new leader comes to replicate entries of an old term (figure 8 of the Raft paper).
+ * A leader may be muted first, so that what it appends reaches few nodes or none. The previous leader may come back
+ * just when its successor is struck, which makes a new leader replicate entries of an old term (figure 8 of the Raft
+ * paper).
  *
  * Two kinds aim at the time in which an old leader does not know that it is replaced. In `deserted`, rivals already
- * campaign when the leader's last followers restart, so a follower that forgets whom it backed elects a second leader
- * at once. In `overhearing`, the old leader hears what the others do under its successor, but not that there is one.
+ * campaign when the leader's last followers restart, so a follower that forgets its vote elects a second leader at
+ * once. In `overhearing`, the old leader receives the followers' messages, but none from its successor.
  */
 import { z } from 'zod';
 import type { Ability } from '../../harness/cluster/abilities.ts';
@@ -21,7 +20,8 @@ import type { Random } from '../../harness/base/random.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
-import { confirmAnswering, confirmCarrying, joint } from '../common/confirm.ts';
+import { confirmAnswering, combineConfirmations, addEvidence } from '../common/confirm.ts';
+import { confirmCarrying } from '../common/links.ts';
 import { defineFamily, drawWhole, mapValues, type Range } from '../common/family.ts';
 import { confirmFirstAttack } from '../common/leaders.ts';
 import { STRIKES, type Strike, type StrikeKind } from './node-strike.ts';
@@ -45,7 +45,7 @@ const CHASE = z.strictObject({
   holdMs: z.number(),
   /** Whether the nodes that heard the muted leader restart when it is struck. */
   restarts: z.boolean().exactOptional(),
-  /** With `alternates`: milliseconds for which the leader before stays away after this one is struck. */
+  /** With `alternates`: milliseconds for which the previous leader stays away after this one is struck. */
   overlapMs: z.number().exactOptional(),
 });
 
@@ -149,12 +149,12 @@ export function drawHunt(
   nodes: readonly NodeId[],
   random: Random,
 ): HuntPlan {
-  // Unless they desert it, a muted leader and the nodes that hear it must not be a majority.
+  // Except in `deserted`, a muted leader and the nodes that hear it must not be a majority.
   const keepsMax = Math.max(1, Math.ceil(nodes.length / 2) - 1);
   // With `alternates`, all strikes use the same method. Mixing methods would never repeat a situation.
-  const same = random.pick(by);
+  const method = random.pick(by);
   const chases = Array.from({ length: CHASES }, () => ({
-    by: alternates ? same : random.pick(by),
+    by: alternates ? method : random.pick(by),
     afterMs: drawWhole(random, afterMs),
     muteMs: drawWhole(random, muteMs),
     keeps: deserts ? Math.floor(nodes.length / 2) : random.int(keepsMax),
@@ -166,79 +166,79 @@ export function drawHunt(
 }
 
 class Hunt extends RepeatingFault<HuntPlan> {
-  #chased = 0;
-  #last: Leader | undefined;
+  #leadersStruck = 0;
+  #lastLeader: Leader | undefined;
   /** The node that is struck now, and when it comes back at the latest. */
-  #held: { readonly strike: Strike; readonly untilNs: number } | undefined;
+  #current: { readonly strike: Strike; readonly untilNs: number } | undefined;
   /** Other strikes, until their nodes are back. If a restart fails, the healing must try again. */
-  #ending: readonly Strike[] = [];
+  #otherStrikes: readonly Strike[] = [];
   #muted: readonly Link[] = [];
-  /** Confirmation of the first strike. */
-  #seen: Confirmation | undefined;
-  readonly #struck = new Set<NodeId>();
+  #firstConfirmation: Confirmation | undefined;
+  readonly #victims = new Set<NodeId>();
 
   protected confirm(): Promise<Confirmation> {
-    return confirmFirstAttack(this.loop, () => this.#seen);
+    return confirmFirstAttack(this.loop, () => this.#firstConfirmation);
   }
 
   protected async restore(): Promise<Confirmation> {
     await this.#unmute();
-    await this.#releaseEnding();
-    await this.#release();
+    await this.#releaseOthers();
+    await this.#releaseCurrent();
     const { cluster } = this.ledger;
-    const nodes = this.#struck.size === 0 ? cluster.nodes : [...this.#struck];
+    const nodes = this.#victims.size === 0 ? cluster.nodes : [...this.#victims];
     const links = nodes.flatMap((node) => isolate(node, cluster.nodes));
     const answers = await confirmAnswering(nodes, this.ledger);
-    const healed = joint([answers, await confirmCarrying(links, this.ledger)]);
-    return { ...healed, evidence: `${healed.evidence}; ${this.#chased} leaders were struck` };
+    const healed = combineConfirmations([answers, await confirmCarrying(links, this.ledger)]);
+    return addEvidence(healed, `${this.#leadersStruck} leaders were struck`);
   }
 
   protected async step(): Promise<void> {
     const { time } = this.ledger.cluster;
-    if (this.#held !== undefined && time.now() >= this.#held.untilNs) await this.#release();
+    if (this.#current !== undefined && time.now() >= this.#current.untilNs) await this.#releaseCurrent();
     const leader = await this.ledger.findLeader();
-    const isNew = leader?.node !== this.#last?.node || leader?.epoch !== this.#last?.epoch;
+    const isNew = leader?.node !== this.#lastLeader?.node || leader?.epoch !== this.#lastLeader?.epoch;
     if (leader === undefined || !isNew) await this.loop.pause(POLL_MS);
-    else await this.#chase(leader);
+    else await this.#strikeLeader(leader);
   }
 
-  async #chase(leader: Leader): Promise<void> {
+  async #strikeLeader(leader: Leader): Promise<void> {
     const { chases, order, alternates } = this.plan;
-    const { by, afterMs, muteMs, keeps, holdMs, restarts, overlapMs } = chases[this.#chased % chases.length];
+    const { by, afterMs, muteMs, keeps, holdMs, restarts, overlapMs } =
+      chases[this.#leadersStruck % chases.length];
     const { node } = leader;
     const others = order.filter((other) => other !== node);
-    await this.#held?.strike.replacedBy?.(node);
-    // A bare majority may need the leader before.
-    if (restarts === true) await this.#release();
-    this.#last = leader;
+    await this.#current?.strike.replacedBy?.(node);
+    // The leader keeps only a bare majority, which may include the previous leader.
+    if (restarts === true) await this.#releaseCurrent();
+    this.#lastLeader = leader;
     await this.loop.pause(afterMs);
     if (muteMs > 0) {
       this.#muted = others.slice(keeps).map((to) => ({ from: node, to }));
       await this.ledger.cut(this.#muted);
       await this.loop.pause(muteMs);
     }
-    if (alternates) this.#ending = this.#held === undefined ? [] : [this.#held.strike];
-    else await this.#release();
+    if (alternates) this.#otherStrikes = this.#current === undefined ? [] : [this.#current.strike];
+    else await this.#releaseCurrent();
     const strike = STRIKES[by](node, this.ledger);
     const { time } = this.ledger.cluster;
-    this.#held = { strike, untilNs: time.now() + holdMs * NANOS_PER_MS };
-    this.#chased++;
-    this.#struck.add(node);
+    this.#current = { strike, untilNs: time.now() + holdMs * NANOS_PER_MS };
+    this.#leadersStruck++;
+    this.#victims.add(node);
     await strike.begin();
     await this.#unmute();
     if (overlapMs !== undefined) await this.loop.pause(overlapMs);
-    if (alternates) await this.#releaseEnding();
+    if (alternates) await this.#releaseOthers();
     const restarted = restarts === true ? await this.#restart(others.slice(0, keeps)) : [];
-    this.#seen ??= joint([await strike.confirm(), ...restarted]);
+    this.#firstConfirmation ??= combineConfirmations([await strike.confirm(), ...restarted]);
   }
 
   /** Kills the nodes and starts them again at once. */
   async #restart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
-    this.#ending = nodes.map((node) => STRIKES.crash(node, this.ledger));
-    for (const node of nodes) this.#struck.add(node);
-    await settleAll(this.#ending.map((strike) => strike.begin()));
-    const seen = await Promise.all(this.#ending.map((strike) => strike.confirm()));
-    await this.#releaseEnding();
+    this.#otherStrikes = nodes.map((node) => STRIKES.crash(node, this.ledger));
+    for (const node of nodes) this.#victims.add(node);
+    await settleAll(this.#otherStrikes.map((strike) => strike.begin()));
+    const seen = await Promise.all(this.#otherStrikes.map((strike) => strike.confirm()));
+    await this.#releaseOthers();
     return seen;
   }
 
@@ -247,14 +247,14 @@ class Hunt extends RepeatingFault<HuntPlan> {
     this.#muted = [];
   }
 
-  async #releaseEnding(): Promise<void> {
-    await settleAll(this.#ending.map((strike) => strike.release()));
-    this.#ending = [];
+  async #releaseOthers(): Promise<void> {
+    await settleAll(this.#otherStrikes.map((strike) => strike.release()));
+    this.#otherStrikes = [];
   }
 
-  async #release(): Promise<void> {
-    await this.#held?.strike.release();
-    this.#held = undefined;
+  async #releaseCurrent(): Promise<void> {
+    await this.#current?.strike.release();
+    this.#current = undefined;
   }
 }
 

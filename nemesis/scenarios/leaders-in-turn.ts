@@ -18,7 +18,8 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
-import { confirmCarrying } from '../common/confirm.ts';
+import { addEvidence } from '../common/confirm.ts';
+import { confirmCarrying } from '../common/links.ts';
 import { drawRounds, roundsSchema } from '../common/family.ts';
 import { awaitLeader, confirmFirstAttack, Cuts, ELECTION_DELAY } from '../common/leaders.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
@@ -59,16 +60,13 @@ async function readCommit(node: NodeId, cluster: Cluster): Promise<number> {
   return typeof commitIndex === 'number' ? commitIndex : 0;
 }
 
-class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
+class LeadersInTurn extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   readonly #nodes = this.ledger.cluster.nodes;
   readonly #cuts = new Cuts(this.ledger);
   readonly #delay: Condition = { of: 'links', links: allLinks(this.#nodes), shape: ELECTION_DELAY };
-  /**
-   * The result of an extra cut that is made only for the probe. A probe takes longer than an election, so the cuts of a
-   * round cannot be probed.
-   */
-  #seen: Confirmation | undefined;
-  #taken = 0;
+  /** A probe takes longer than an election, so the first step makes an extra cut that is only for the probe. */
+  #probeResult: Confirmation | undefined;
+  #roundsPlayed = 0;
 
   protected override async start(): Promise<void> {
     await this.ledger.impose(this.#delay);
@@ -83,13 +81,13 @@ class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
     }
     const { turns, order } = this.plan;
     const ranked = [first.node, ...order.filter((node) => node !== first.node)];
-    const turn = turns[this.#taken % turns.length];
-    if (this.#seen === undefined) {
-      const alone = isolate(first.node, this.#nodes);
-      await this.#cuts.make(alone);
-      this.#seen = await confirmSilence(alone, this.ledger);
+    const turn = turns[this.#roundsPlayed % turns.length];
+    if (this.#probeResult === undefined) {
+      const isolation = isolate(first.node, this.#nodes);
+      await this.#cuts.make(isolation);
+      this.#probeResult = await confirmSilence(isolation, this.ledger);
     } else {
-      this.#taken++;
+      this.#roundsPlayed++;
       await this.#playRound(turn, first.epoch, ranked);
     }
     await this.#cuts.healAll();
@@ -99,31 +97,28 @@ class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   /** Plays one round. `ranked[0]` is the leader of `epoch`. */
   async #playRound(turn: Round, epoch: number, ranked: readonly NodeId[]): Promise<void> {
     const minority = Math.floor(ranked.length / 2);
-    const behind = split([ranked.slice(0, minority + 1), ranked.slice(minority + 1)]);
-    const sides = split([ranked.slice(0, minority), ranked.slice(minority)]);
-    await this.#cuts.make(behind);
+    const laggingCut = split([ranked.slice(0, minority + 1), ranked.slice(minority + 1)]);
+    const minorityCut = split([ranked.slice(0, minority), ranked.slice(minority)]);
+    await this.#cuts.make(laggingCut);
     await this.loop.pause(turn.lagMs);
-    await this.#cuts.make(sides);
-    await this.#cuts.heal(behind);
+    await this.#cuts.make(minorityCut);
+    await this.#cuts.heal(laggingCut);
     const second = await awaitLeader(epoch, this.ledger, this.loop);
     if (second === undefined) return;
-    const alone = isolate(second.node, this.#nodes);
-    await this.#cuts.make(alone);
+    const isolation = isolate(second.node, this.#nodes);
+    await this.#cuts.make(isolation);
     await this.loop.pause(turn.appendMs);
-    await this.#cuts.heal(sides);
+    await this.#cuts.heal(minorityCut);
     const third = await awaitLeader(second.epoch, this.ledger, this.loop);
     if (third === undefined) return;
     await this.#awaitCommit(third.node, turn.replicateMs);
-    await this.#cuts.make(sides);
-    await this.#cuts.heal(alone);
+    await this.#cuts.make(minorityCut);
+    await this.#cuts.heal(isolation);
     if ((await awaitLeader(third.epoch, this.ledger, this.loop)) !== undefined)
       await this.loop.pause(turn.returnMs);
   }
 
-  /**
-   * Waits until this leader has committed more than any node had before. Waits the whole time if it reports no
-   * commits.
-   */
+  /** Waits until this leader has committed more than any node had before, or until time is up. */
   async #awaitCommit(leader: NodeId, limitMs: number): Promise<void> {
     const { cluster } = this.ledger;
     const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
@@ -133,14 +128,14 @@ class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   }
 
   protected confirm(): Promise<Confirmation> {
-    return confirmFirstAttack(this.loop, () => this.#seen);
+    return confirmFirstAttack(this.loop, () => this.#probeResult);
   }
 
   protected async restore(): Promise<Confirmation> {
     await this.#cuts.healAll();
     await this.ledger.lift(this.#delay);
     const healed = await confirmCarrying(allLinks(this.#nodes), this.ledger);
-    return { ...healed, evidence: `${healed.evidence}; leaders took ${this.#taken} turns` };
+    return addEvidence(healed, `leaders took ${this.#roundsPlayed} turns`);
   }
 }
 
@@ -153,7 +148,7 @@ export const leadersInTurn = defineScenario({
 
   async begin(drawn, ledger) {
     if ((await ledger.leader()) === undefined) return NO_LEADER;
-    return new Turns(drawn, ledger).toFault({
+    return new LeadersInTurn(drawn, ledger).toFault({
       description:
         'each new leader cut off before anybody has its first entry, and those before it given back',
       nodes: ledger.cluster.nodes,

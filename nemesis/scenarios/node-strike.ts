@@ -46,43 +46,39 @@ function overhearing(node: NodeId, ledger: FaultLedger): Strike {
   const links = isolate(node, ledger.cluster.nodes);
   const sent = links.filter(({ from }) => from === node);
   const heard = links.filter(({ to }) => to === node);
-  const late: Condition = { of: 'links', links: heard, shape: { delayMs: OVERHEARD_MS } };
+  const delay: Condition = { of: 'links', links: heard, shape: { delayMs: OVERHEARD_MS } };
   const cuts = new Cuts(ledger);
   return {
     async begin() {
       await cuts.make(sent);
-      await ledger.impose(late);
+      await ledger.impose(delay);
     },
     confirm: () => confirmSilence(sent, ledger),
     replacedBy: (successor) => cuts.make(heard.filter(({ from }) => from === successor)),
     async release() {
       await cuts.healAll();
-      await ledger.lift(late);
+      await ledger.lift(delay);
     },
   };
 }
 
 function freeze(node: NodeId, ledger: FaultLedger): Strike {
   const { cluster } = ledger;
-  let held = false;
+  let isPaused = false;
+  const isFrozen = async (): Promise<boolean> =>
+    (await cluster.state(node)) === 'paused' && !(await probeHealth(cluster, node, SILENCE_MS));
   return {
     async begin() {
       if ((await cluster.state(node)) !== 'running') return;
-      held = true;
+      isPaused = true;
       ledger.strike(node);
       await cluster.pause(node);
     },
-    confirm: () =>
-      confirmEach(
-        [node],
-        `frozen, ${node}`,
-        async () =>
-          (await cluster.state(node)) === 'paused' && !(await probeHealth(cluster, node, SILENCE_MS)),
-      ),
+    confirm: () => confirmEach([node], `frozen, ${node}`, isFrozen),
     async release() {
-      if (!held) return;
+      if (!isPaused) return;
       if ((await cluster.state(node)) === 'paused') await cluster.resume(node);
-      held = false;
+      isPaused = false;
       ledger.release(node);
     },
   };

@@ -10,19 +10,29 @@ import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { NODES } from '../common/aim.ts';
 import { perRun } from '../common/family.ts';
-import { BEATS, drawBeats } from '../common/flapping.ts';
+import { FLAP_CYCLES, drawFlapCycles } from '../common/flapping.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
-import { RestartRounds } from '../process/restart-rounds.ts';
+import { RestartRounds, type RestartPlan } from '../process/restart-rounds.ts';
 import { defineScenario } from './scenario-kind.ts';
 
 /** The harness's name for the version that the run began with (harness/run/cluster-nodes.ts). */
 const CURRENT = 'current';
 
-const RESTARTS = z.strictObject({ order: NODES, beats: BEATS });
+const RESTARTS = z.strictObject({ order: NODES, beats: FLAP_CYCLES });
 const UPGRADE = RESTARTS.extend({ version: z.string() });
 
 function drawRolling(nodes: readonly NodeId[], random: Random): z.infer<typeof RESTARTS> {
-  return { order: random.shuffle(nodes), beats: drawBeats(random) };
+  return { order: random.shuffle(nodes), beats: drawFlapCycles(random) };
+}
+
+function restartInTurn(
+  nodes: readonly NodeId[],
+  words: string,
+  plan: Omit<RestartPlan, 'groups'>,
+  ledger: FaultLedger,
+): Fault {
+  const rounds = new RestartRounds({ groups: nodes.map((node) => [node]), ...plan }, ledger);
+  return rounds.toFault({ description: `${nodes.join(', ')} ${words}`, effect: { stops: true }, nodes });
 }
 
 export const rollingRestart = defineScenario({
@@ -31,11 +41,8 @@ export const rollingRestart = defineScenario({
   parameters: RESTARTS,
   draw: drawRolling,
 
-  begin({ order, beats }, ledger) {
-    const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats }, ledger);
-    const description = `${order.join(', ')} restarted one after another`;
-    return Promise.resolve(rounds.toFault({ description, effect: { stops: true }, nodes: order }));
-  },
+  begin: ({ order, beats }, ledger) =>
+    Promise.resolve(restartInTurn(order, 'restarted one after another', { beats }, ledger)),
 });
 
 export const rollingUpgrade = defineScenario({
@@ -48,8 +55,8 @@ export const rollingUpgrade = defineScenario({
   begin(draws, ledger) {
     const { versions = [], system } = ledger.cluster;
     if (system !== undefined && draws.version === CURRENT)
-      return Promise.resolve(upgradeForGood(draws, ledger));
-    if (versions.includes(draws.version)) return Promise.resolve(upgrade(draws, ledger));
+      return Promise.resolve(upgradePermanently(draws, ledger));
+    if (versions.includes(draws.version)) return Promise.resolve(upgradeAndRevert(draws, ledger));
     return Promise.resolve(
       `there is no version ${draws.version} of the program; there are: ${versions.join(', ') || 'none'}`,
     );
@@ -59,20 +66,18 @@ export const rollingUpgrade = defineScenario({
 const upgradedNodes = perRun(() => new Set<NodeId>());
 
 /** Each fault goes on where the previous one ended. */
-function upgradeForGood({ order, beats }: z.infer<typeof RESTARTS>, ledger: FaultLedger): Fault | string {
+function upgradePermanently({ order, beats }: z.infer<typeof RESTARTS>, ledger: FaultLedger): Fault | string {
   const upgraded = upgradedNodes(ledger);
-  const left = order.filter((node) => !upgraded.has(node));
-  if (left.length === 0) return 'all nodes are upgraded already';
+  const remaining = order.filter((node) => !upgraded.has(node));
+  if (remaining.length === 0) return 'all nodes are upgraded already';
   const restart = async (node: NodeId): Promise<void> => {
     await ledger.restart(node, SECOND_VERSION);
     upgraded.add(node);
   };
-  const rounds = new RestartRounds({ groups: left.map((node) => [node]), beats, restart }, ledger);
-  const description = `${left.join(', ')} upgraded one after another`;
-  return rounds.toFault({ description, effect: { stops: true }, nodes: left });
+  return restartInTurn(remaining, 'upgraded one after another', { beats, restart }, ledger);
 }
 
-function upgrade({ order, beats, version }: z.infer<typeof UPGRADE>, ledger: FaultLedger): Fault {
+function upgradeAndRevert({ order, beats, version }: z.infer<typeof UPGRADE>, ledger: FaultLedger): Fault {
   const { cluster } = ledger;
   const upgraded = new Set<NodeId>();
   const outage = createOutage(ledger);
@@ -88,7 +93,6 @@ function upgrade({ order, beats, version }: z.infer<typeof UPGRADE>, ledger: Fau
       upgraded.delete(node);
     }
   };
-  const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats, restart, revert }, ledger);
-  const description = `${order.join(', ')} restarted one after another with the version ${version}`;
-  return rounds.toFault({ description, effect: { stops: true }, nodes: order });
+  const words = `restarted one after another with the version ${version}`;
+  return restartInTurn(order, words, { beats, restart, revert }, ledger);
 }

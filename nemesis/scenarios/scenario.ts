@@ -1,8 +1,4 @@
-/**
- * Whole outages that people know by name, such as a rolling restart. Each kind is one scenario, made of other
- * faults or of a strategy of its own. Faults of one family do not overlap, so each scenario ends before the next
- * one begins.
- */
+/** Well-known outages, such as a rolling restart. Each kind of this family is one scenario, so they never overlap. */
 import { defineFamily, mapValues } from '../common/family.ts';
 import { datacentreLoss, flappingLink, grayFailure, leaderHunt, powerCut } from './compound.ts';
 import { leadersInTurn } from './leaders-in-turn.ts';
@@ -25,7 +21,7 @@ const SCENARIOS: Readonly<Record<string, ScenarioKind>> = {
 /** `rolling-upgrade=next`: an upgrade to the version `next`. */
 const UPGRADE_TO = /^(rolling-upgrade)=([A-Za-z0-9._-]+)$/;
 
-const find = (kind: string): ScenarioKind => SCENARIOS[kind.replace(UPGRADE_TO, '$1')];
+const findScenario = (kind: string): ScenarioKind => SCENARIOS[kind.replace(UPGRADE_TO, '$1')];
 
 export const scenario = defineFamily({
   name: 'scenario',
@@ -44,9 +40,9 @@ export const scenario = defineFamily({
   withPeers: ['datacentre-loss'],
   // For datacentre-loss, which also cuts clients off.
   uses: ['client-proxy'],
-  // The first election goes to the probe, and few rounds hit their moment. So it needs many rounds without a break.
+  // The probe uses up the first election, and few rounds get their timing right, so this needs many rounds in a row.
   takesMs: { 'leaders-in-turn': Infinity },
-  parameters: (kind) => find(kind).parameters,
-  draw: (kind, nodes, random) => find(kind).draw(nodes, random, UPGRADE_TO.exec(kind)?.[2]),
-  aim: ({ kind, parameters }, ledger) => find(kind).begin(parameters, ledger),
+  parameters: (kind) => findScenario(kind).parameters,
+  draw: (kind, nodes, random) => findScenario(kind).draw(nodes, random, UPGRADE_TO.exec(kind)?.[2]),
+  aim: ({ kind, parameters }, ledger) => findScenario(kind).begin(parameters, ledger),
 });

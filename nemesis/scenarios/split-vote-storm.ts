@@ -9,7 +9,8 @@ import { type Link, allLinks } from '../../harness/cluster/cluster.ts';
 import { type Confirmation, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { confirmCarrying } from '../common/confirm.ts';
+import { addEvidence } from '../common/confirm.ts';
+import { confirmCarrying } from '../common/links.ts';
 import { drawRounds, drawWhole, roundsSchema, type Range } from '../common/family.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { confirmSilence } from '../network/partition.ts';
@@ -20,21 +21,16 @@ import { RepeatingFault } from '../common/repeating-fault.ts';
  * One cycle of a storm: all links fail for `burstMs`, and then work for `gapMs`. A gap is shorter than an election,
  * which takes two rounds of messages and their syncs.
  */
-const GUST = { burstMs: [20, 100], gapMs: [2, 12] } as const;
-/** How long a storm lasts, and the peace after it. */
-const STORM: Range = [1000, 3000];
-const PEACE: Range = [500, 2000];
-const DRAWN = 16;
+const CYCLE = { burstMs: [20, 100], gapMs: [2, 12] } as const;
+const STORM_MS: Range = [1000, 3000];
+const PEACE_MS: Range = [500, 2000];
+const CYCLES_DRAWN = 16;
 
-const PARAMETERS = z.strictObject({
-  gusts: roundsSchema(GUST),
-  stormMs: z.number(),
-  peaceMs: z.number(),
-});
+const PARAMETERS = z.strictObject({ gusts: roundsSchema(CYCLE), stormMs: z.number(), peaceMs: z.number() });
 
 class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   readonly #links = allLinks(this.ledger.cluster.nodes);
-  #gusts = 0;
+  #cycles = 0;
   #beganNs: number | undefined;
   /** The leader that is cut off: the one when the storm began, or one elected in spite of it. */
   #deposed: { readonly node: NodeId; readonly links: readonly Link[] } | undefined;
@@ -50,7 +46,7 @@ class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
     }
     const leader = await this.ledger.findLeader();
     if (leader !== undefined && leader.node !== this.#deposed?.node) await this.#depose(leader.node);
-    const { burstMs, gapMs } = gusts[this.#gusts++ % gusts.length];
+    const { burstMs, gapMs } = gusts[this.#cycles++ % gusts.length];
     await this.#withAllLinksCut(() => this.loop.pause(burstMs));
     await this.loop.pause(gapMs);
   }
@@ -86,7 +82,7 @@ class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
   protected async restore(): Promise<Confirmation> {
     await this.#endStorm();
     const healed = await confirmCarrying(this.#links, this.ledger);
-    return { ...healed, evidence: `${healed.evidence}; elections were disturbed ${this.#gusts} times` };
+    return addEvidence(healed, `elections were disturbed ${this.#cycles} times`);
   }
 }
 
@@ -96,8 +92,8 @@ export const splitVoteStorm = defineScenario({
   parameters: PARAMETERS,
 
   draw(_, random) {
-    const gusts = drawRounds(random, DRAWN, GUST);
-    return { gusts, stormMs: drawWhole(random, STORM), peaceMs: drawWhole(random, PEACE) };
+    const gusts = drawRounds(random, CYCLES_DRAWN, CYCLE);
+    return { gusts, stormMs: drawWhole(random, STORM_MS), peaceMs: drawWhole(random, PEACE_MS) };
   },
 
   async begin(drawn, ledger) {

@@ -1,11 +1,9 @@
 /**
- * Flips bits in files on nodes' disks. Most programs read their files only when they start, so one kind flips bits
- * while nodes run, and another kills nodes and restarts them on the damaged files. If a node refuses to start from
- * them, the bits are restored, as from a backup. Otherwise they are restored at the end of the fault, except that a
- * minority of an external system keeps them after a restart (minority.ts): servers read old records only on demand.
+ * Flips bits in the nodes' files. Most programs read their files only when they start, so one kind also restarts the
+ * nodes. The bits are restored if a node refuses to start, and otherwise when the fault ends. Only a minority of an
+ * external system keeps them after a restart (minority.ts), because servers read old records only on demand.
  *
- * A running node confirms the fault by reading one of the changed bytes. For a node that is down, the runtime confirms
- * it.
+ * A running node confirms the fault by reading a changed byte. For a node that is down, the runtime confirms it.
  */
 import { z } from 'zod';
 import { canonical } from '../../harness/base/json.ts';
@@ -20,22 +18,23 @@ import {
   confirmEach,
   confirmHealed,
   eventuallySeen,
-  holdDistrusted,
+  createDistrustMark,
   maskedBecause,
   type Observation,
+  addEvidence,
 } from '../common/confirm.ts';
 import { defineNodeFamily, inState, mapValues } from '../common/family.ts';
 import { ANY_ERROR, unlockFiles, lockFiles } from './file-locks.ts';
 import { DAMAGE_AIMED, chooseDamaged, drawDamageAim, mayStayDamaged, noteDamaged } from './minority.ts';
-import { restartOnDamage } from './files.ts';
+import { restartOnDamage, describeRefusals } from './files.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 
 const BITS_MAX = 8;
 /** The share of an external system's restarts that follow a clean shutdown, and the time for one. */
-const CLEAN_SHARE = 0.7;
-const GRACE_MS = 2000;
+const CLEAN_SHUTDOWN_SHARE = 0.7;
+const SHUTDOWN_MS = 2000;
 /** How long to keep flipping bits that a node overwrites. */
-const FLIPPED_MS = 1500;
+const REFLIP_MS = 1500;
 
 /** Places on each node's disk, as fractions of its length. */
 type Places = Readonly<Partial<Record<NodeId, readonly number[]>>>;
@@ -101,9 +100,9 @@ class Flips {
    * overwrite them before it is asked.
    */
   untilSeenBy(node: NodeId): Promise<Observation> {
-    return eventuallySeen(this.#cluster.time, FLIPPED_MS, async () => {
-      const sight = await this.isSeenBy(node);
-      if (sight !== false) return sight;
+    return eventuallySeen(this.#cluster.time, REFLIP_MS, async () => {
+      const observation = await this.isSeenBy(node);
+      if (observation !== false) return observation;
       await this.flip(node);
       return this.isSeenBy(node);
     });
@@ -111,41 +110,41 @@ class Flips {
 
   /** True if the node reads one of the flipped bytes as the flips left it. Undefined if it can read none of them. */
   async isSeenBy(node: NodeId): Promise<Observation> {
-    let found = 0;
+    let readable = 0;
     for (const { file, offset, is } of this.changed(node)) {
       const byte = await probeByte(this.#cluster, node, file, offset);
       if (byte === is) return true;
-      if (byte !== undefined) found++;
+      if (byte !== undefined) readable++;
     }
-    return found > 0 || this.changed(node).length === 0 ? false : undefined;
+    return readable > 0 || this.changed(node).length === 0 ? false : undefined;
   }
 }
 
-interface Struck {
+interface Victims {
   readonly nodes: readonly NodeId[];
   readonly flips: Flips;
   readonly ledger: FaultLedger;
 }
 
-function whileRunning({ nodes, flips, ledger }: Struck): Fault {
-  const hold = holdDistrusted(nodes, ledger, false);
+function whileRunning({ nodes, flips, ledger }: Victims): Fault {
+  const distrust = createDistrustMark(nodes, ledger, false);
   return {
     description: `bits flipped on the disk of ${nodes.join(' ')}, which run on`,
     nodes,
     async inject() {
-      hold.take();
+      distrust.set();
       lockFiles(nodes, ledger);
       noteDamaged(nodes, ledger);
       for (const node of nodes) await flips.flip(node);
     },
     // A node that cannot open its files, or has deleted them, cannot confirm.
     confirm: () =>
-      confirmStruck({ nodes, flips, ledger }, 'read a byte that is not what they wrote', (node) =>
+      confirmFlipped({ nodes, flips, ledger }, 'read a byte that is not what they wrote', (node) =>
         flips.untilSeenBy(node),
       ),
     async heal() {
       await flips.restore();
-      hold.letGo();
+      distrust.clear();
       unlockFiles(nodes, ledger);
       return confirmRestored({ nodes, flips, ledger });
     },
@@ -156,23 +155,23 @@ function whileRunning({ nodes, flips, ledger }: Struck): Fault {
  * Stops the nodes and flips bits before they restart. After a crash, a server checks its files and replays its log,
  * which repairs much. After a clean shutdown, it trusts them.
  */
-function whileDown({ nodes, flips, ledger }: Struck, isClean: boolean): Fault {
-  const hold = holdDistrusted(nodes, ledger, false);
+function whileDown({ nodes, flips, ledger }: Victims, isClean: boolean): Fault {
+  const distrust = createDistrustMark(nodes, ledger, false);
   const outage = createOutage(ledger);
   const refused = new Set<NodeId>();
   return {
     ...inState(nodes, `${isClean ? 'terminated' : 'killed'}, bits flipped on the disk`, { stops: true }),
     async inject() {
-      hold.take();
+      distrust.set();
       lockFiles(nodes, ledger);
       noteDamaged(nodes, ledger);
       await outage.begin(nodes, ALIVE, (node) =>
-        isClean ? ledger.cluster.shutdowns.terminate(node, GRACE_MS) : ledger.cluster.kill(node),
+        isClean ? ledger.cluster.shutdowns.terminate(node, SHUTDOWN_MS) : ledger.cluster.kill(node),
       );
       for (const node of nodes) await flips.flip(node);
     },
     confirm: () =>
-      confirmStruck(
+      confirmFlipped(
         { nodes, flips, ledger },
         'down, with flipped bits by the word of the runtime',
         async (node) => (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0,
@@ -189,21 +188,17 @@ function whileDown({ nodes, flips, ledger }: Struck, isClean: boolean): Fault {
       );
       for (const node of kept) flips.leave(node, ledger);
       await flips.restore();
-      hold.letGo();
+      distrust.clear();
       unlockFiles(nodes, ledger);
       const restored = await confirmRestored({ nodes, flips, ledger }, kept);
-      const how =
-        refused.size === 0
-          ? 'all started from what was there'
-          : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from what was there`;
-      return { ...restored, evidence: `${restored.evidence}; ${how}` };
+      return addEvidence(restored, describeRefusals(nodes.filter((node) => refused.has(node))));
     },
   };
 }
 
 /** Confirms the fault on nodes that had something on their disk; on other nodes there was nothing to flip. */
-function confirmStruck(
-  { nodes, flips, ledger }: Struck,
+function confirmFlipped(
+  { nodes, flips, ledger }: Victims,
   state: string,
   probe: (node: NodeId) => Promise<Observation>,
 ): Promise<Confirmation> {
@@ -212,23 +207,19 @@ function confirmStruck(
     return Promise.resolve(maskedBecause(`nothing was on the disk of ${nodes.join(' ')}`));
   const confirmation = confirmEach(struck, state, probe);
   if (ledger.cluster.system === undefined) return confirmation;
-  return confirmation.then((seen) => ({
-    ...seen,
-    evidence: [seen.evidence, ...struck.map((node) => flips.describe(node))].join('; '),
-  }));
+  return confirmation.then((seen) =>
+    addEvidence(seen, struck.map((node) => flips.describe(node)).join('; ')),
+  );
 }
 
 function confirmRestored(
-  { nodes, flips, ledger }: Struck,
+  { nodes, flips, ledger }: Victims,
   kept: readonly NodeId[] = [],
 ): Promise<Confirmation> {
-  return confirmHealed(
-    nodes,
-    `answering, with ${kept.length === 0 ? 'their bits restored' : `the damage left on ${kept.join(' ')}`}`,
-    ledger,
-    async (node) =>
-      (await probeHealth(ledger.cluster, node, ANSWER_MS)) && (await flips.isSeenBy(node)) !== true,
-  );
+  const files = kept.length === 0 ? 'their bits restored' : `the damage left on ${kept.join(' ')}`;
+  const isRestored = async (node: NodeId): Promise<boolean> =>
+    (await probeHealth(ledger.cluster, node, ANSWER_MS)) && (await flips.isSeenBy(node)) !== true;
+  return confirmHealed(nodes, `answering, with ${files}`, ledger, isRestored);
 }
 
 export const bitFlip = defineNodeFamily({
@@ -251,9 +242,11 @@ export const bitFlip = defineNodeFamily({
     const isClean =
       kind === 'restart' &&
       ledger.cluster.system !== undefined &&
-      createRandom(canonical(parameters.places)).chance(CLEAN_SHARE);
+      createRandom(canonical(parameters.places)).chance(CLEAN_SHUTDOWN_SHARE);
     // Of several bits, one usually breaks the file's structure, and the node then repairs them all.
-    const places = isClean ? mapValues(parameters.places, (own) => own.slice(0, 1)) : parameters.places;
+    const places = isClean
+      ? mapValues(parameters.places, (nodePlaces) => nodePlaces.slice(0, 1))
+      : parameters.places;
     const struck = { nodes, flips: new Flips(ledger.cluster, places), ledger };
     return { ...(kind === 'running' ? whileRunning(struck) : whileDown(struck, isClean)), errors: ANY_ERROR };
   },

@@ -12,28 +12,31 @@ import { probeDisk } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { AIMED, AIMING, drawAim } from '../common/aim.ts';
-import { confirmHealed, holdDistrusted, maskedBecause, mayMissItsFiles } from '../common/confirm.ts';
-import { defineNodeFamily, drawWhole, withKinds } from '../common/family.ts';
+import {
+  confirmHealed,
+  createDistrustMark,
+  maskedBecause,
+  mayFailToReadFiles,
+  otherConditions,
+} from '../common/confirm.ts';
+import { defineNodeFamily, drawWhole, withKinds, drawShare, percent } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
 import { syncFaults } from './syncs.ts';
 
 const ANSWER_MS = 3000;
 /**
- * After this many probes, an error should have shown. At the lowest error rate, a disk whose reads fail passes the
- * first number in one of ten cases. So a look after a miss takes the second, which it passes in one of a million.
+ * How many probes look for an error. At the lowest error rate, failing reads escape 10 probes once in ten cases. So a
+ * second attempt to confirm uses 62, which they escape once in a million.
  */
 const TRIES = { first: 10, afterMiss: 62 };
-/**
- * This many probes must succeed after the fault. At the lowest error rate, a disk that still fails passes them all in
- * one of 100 cases.
- */
-const TRIES_WELL = 20;
+/** All of these must succeed. At the lowest error rate, a disk that still fails passes them once in 100 cases. */
+const HEALED_PROBES = 20;
 /** This many probes must all be slow, because a single one can be slow on any disk. */
 const SLOW_PROBES = 3;
 /** Disk operations in one probe. A probe that fails has done at least one. */
 const PROBE_STEPS = 3;
 
-const failingShare = (random: Random): number => Math.round(100 * random.between(0.2, 1)) / 100;
+const drawFailing = (random: Random): number => drawShare(random, [0.2, 1]);
 
 const TROUBLE = z.strictObject({
   full: z.boolean().exactOptional(),
@@ -44,10 +47,10 @@ const TROUBLE = z.strictObject({
 
 const DRAWS: Readonly<Record<string, (random: Random) => z.infer<typeof TROUBLE>>> = {
   full: () => ({ full: true }),
-  failing: (random) => ({ failing: failingShare(random) }),
-  'failing-reads': (random) => ({ failing: failingShare(random), failingOn: ['read'] }),
-  'failing-writes': (random) => ({ failing: failingShare(random), failingOn: ['write'] }),
-  'failing-syncs': (random) => ({ failing: failingShare(random), failingOn: ['sync'] }),
+  failing: (random) => ({ failing: drawFailing(random) }),
+  'failing-reads': (random) => ({ failing: drawFailing(random), failingOn: ['read'] }),
+  'failing-writes': (random) => ({ failing: drawFailing(random), failingOn: ['write'] }),
+  'failing-syncs': (random) => ({ failing: drawFailing(random), failingOn: ['sync'] }),
   slow: (random) => ({ slowMs: drawWhole(random, [20, 200]) }),
 };
 
@@ -66,13 +69,13 @@ interface Expected {
   readonly others: readonly Condition[];
 }
 
-async function askWitness(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
-  const state = await askOnce(node, expected, tries);
+async function observeDisk(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
+  const state = await probeForTrouble(node, expected, tries);
   // An error of another fault hides the error of this one.
-  return state === 'well' && mayMissItsFiles(node, expected.others) ? 'masked' : state;
+  return state === 'well' && mayFailToReadFiles(node, expected.others) ? 'masked' : state;
 }
 
-async function askOnce(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
+async function probeForTrouble(node: NodeId, expected: Expected, tries: number): Promise<DiskState> {
   const { trouble, ledger } = expected;
   if (trouble.slowMs !== undefined) {
     if (await isSlow(node, expected)) return 'faulty';
@@ -80,13 +83,13 @@ async function askOnce(node: NodeId, expected: Expected, tries: number): Promise
   }
   for (let tried = 0; tried < tries; tried++) {
     const probe = await probeDisk(ledger.cluster, node, ANSWER_MS);
-    if (probe === undefined) return silentWitness(node, ledger);
-    if (errorsOf(trouble).some((code) => probe.error?.includes(code))) return 'faulty';
+    if (probe === undefined) return explainSilence(node, ledger);
+    if (listErrorCodes(trouble).some((code) => probe.error?.includes(code))) return 'faulty';
   }
   return 'well';
 }
 
-async function silentWitness(node: NodeId, ledger: FaultLedger): Promise<DiskState> {
+async function explainSilence(node: NodeId, ledger: FaultLedger): Promise<DiskState> {
   const state = await ledger.cluster.state(node);
   return state === 'down' && !isInOutage(node, ledger) ? 'died' : 'masked';
 }
@@ -96,7 +99,7 @@ async function isSlow(node: NodeId, { ledger, conditions }: Expected): Promise<b
   // A slow node also delays each answer of its disk.
   const stepMs = (effectOf('disks', node, conditions).slowMs ?? 0) + effectOf('pace', node, conditions);
   const timeoutMs = ANSWER_MS + 2 * PROBE_STEPS * stepMs;
-  for (let look = 0; look < SLOW_PROBES; look++) {
+  for (let tried = 0; tried < SLOW_PROBES; tried++) {
     const probe = await probeDisk(ledger.cluster, node, timeoutMs);
     if (probe === undefined) return false;
     if (probe.ms < (probe.error === undefined ? PROBE_STEPS : 1) * stepMs) return false;
@@ -105,9 +108,9 @@ async function isSlow(node: NodeId, { ledger, conditions }: Expected): Promise<b
 }
 
 /** Whether the node writes to its disk without errors, and faster than this fault would allow. */
-async function isWell(node: NodeId, expected: Expected): Promise<boolean> {
+async function isHealed(node: NodeId, expected: Expected): Promise<boolean> {
   // A disk that fails now and then can pass a single probe.
-  const tries = expected.trouble.failing === undefined ? 1 : TRIES_WELL;
+  const tries = expected.trouble.failing === undefined ? 1 : HEALED_PROBES;
   for (let tried = 0; tried < tries; tried++) {
     const probe = await probeDisk(expected.ledger.cluster, node, ANSWER_MS);
     if (probe?.written !== true) return false;
@@ -120,15 +123,15 @@ async function confirmTrouble(
   expected: Expected,
   tries: number,
 ): Promise<Confirmation> {
-  const witnesses = await Promise.all(nodes.map((node) => askWitness(node, expected, tries)));
-  const count = (which: DiskState): number => witnesses.filter((state) => state === which).length;
+  const states = await Promise.all(nodes.map((node) => observeDisk(node, expected, tries)));
+  const count = (which: DiskState): number => states.filter((state) => state === which).length;
   const found = `${count('faulty')} of ${nodes.length} nodes found their disk ${describe(expected.trouble)}`;
   const evidence = `${found}, ${count('died')} died of it`;
   if (count('masked') === nodes.length) return maskedBecause(`${evidence}; other faults have taken the rest`);
   return { confirmed: count('well') === 0, evidence };
 }
 
-function errorsOf({ full, failing }: DiskTrouble): string[] {
+function listErrorCodes({ full, failing }: DiskTrouble): string[] {
   return [...(full === true ? ['ENOSPC'] : []), ...(failing === undefined ? [] : ['EIO'])];
 }
 
@@ -136,7 +139,7 @@ function describe({ full, failing, failingOn, slowMs }: DiskTrouble): string {
   if (full === true) return 'full';
   if (failing !== undefined) {
     const what = failingOn === undefined ? '' : ` to ${failingOn.join(' and ')}`;
-    return `failing${what} ${Math.round(100 * failing)}% of the time`;
+    return `failing${what} ${percent(failing)} of the time`;
   }
   return `slow by ${slowMs} ms`;
 }
@@ -163,28 +166,25 @@ const diskTroubles = defineNodeFamily({
     'failing-syncs': ['disk-failing'],
   },
   parameters: z.strictObject({ ...AIMED, trouble: TROUBLE }),
-  draw: (kind, nodes, random, aim) => ({
-    ...drawAim(nodes, random, aim),
-    trouble: DRAWS[kind](random),
-  }),
+  draw: (kind, nodes, random, aim) => ({ ...drawAim(nodes, random, aim), trouble: DRAWS[kind](random) }),
   states: ['running'],
 
   strike(nodes, { parameters }, ledger) {
     const { trouble } = parameters;
     const condition: Condition = { of: 'disks', nodes, trouble };
     const expect = (): Expected => {
-      const others = ledger.conditions().filter((other) => other !== condition);
+      const others = otherConditions(condition, ledger);
       return { ledger, trouble, conditions: [...others, condition], others };
     };
     // A slow disk kills no node.
-    const hold = trouble.slowMs === undefined ? holdDistrusted(nodes, ledger, true) : undefined;
+    const distrust = trouble.slowMs === undefined ? createDistrustMark(nodes, ledger, true) : undefined;
     let tries = TRIES.first;
     return {
       description: `disk of ${nodes.join(' ')} ${describe(trouble)}`,
       nodes,
-      errors: errorsOf(trouble),
+      errors: listErrorCodes(trouble),
       async inject() {
-        hold?.take();
+        distrust?.set();
         await ledger.impose(condition);
       },
       async confirm() {
@@ -194,8 +194,8 @@ const diskTroubles = defineNodeFamily({
       },
       async heal() {
         await ledger.lift(condition);
-        hold?.letGo();
-        return confirmHealed(nodes, 'write to their disk again', ledger, (node) => isWell(node, expect()));
+        distrust?.clear();
+        return confirmHealed(nodes, 'write to their disk again', ledger, (node) => isHealed(node, expect()));
       },
     };
   },

@@ -6,17 +6,15 @@ import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { perRun } from '../common/family.ts';
 
-/**
- * Matches every error (see `Fault.errors`). A program whose files were tampered with may log anything, and may exit.
- */
+/** Matches every error (see `Fault.errors`), for faults after which a program may log anything, and may exit. */
 export const ANY_ERROR: readonly string[] = [''];
 
 const lockedNodes = perRun(() => new Set<NodeId>());
 
 /** The nodes whose files no fault has locked. If there are none, returns the reason as text. */
-export function withoutLock(nodes: readonly NodeId[], ledger: FaultLedger): readonly NodeId[] | string {
-  const left = nodes.filter((node) => !lockedNodes(ledger).has(node));
-  return left.length > 0 ? left : `another fault has the files of ${nodes.join(' ')}`;
+export function selectUnlocked(nodes: readonly NodeId[], ledger: FaultLedger): readonly NodeId[] | string {
+  const unlocked = nodes.filter((node) => !lockedNodes(ledger).has(node));
+  return unlocked.length > 0 ? unlocked : `another fault has the files of ${nodes.join(' ')}`;
 }
 
 export function lockFiles(nodes: readonly NodeId[], ledger: FaultLedger): void {

@@ -12,9 +12,17 @@ import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import { HarnessError } from '../../harness/base/errors.ts';
+import { ownField } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMING } from '../common/aim.ts';
-import { confirmEach, confirmHealed, eventually, holdDistrusted, isDown } from '../common/confirm.ts';
+import {
+  confirmEach,
+  confirmHealed,
+  eventually,
+  createDistrustMark,
+  isDown,
+  addEvidence,
+} from '../common/confirm.ts';
 import { defineNodeFamily, drawWhole, inState, mapValues, type Range } from '../common/family.ts';
 import { ANY_ERROR, unlockFiles, lockFiles } from './file-locks.ts';
 import { DAMAGE_AIMED, chooseDamaged, drawDamageAim, noteDamaged } from './minority.ts';
@@ -22,8 +30,8 @@ import { ALIVE, createOutage } from '../common/outage.ts';
 
 const DAMAGES_MAX = 4;
 const SWAPS_MAX = 16;
-/** The golden ratio. Shifting a position repeatedly by this fraction covers the disk evenly. */
-const GOLDEN = 0.618034;
+/** Shifting a position repeatedly by this fraction covers the disk evenly. */
+const GOLDEN_RATIO = 0.618034;
 /** The age of the disk that is put back, in milliseconds. */
 const AGO_MS: Range = [300, 2000];
 /** How long to watch a restarted program. It may reject its files even after it has begun to listen. */
@@ -43,7 +51,7 @@ const truncate: Damage = async (node, cluster, places) => {
 /** Swaps blocks. Swapping equal blocks would change nothing, so it then tries other places across the disk. */
 const swap: Damage = async (node, cluster, places) => {
   for (let attempt = 0; attempt < SWAPS_MAX; attempt++) {
-    const shifted = places.map((place) => (place + attempt * GOLDEN) % 1);
+    const shifted = places.map((place) => (place + attempt * GOLDEN_RATIO) % 1);
     const pairs = shifted.map((place, index): [number, number] => [place, shifted[index + 1] ?? 1 - place]);
     const done = await cluster.disks.swap(node, pairs);
     if (done.length > 0) return done.length;
@@ -70,7 +78,11 @@ export async function restartOnDamage(node: NodeId, cluster: FullCluster): Promi
     throw new HarnessError(`${node} did not keep running on its damaged files`);
 }
 
-function spoil(
+export function describeRefusals(nodes: readonly NodeId[]): string {
+  return `${nodes.length === 0 ? 'all started' : `${nodes.join(' ')} refused to start`} from what was there`;
+}
+
+function createDamageFault(
   kind: string,
   nodes: readonly NodeId[],
   parameters: FileParameters,
@@ -79,28 +91,28 @@ function spoil(
   const { cluster } = ledger;
   /** The disks when the fault began, for `rollback`. */
   const pastDisks = new Map<NodeId, SavedDisk>();
-  /** The disks as the nodes left them. */
-  const ownDisks = new Map<NodeId, SavedDisk>();
+  const originalDisks = new Map<NodeId, SavedDisk>();
   const damaged = new Set<NodeId>();
   const outage = createOutage(ledger);
-  const hold = holdDistrusted(nodes, ledger, false);
+  const distrust = createDistrustMark(nodes, ledger, false);
   const refused = new Set<NodeId>();
+  const alter = kind === 'swap' ? swap : truncate;
   const damage = async (node: NodeId): Promise<void> => {
-    ownDisks.set(node, await cluster.disks.save(node));
+    originalDisks.set(node, await cluster.disks.save(node));
     const past = pastDisks.get(node);
-    const places = new Map(Object.entries(parameters.places)).get(node) ?? [];
+    const places = ownField(parameters.places, node) ?? [];
     if (past !== undefined) await cluster.disks.load(past);
-    else if ((await (kind === 'swap' ? swap : truncate)(node, cluster, places)) === 0) return;
-    damaged.add(node);
+    const isDamaged = past !== undefined || (await alter(node, cluster, places)) > 0;
+    if (isDamaged) damaged.add(node);
   };
-  const startFromIt = async (node: NodeId): Promise<void> => {
+  const restartOrRestore = async (node: NodeId): Promise<void> => {
     try {
       await restartOnDamage(node, cluster);
     } catch {
       refused.add(node);
       if ((await cluster.state(node)) !== 'down') await cluster.kill(node);
-      const own = ownDisks.get(node);
-      if (own !== undefined) await cluster.disks.load(own);
+      const original = originalDisks.get(node);
+      if (original !== undefined) await cluster.disks.load(original);
       await cluster.restart(node);
     }
   };
@@ -113,7 +125,7 @@ function spoil(
         for (const node of nodes) pastDisks.set(node, await cluster.disks.save(node));
         await cluster.time.sleep(parameters.agoMs);
       }
-      hold.take();
+      distrust.set();
       await outage.begin(nodes, ALIVE, (node) => cluster.kill(node));
       holds?.();
       for (const node of nodes) await damage(node);
@@ -125,17 +137,13 @@ function spoil(
         async (node) => (await isDown(node, cluster)) && damaged.has(node),
       ),
     async heal() {
-      await outage.end(nodes, startFromIt);
-      hold.letGo();
+      await outage.end(nodes, restartOrRestore);
+      distrust.clear();
       unlockFiles(nodes, ledger);
       const healed = await confirmHealed(nodes, 'answering again', ledger, (node) =>
         probeHealth(cluster, node, ANSWER_MS),
       );
-      const how =
-        refused.size === 0
-          ? 'all started from what was there'
-          : `${[...refused].sort().join(' ')} refused to start from what was there`;
-      return { ...healed, evidence: `${healed.evidence}; ${how}` };
+      return addEvidence(healed, describeRefusals([...refused].sort()));
     },
   };
 }
@@ -159,6 +167,6 @@ export const files = defineNodeFamily({
   strike(running, { kind, parameters }, ledger) {
     const nodes = chooseDamaged(running, parameters, ledger);
     if (typeof nodes === 'string') return nodes;
-    return { ...spoil(kind, nodes, parameters, ledger), errors: ANY_ERROR };
+    return { ...createDamageFault(kind, nodes, parameters, ledger), errors: ANY_ERROR };
   },
 });

@@ -9,11 +9,11 @@ import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMS, drawAim } from '../common/aim.ts';
 import { perRun } from '../common/family.ts';
-import { withoutLock } from './file-locks.ts';
+import { selectUnlocked } from './file-locks.ts';
 
 export const DAMAGE_AIMED = {
   ...AIMED,
-  /** Whether the user gave an aim that could also have been picked at random. */
+  /** True if the user chose an aim such as `majority`, which then overrides the limit to a minority. */
   isGiven: z.boolean().exactOptional(),
   /** Places for every node, because the struck nodes may be known only when the fault begins. */
   places: z.record(z.string(), z.array(z.number())),
@@ -49,10 +49,10 @@ export function chooseDamaged(
   ledger: FaultLedger,
 ): readonly NodeId[] | string {
   const tolerated = countTolerated(ledger);
-  if (isGiven || tolerated === 0) return withoutLock(wanted, ledger);
+  if (isGiven || tolerated === 0) return selectUnlocked(wanted, ledger);
   const minority = [...new Set([...damagedNodes(ledger), ...wanted])].slice(0, tolerated);
   const allowed = wanted.filter((node) => minority.includes(node));
-  return withoutLock(allowed.length > 0 ? allowed : minority.slice(0, wanted.length), ledger);
+  return selectUnlocked(allowed.length > 0 ? allowed : minority.slice(0, wanted.length), ledger);
 }
 
 export function noteDamaged(nodes: readonly NodeId[], ledger: FaultLedger): void {

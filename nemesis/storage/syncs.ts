@@ -1,9 +1,8 @@
 /**
  * The kinds of `disk` for external systems: the syncs of an unmodified program are slow, stuck or fail. Such a node
- * still answers its peers, so a leader can stay in office while it commits nothing.
+ * still answers its peers, so it can stay leader while it commits nothing.
  *
- * Confirmed by the program's own syncs that the fault has met. If it makes none meanwhile, the fault is masked.
- * Likewise, the fault is recorded only for the nodes that made one, and explains no error of the others.
+ * The fault is confirmed by the syncs that it has affected, and is recorded only for the nodes that made one.
  */
 import { z } from 'zod';
 import { settleAll } from '../../harness/base/settle.ts';
@@ -12,7 +11,12 @@ import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fau
 import type { CallRule, Interception } from '../../harness/cluster/file-calls.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, drawAimAtLeader, findVictims } from '../common/aim.ts';
-import { confirmAnswering, holdDistrusted, joint, maskedBecause } from '../common/confirm.ts';
+import {
+  confirmAnswering,
+  createDistrustMark,
+  combineConfirmations,
+  maskedBecause,
+} from '../common/confirm.ts';
 import { defineFamily, inState, namedPlan } from '../common/family.ts';
 import { ANY_ERROR } from './file-locks.ts';
 
@@ -33,7 +37,7 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
   const interceptions = new Map<NodeId, Interception>();
   // Even with syncs that are only slow, a node that another fault restarts may not come up in time. But only a
   // failed sync can end a node, so a slow or stuck leader is still found as the leader.
-  const hold = holdDistrusted(nodes, ledger, rule.effect === 'fail');
+  const distrust = createDistrustMark(nodes, ledger, rule.effect === 'fail');
   const observe = async ([node, interception]: [NodeId, Interception]): Promise<Confirmation> => {
     const { count, file } = await interception.met();
     if (count === 0) return maskedBecause(`${node} began no sync`);
@@ -41,7 +45,7 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
     return { confirmed: true, evidence: `${plural(count, 'sync')} of ${node} ${VERBS[rule.effect]}${last}` };
   };
   const confirm = async (): Promise<Confirmation> =>
-    joint(await Promise.all([...interceptions].map(observe)));
+    combineConfirmations(await Promise.all([...interceptions].map(observe)));
   const end = (): Promise<void> =>
     settleAll([...interceptions.values()].map((interception) => interception.end()));
   return {
@@ -49,7 +53,7 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
     // After a failed sync, a program cannot know what is on the disk. It is right to exit, in any words.
     ...(rule.effect === 'fail' && { errors: ANY_ERROR }),
     async inject() {
-      hold.take();
+      distrust.set();
       await settleAll(
         nodes.map(async (node) => {
           interceptions.set(node, await ledger.cluster.fileCalls.intercept(node, rule));
@@ -58,18 +62,19 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
     },
     confirm,
     async conclude() {
-      // Only a rule that is in force can report that its strace has ended early.
+      // This first look throws if strace has ended early, which can be detected only while the rule is active.
       await confirm();
-      // A sync that failed after the count would leave the exit of its node unexplained.
+      // Ends the rules before counting. A sync that failed after the count would leave its node's exit unexplained.
       await end();
       const seen = await Promise.all([...interceptions].map(observe));
-      const affected = new Set([...interceptions.keys()].filter((_, at) => seen[at].confirmed));
-      if (affected.size === 0) return { ...joint(seen), ...(rule.effect === 'fail' && { errors: [] }) };
-      return { ...joint(seen), nodes: nodes.filter((node) => affected.has(node)) };
+      const affected = new Set([...interceptions.keys()].filter((_, index) => seen[index].confirmed));
+      if (affected.size === 0)
+        return { ...combineConfirmations(seen), ...(rule.effect === 'fail' && { errors: [] }) };
+      return { ...combineConfirmations(seen), nodes: nodes.filter((node) => affected.has(node)) };
     },
     async heal() {
       await end();
-      hold.letGo();
+      distrust.clear();
       return confirmAnswering(nodes, ledger, 'answering, with their syncs released');
     },
   };
@@ -95,10 +100,8 @@ export const syncFaults = defineFamily<{ aim: string; nodes: readonly NodeId[]; 
     const nodes = await findVictims(plan.parameters, ledger);
     if (typeof nodes === 'string') return nodes;
     const { delayMs } = plan.parameters;
-    const rule: SyncRule =
-      delayMs === undefined
-        ? { effect: plan.kind === 'stuck-sync' ? 'hold' : 'fail' }
-        : { effect: 'delay', delayMs };
+    const effect = plan.kind === 'stuck-sync' ? 'hold' : 'fail';
+    const rule: SyncRule = delayMs === undefined ? { effect } : { effect: 'delay', delayMs };
     return { ...disturbSyncs(nodes, rule, ledger), named: namedPlan(plan, nodes) };
   },
 });

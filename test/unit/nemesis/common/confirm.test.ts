@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { joint, maskedBecause } from '../../../../nemesis/common/confirm.ts';
+import { combineConfirmations, maskedBecause } from '../../../../nemesis/common/confirm.ts';
 
 const SEEN = { confirmed: true, evidence: 'seen' };
 const MISSED = { confirmed: false, evidence: 'missed' };
@@ -7,12 +7,12 @@ const MASKED = maskedBecause('down');
 
 describe('a fault of several parts', () => {
   it('should be confirmed only if each part is', () => {
-    assert.equal(joint([SEEN, SEEN]).confirmed, true);
-    assert.deepEqual(joint([SEEN, MISSED]), { confirmed: false, evidence: 'seen; missed' });
+    assert.equal(combineConfirmations([SEEN, SEEN]).confirmed, true);
+    assert.deepEqual(combineConfirmations([SEEN, MISSED]), { confirmed: false, evidence: 'seen; missed' });
   });
 
   it('should leave out a masked part, unless all are masked', () => {
-    assert.equal(joint([SEEN, MASKED]).confirmed, true);
-    assert.deepEqual(joint([MASKED]), { confirmed: false, masked: true, evidence: 'down' });
+    assert.equal(combineConfirmations([SEEN, MASKED]).confirmed, true);
+    assert.deepEqual(combineConfirmations([MASKED]), { confirmed: false, masked: true, evidence: 'down' });
   });
 });

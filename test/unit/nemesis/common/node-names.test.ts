@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { requireKind } from '../../../../harness/run/script/nemesis-spec.ts';
-import { aimProblem, namesIn } from '../../../../nemesis/common/aim.ts';
+import { aimProblem, parseNodeNames } from '../../../../nemesis/common/aim.ts';
 import { familyOf } from '../simulated-nodes.ts';
 
 const NODES = ['api', 'db', 'db-1', 'redis_a.1', 'primary'];
@@ -19,9 +19,9 @@ function aimed(name: string, kind: string, nodes = NODES, parameters?) {
 
 describe('nodes of any name', () => {
   it('should read the longest name that leaves a sound rest', () => {
-    assert.deepEqual(namesIn('db-1-db-redis_a.1', NODES), ['db-1', 'db', 'redis_a.1']);
-    assert.deepEqual(namesIn('a-b', ['a', 'b', 'a-b']), ['a-b']);
-    assert.deepEqual(namesIn('a-b-c', ['a', 'a-b', 'b-c']), ['a', 'b-c']);
+    assert.deepEqual(parseNodeNames('db-1-db-redis_a.1', NODES), ['db-1', 'db', 'redis_a.1']);
+    assert.deepEqual(parseNodeNames('a-b', ['a', 'b', 'a-b']), ['a-b']);
+    assert.deepEqual(parseNodeNames('a-b-c', ['a', 'a-b', 'b-c']), ['a', 'b-c']);
   });
 
   it('should name the node that is unknown or repeated', () => {

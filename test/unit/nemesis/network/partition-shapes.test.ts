@@ -5,7 +5,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 import {
   bridge,
   describeLinks,
-  sidesOf,
+  findSides,
   halves,
   isolate,
   majoritiesRing,
@@ -80,8 +80,8 @@ describe('shapes of partitions', () => {
   it('should describe splits by their groups and anything else by its links', () => {
     assert.equal(describeLinks(split([['n1', 'n2'], ['n3']]), nodesOf(3)), 'n1 n2 | n3 cut both ways');
     assert.equal(describeLinks([{ from: 'n1', to: 'n2' }], nodesOf(3)), 'n1↛n2');
-    assert.deepEqual(sidesOf(split([['n1', 'n2'], ['n3']]), nodesOf(3)), [['n1', 'n2'], ['n3']]);
-    assert.equal(sidesOf(bridge(five), five), undefined, 'one node hears both sides');
+    assert.deepEqual(findSides(split([['n1', 'n2'], ['n3']]), nodesOf(3)), [['n1', 'n2'], ['n3']]);
+    assert.equal(findSides(bridge(five), five), undefined, 'one node hears both sides');
     assert.match(describeLinks(bridge(five), five), /n2↮n4/);
   });
 
