@@ -4,7 +4,6 @@
  * a stack trace.
  */
 
-/** Exit codes of all commands. */
 export const EXIT = { valid: 0, invalid: 1, unknown: 2, usage: 254, harness: 255 } as const;
 
 /**

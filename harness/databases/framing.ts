@@ -10,7 +10,6 @@ export const TEXT_MAX = 500;
 /** The same for each of its values. */
 export const VALUE_MAX = 60;
 
-/** A statement as a framing has read it. */
 export interface Framed {
   /** Shortened, and without passwords. */
   readonly text: string;

@@ -97,7 +97,6 @@ export function countRequest(): () => void {
   };
 }
 
-/** Counts and sends a request of the HTTP helpers. */
 export async function sending<T extends { readonly isSent: boolean }>(request: () => Promise<T>): Promise<T> {
   const takeBack = countRequest();
   const outcome = await request();
@@ -122,11 +121,9 @@ export class ClientWatch {
   readonly repeated = new Set<string>();
   /** `host:port` of each connection that a driver has dialled, by name and by number. */
   readonly dialled = new Set<string>();
-  /** The clients that are within `connect`. */
   readonly connecting = new Set<WatchedSockets>();
   /** The kinds of operations that have written to a pooled socket. */
   readonly poolUsers = new Set<string>();
-  /** The number of writes to pooled sockets. */
   pooledWrites = 0;
   hasSucceeded = false;
   /** Gets the errors of these clients' drivers that nothing has caught. */
@@ -158,7 +155,6 @@ interface Step extends Sender {
   readonly client: WatchedSockets;
   /** Requests and writes that may have reached a node. */
   requests: number;
-  /** The watch's `pooledWrites` when the step began. */
   readonly pooledWritesBefore: number;
   isRunning: boolean;
   hasSucceeded: boolean;

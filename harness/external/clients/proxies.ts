@@ -34,7 +34,6 @@ interface Front {
   readonly proxy: TcpProxy<ClientConnection>;
 }
 
-/** The course of one trouble. */
 class Course {
   readonly over = new Bell();
   requests = 0;

@@ -49,7 +49,6 @@ interface Suspect {
   readonly contradiction: Exchange | undefined;
 }
 
-/** What is known of one client function. */
 interface ClientFunction {
   readonly code: unknown;
   successes: number;

@@ -4,7 +4,6 @@ import type { NodeId } from '../../node/program.ts';
 
 export type OpenExchange = { -readonly [Field in keyof Exchange]: Exchange[Field] };
 
-/** What the logs of one run share. */
 export interface LogContext {
   /** Nanoseconds since the start of the test. */
   now(): number;
@@ -35,7 +34,6 @@ export class OperationLog {
     this.operation = operation;
   }
 
-  /** Adds an exchange that begins now. */
   begin(address: string, method?: string, path?: string): OpenExchange {
     const node = this.context.findNode(address);
     // All fields are there from the start, because V8 is slow with objects of many shapes.

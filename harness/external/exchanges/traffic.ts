@@ -72,7 +72,6 @@ export class SocketTraffic {
     share.traffic.sent += bytes;
   }
 
-  /** Call when the socket has closed. */
   close(): void {
     const share = this.#share;
     if (share === undefined || this.#countReceived(share) > 0 || share.traffic.received > 0) return;

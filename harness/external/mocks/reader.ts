@@ -5,7 +5,6 @@ import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../.
 import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 
 interface Lessons {
-  /** The requests that have been fetched. */
   received?: readonly ReceivedRequest[];
 }
 

@@ -39,7 +39,6 @@ interface Header {
   readonly width: number;
 }
 
-/** The line that looks most like a header. */
 function findHeader(text: string): Header | undefined {
   const headers = text.split('\n', TITLE_MAX).flatMap((line, above) => {
     if (line.length > HEADER_LENGTH_MAX || /[{}]/.test(line)) return [];
@@ -68,7 +67,6 @@ class CsvParser implements HistoryParser {
   #unclosed = '';
   /** The text of the previous block. */
   #before = '';
-  /** The first line of the current row. */
   #rowLine = 1;
 
   constructor(builder: HistoryBuilder) {

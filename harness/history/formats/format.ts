@@ -12,7 +12,6 @@ import type { TextBlock } from './source.ts';
 export interface HistoryParser {
   /** Takes the next block, and gives the builder all entries that are now complete. */
   take(block: TextBlock): void;
-  /** Called after the last block. */
   end(): void;
 }
 

@@ -31,7 +31,6 @@ const TITLE_MAX = 20;
 /** Number of lines from which a format is detected. */
 const SAMPLE_LINES = 10;
 
-/** The text that a log puts around a history. */
 export interface Frame {
   /** Number of lines above the history. */
   readonly above: number;

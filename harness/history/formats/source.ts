@@ -107,7 +107,6 @@ export class HeldBytes {
     this.#length = length;
   }
 
-  /** Removes this many bytes from the beginning. */
   drop(count: number): void {
     this.#buffer.copyWithin(0, count, this.#length);
     this.#length -= count;
@@ -286,7 +285,6 @@ export class HistorySource extends SourceName {
   }
 }
 
-/** The value as errors show it: as JSON, shortened. */
 function abridged(value: unknown): string {
   if (value === undefined) return 'nothing';
   const text = JSON.stringify(value);
