@@ -1,12 +1,6 @@
 /**
- * The calls of a history, or of an independent part of it, as columns: one typed array for each field, not one
- * object for each call. A million calls take some ten megabytes, threads share them without a copy, and an
- * algorithm reads only the columns it needs. The price: algorithms work with positions, and `operation` builds an
- * object again for models and for messages.
- *
- * The columns leave out operations that failed, because these did not happen, operations of the nemesis, and
- * crashed operations that could never change the state. Other crashed operations stay, as calls without a return.
- * An order may use them or not.
+ * The calls of a history, or of one part of it, with one typed array for each field instead of an object for each call.
+ * Threads can then share the calls without a copy, and an algorithm reads only the columns that it needs.
  */
 import { lowerBound } from '../../harness/base/searching.ts';
 import type { ModelOperation } from '../models/operation.ts';
@@ -81,13 +75,13 @@ export class Calls {
 
   operation(call: number): ModelOperation {
     const { f, argument, result, key } = this.columns;
-    const given = result[call];
-    const named = key[call];
+    const resultId = result[call];
+    const keyId = key[call];
     const name = this.functions[f[call]];
-    const asked = this.values.at(argument[call]);
-    const answer = given === ABSENT ? undefined : this.values.at(given);
-    if (named === ABSENT) return { f: name, argument: asked, result: answer };
-    return { f: name, argument: asked, result: answer, key: this.values.at(named) };
+    const argumentValue = this.values.at(argument[call]);
+    const resultValue = resultId === ABSENT ? undefined : this.values.at(resultId);
+    if (keyId === ABSENT) return { f: name, argument: argumentValue, result: resultValue };
+    return { f: name, argument: argumentValue, result: resultValue, key: this.values.at(keyId) };
   }
 
   operations(): ModelOperation[] {
@@ -125,7 +119,7 @@ export class Calls {
   }
 
   /** Like `pick`, but calls that are not `required` become optional. */
-  pickBeside(calls: ArrayLike<number>, required: ReadonlySet<number>): Calls {
+  pickWithOptional(calls: ArrayLike<number>, required: ReadonlySet<number>): Calls {
     const picked = this.pick(calls);
     const { result } = picked.columns;
     for (let place = 0; place < calls.length; place++) {
@@ -134,7 +128,7 @@ export class Calls {
     return picked;
   }
 
-  /** Removes these calls, given in ascending order. The result takes over the memory, so this list is used up. */
+  /** Removes these calls, given in ascending order. Works in place, so the caller must use only the result. */
   drop(calls: readonly number[]): Calls {
     if (calls.length === 0) return this;
     const first = calls[0];
@@ -147,7 +141,7 @@ export class Calls {
     return this.range(0, this.length - calls.length);
   }
 
-  /** Like `pick` for all calls, without a second copy of them. So this list is used up. */
+  /** Reorders the calls in place. */
   reorder(order: Int32Array): this {
     const spare = new Float64Array(this.length);
     for (const name of COLUMNS) {
@@ -167,15 +161,15 @@ export class Calls {
 }
 
 /** Columns of at least this many calls use shared memory. For fewer, copying is cheaper than allocating it. */
-const SHARED_FROM = 1 << 12;
+const SHARED_CALLS_MIN = 1 << 12;
 
 /** The size of one call in all columns: two floats, six integers, and two bytes for the function. */
-const BYTES_A_CALL = 2 * 8 + 6 * 4 + 2;
+const BYTES_PER_CALL = 2 * 8 + 6 * 4 + 2;
 
 /** Columns for `length` calls, in one piece of memory. */
 export function newColumns(length: number): CallColumns {
-  const bytes = length * BYTES_A_CALL;
-  const buffer = length < SHARED_FROM ? new ArrayBuffer(bytes) : new SharedArrayBuffer(bytes);
+  const bytes = length * BYTES_PER_CALL;
+  const buffer = length < SHARED_CALLS_MIN ? new ArrayBuffer(bytes) : new SharedArrayBuffer(bytes);
   const float64 = (place: number): Float64Array => new Float64Array(buffer, 8 * length * place, length);
   const int32 = (place: number): Int32Array =>
     new Int32Array(buffer, 16 * length + 4 * length * place, length);

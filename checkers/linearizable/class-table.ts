@@ -31,16 +31,16 @@ export class ClassTable {
   }
 
   classOf(call: number): number {
-    const last = this.#calls.length - 1;
-    let slot = this.#hash(call) & last;
+    const mask = this.#calls.length - 1;
+    let slot = this.#hash(call) & mask;
     for (let known = this.#calls[slot]; known !== EMPTY; known = this.#calls[slot]) {
       if (this.#isSame(known, call)) return this.#classes[slot];
-      slot = (slot + 1) & last;
+      slot = (slot + 1) & mask;
     }
-    const made = this.#newClass(call);
+    const newClass = this.#newClass(call);
     this.#calls[slot] = call;
-    this.#classes[slot] = made;
-    return made;
+    this.#classes[slot] = newClass;
+    return newClass;
   }
 
   #hash(call: number): number {

@@ -1,5 +1,5 @@
 /**
- * The limits of a search, and the time at which it ends, which all threads of this process share.
+ * The default limits of a search, and a deadline that means the same in every thread of this process.
  */
 import { TIMED_OUT } from '../../harness/history/time-up.ts';
 

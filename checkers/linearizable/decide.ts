@@ -1,11 +1,7 @@
 /**
- * Decides whether some calls are linearizable. First it asks the model's monitors: fast algorithms for one kind of
- * object, which report when their conditions do not hold. Otherwise several searches run in alternating time slices,
- * because it is not known in advance which of them will be quick.
- *
- * A time slice is a number of steps and not of milliseconds, so the same search decides every time. If operations
- * crashed, relaxed searches take part as well. A relaxed search does the same as an exact one until the first crashed
- * operation begins, so it starts only there. If the model is additive, a search for such models goes first.
+ * Decides whether the calls of one part are linearizable. The model's monitors go first. If none applies, several
+ * searches race in alternating time slices, because it is not known in advance which will be quick. A time slice is a
+ * number of steps and not of milliseconds, so the same search wins every time.
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { guarded } from '../models/guard.ts';
@@ -25,7 +21,7 @@ import { WingGongLowe } from './wgl/search.ts';
 export interface DecideOptions extends SearchLimits {
   readonly algorithm: Algorithm;
   readonly without: ReadonlySet<Reduction>;
-  /** True: if there is no order, the caller does not ask how far orders get. */
+  /** True if the caller needs no longest order, so a search may stop as soon as it knows that it will fail. */
   readonly verdictOnly?: boolean;
 }
 
@@ -57,7 +53,11 @@ export interface NoVerdict {
  * Reductions that are switched off when calls are optional. They assume that a completed call took effect and that its
  * answer is known.
  */
-export const FOR_OPTIONAL: ReadonlySet<Reduction> = new Set(['look-ahead', 'commuting', 'additive']);
+export const UNSOUND_WITH_OPTIONAL_CALLS: ReadonlySet<Reduction> = new Set([
+  'look-ahead',
+  'commuting',
+  'additive',
+]);
 
 /** Decides whether calls on one object are linearizable. */
 export class Decider {
@@ -84,7 +84,7 @@ export class Decider {
       if (found.kind === 'monitor' || algorithm === 'monitor') return found;
     }
     const machine = this.machineFor(calls);
-    const found = race(contenders(calls, machine, options), machine, options);
+    const found = race(listContenders(calls, machine, options), machine, options);
     if (found.decision === 'not-linearizable') machine.recheck();
     return found;
   }
@@ -94,8 +94,8 @@ export class Decider {
    */
   search(calls: Calls, limits: SearchLimits): SearchFound {
     const machine = this.machineFor(calls);
-    const options = { ...limits, algorithm: 'auto', without: FOR_OPTIONAL } as const;
-    return race(contenders(calls, machine, options), machine, options);
+    const options = { ...limits, algorithm: 'auto', without: UNSOUND_WITH_OPTIONAL_CALLS } as const;
+    return race(listContenders(calls, machine, options), machine, options);
   }
 
   /** A state machine that prunes with the model's `Foresight` for these calls (`Model.foresee`). */
@@ -107,13 +107,13 @@ export class Decider {
 
 function askMonitors(calls: Calls, { model, init }: StartedModel): MonitorFound | NoVerdict {
   const initial = guarded(model, 'init', undefined, () => model.init(init));
-  const whys: string[] = [];
+  const reasons: string[] = [];
   for (const monitor of model.monitors ?? []) {
     const verdict = monitor.check(calls, initial);
     if (verdict.valid !== 'inapplicable') return { kind: 'monitor', by: monitor.name, verdict };
-    whys.push(`${monitor.name}: ${verdict.why}`);
+    reasons.push(`${monitor.name}: ${verdict.why}`);
   }
-  const why = whys.length === 0 ? `the model ${model.name} has none` : whys.join('; ');
+  const why = reasons.length === 0 ? `the model ${model.name} has none` : reasons.join('; ');
   return { kind: 'none', why: `no monitor (a fast algorithm for one model) supports this history (${why})` };
 }
 
@@ -126,28 +126,38 @@ interface Contender {
 }
 
 /** The searches that an algorithm runs. A search is built only when it gets its first time slice. */
-function contenders(calls: Calls, machine: StateMachine, { algorithm, without }: DecideOptions): Contender[] {
+function listContenders(
+  calls: Calls,
+  machine: StateMachine,
+  { algorithm, without }: DecideOptions,
+): Contender[] {
   const hasCrashed = calls.completed < calls.length;
-  const isRelaxed = hasCrashed && !without.has('relaxation');
-  // The crashed calls of a register lead to few states, and its look-ahead knows a better order.
+  const hasRelaxedPass = hasCrashed && !without.has('relaxation');
+  // Thrift does not pay for a register: its crashed calls lead to few states, and the look-ahead orders them better.
   const thrifty = hasCrashed && machine.model.cell === undefined && !without.has('thrift');
-  const passes = (Kind: typeof DepthFirst | typeof BreadthFirst): Contender[] => {
-    const exact = { make: () => new Kind(calls, machine, { relaxed: false, thrifty, without }) };
-    if (!isRelaxed) return [exact];
-    const Relaxed = Kind === BreadthFirst && !without.has('refinement') ? Refining : Kind;
-    const from = returnsBeforeCrashes(calls);
-    const isDue: Contender['isDue'] = (searches) => (searches.get(exact)?.position ?? 0) >= from;
-    return [{ make: () => new Relaxed(calls, machine, { relaxed: true, without }), isDue }, exact];
+  const frontierPasses = (ExactSearch: typeof DepthFirst | typeof BreadthFirst): Contender[] => {
+    const exact = { make: () => new ExactSearch(calls, machine, { relaxed: false, thrifty, without }) };
+    if (!hasRelaxedPass) return [exact];
+    const RelaxedSearch = ExactSearch === BreadthFirst && !without.has('refinement') ? Refining : ExactSearch;
+    // A relaxed search repeats the exact one until the first crashed call begins, so it waits until then.
+    const firstCrashPosition = returnsBeforeCrashes(calls);
+    const isDue: Contender['isDue'] = (searches) =>
+      (searches.get(exact)?.position ?? 0) >= firstCrashPosition;
+    return [{ make: () => new RelaxedSearch(calls, machine, { relaxed: true, without }), isDue }, exact];
   };
   switch (algorithm) {
     case 'wgl':
       return [{ make: () => new WingGongLowe(calls, machine) }];
     case 'frontier':
-      return passes(DepthFirst);
+      return frontierPasses(DepthFirst);
     case 'stream':
-      return passes(BreadthFirst);
+      return frontierPasses(BreadthFirst);
     default:
-      return [...additiveContenders(calls, machine, without), ...passes(DepthFirst), ...passes(BreadthFirst)];
+      return [
+        ...additiveContenders(calls, machine, without),
+        ...frontierPasses(DepthFirst),
+        ...frontierPasses(BreadthFirst),
+      ];
   }
 }
 
@@ -193,43 +203,46 @@ const SLICE_GROWTH = 2;
  * Each return that a search gets past extends its slice by this many steps. So on an easy history the first search
  * finishes before the others are even built, and on a hard one the extra work is linear.
  */
-const STEPS_A_RETURN = 200;
+const STEPS_PER_RETURN = 200;
 
 /** Runs searches on one machine in alternating time slices, until one decides or a limit is reached. */
-function race(makers: readonly Contender[], machine: StateMachine, limits: DecideOptions): SearchFound {
-  const begun = machine.stepsTaken;
+function race(contenders: readonly Contender[], machine: StateMachine, limits: DecideOptions): SearchFound {
+  const stepsAtStart = machine.stepsTaken;
   const searches = new Map<Contender, Search>();
-  let running = [...makers];
-  const found = (search: Search, decision: SearchFound['decision']): SearchFound => {
+  let running = [...contenders];
+  const toResult = (search: Search, decision: SearchFound['decision']): SearchFound => {
     const configurations = [...searches.values()].reduce((sum, each) => sum + each.configurations, 0);
-    const steps = machine.stepsTaken - begun;
+    const steps = machine.stepsTaken - stepsAtStart;
     return { kind: 'search', by: search.name, decision, configurations, steps, search };
   };
-  const limitPassed = (): Limit | undefined => {
+  const exceededLimit = (): Limit | undefined => {
     let { bytes } = machine;
     searches.forEach((search) => (bytes += search.bytes));
     if (bytes > limits.memoryBytes) return 'memory';
-    if (machine.stepsTaken - begun > (limits.steps ?? Infinity)) return 'steps';
+    if (machine.stepsTaken - stepsAtStart > (limits.steps ?? Infinity)) return 'steps';
     return limits.remainingMs() < 0 ? 'deadline' : undefined;
   };
-  for (let slice = makers.length === 1 ? Infinity : FIRST_SLICE; ; slice *= SLICE_GROWTH) {
+  // A single search is never interrupted.
+  for (let slice = contenders.length === 1 ? Infinity : FIRST_SLICE; ; slice *= SLICE_GROWTH) {
     for (const contender of running.filter((each) => each.isDue?.(searches) ?? true)) {
       const search = getOrInsert(searches, contender, () => contender.make());
-      if (limits.verdictOnly === true && search.isDoomed === true && limitPassed() === undefined)
-        return found(search, 'not-linearizable');
-      const [start, from] = [machine.stepsTaken, search.position];
-      const steps = slice * (contender.weight ?? 1);
-      const end = (): number => start + steps + STEPS_A_RETURN * Math.max(0, search.position - from);
+      const isKnownToFail = limits.verdictOnly === true && search.isKnownToFail === true;
+      if (isKnownToFail && exceededLimit() === undefined) return toResult(search, 'not-linearizable');
+      const sliceEnd = machine.stepsTaken + slice * (contender.weight ?? 1);
+      const startPosition = search.position;
       let limit: Limit | undefined;
-      const decision = search.advance(
-        () => (limit = limitPassed()) !== undefined || machine.stepsTaken > end(),
-      );
-      if (decision === 'linearizable' || decision === 'not-linearizable') return found(search, decision);
-      if (decision === undefined && limit !== undefined)
-        return found(furthest([...searches.values()]), limit);
-      if (decision === undefined) continue;
-      running = running.filter((other) => other !== contender);
-      if (running.length === 0) return found(search, decision);
+      const decision = search.advance(() => {
+        limit = exceededLimit();
+        const bonusSteps = STEPS_PER_RETURN * Math.max(0, search.position - startPosition);
+        return limit !== undefined || machine.stepsTaken > sliceEnd + bonusSteps;
+      });
+      if (decision === 'linearizable' || decision === 'not-linearizable') return toResult(search, decision);
+      if (decision === 'undecided') {
+        running = running.filter((other) => other !== contender);
+        if (running.length === 0) return toResult(search, decision);
+      } else if (limit !== undefined) {
+        return toResult(furthest([...searches.values()]), limit);
+      }
     }
   }
 }

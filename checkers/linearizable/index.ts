@@ -2,11 +2,6 @@
  * Linearizability (Herlihy and Wing 1990): is there an order of the operations that the model allows, in which each
  * operation takes effect between its invocation and its return?
  *
- * A history passes through these files: record.ts and calls.ts turn it into calls, split.ts splits it into
- * independent parts, parts.ts and decide.ts decide each part by one of several algorithms (search.ts), explain.ts
- * explains a failure, diagnose.ts puts it in a sentence, and result.ts turns the outcome into evidence for people.
- * illustrate.ts adds what a run's report draws.
- *
  * With `auto`, a history is checked key by key if the model is a product of its keys (`Model.perKey`), even with
  * `split: false`. By locality (Herlihy and Wing, theorem 1) the verdict is the same. The price: the witness has no
  * single order over all keys. `algorithm: 'frontier'` with `split: false` searches the whole.
@@ -21,8 +16,8 @@ import { isBuiltIn } from '../models/index.ts';
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
-import { confirmLoss, pictureOf, proofOf } from './explain/illustrate.ts';
-import { wrongReads } from './explain/wrong-read.ts';
+import { confirmLoss, pictureOf, buildProof } from './explain/illustrate.ts';
+import { createWrongReadExplainer } from './explain/wrong-read.ts';
 import { searchParts, type Progress } from './parts.ts';
 import type { Calls } from './calls.ts';
 import { recordBatches, recordCalls } from './record.ts';
@@ -144,13 +139,13 @@ async function checkParts(
   options: CheckOptions,
 ): Promise<{ readonly result: LinearizableResult; readonly parts: readonly Part[] }> {
   const begun = performance.now();
-  const found = { model: loaded.model.name, algorithm: options.algorithm ?? DEFAULT_ALGORITHM };
+  const identity = { model: loaded.model.name, algorithm: options.algorithm ?? DEFAULT_ALGORITHM };
   try {
     const { parts, ...searched } = await searchHistory(history, loaded, options);
-    return { result: { ...found, ...searched, tookMs: performance.now() - begun }, parts };
+    return { result: { ...identity, ...searched, tookMs: performance.now() - begun }, parts };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;
-    const nothing = {
+    const unchecked = {
       valid: 'unknown',
       why: error.message,
       operations: 0,
@@ -158,7 +153,7 @@ async function checkParts(
       configurations: 0,
       keys: [],
     } as const;
-    return { result: { ...found, ...nothing, tookMs: performance.now() - begun }, parts: [] };
+    return { result: { ...identity, ...unchecked, tookMs: performance.now() - begun }, parts: [] };
   }
 }
 
@@ -179,7 +174,7 @@ async function searchHistory(
   } = options;
   const { model } = loaded;
   guarded(model, 'init', undefined, () => model.init(init));
-  const parts = partsOf(await record(history, model), model, options);
+  const parts = splitIntoParts(await record(history, model), model, options);
   const settings = { algorithm, init, memoryBytes, witness, explain, explainMs, without };
   const outcomes = await searchParts(parts, { loaded, settings, timeoutMs, threads, onProgress }).catch(
     (error: unknown) => {
@@ -206,7 +201,7 @@ function record(history: HistorySource, model: Model): Calls | Promise<Calls> {
 }
 
 /** Splits the calls into parts. It is a separate function so that `recorded` can be freed while they are searched. */
-function partsOf(recorded: Calls, model: Model, options: CheckOptions): Part[] {
+function splitIntoParts(recorded: Calls, model: Model, options: CheckOptions): Part[] {
   const { split = true, without = [], algorithm = DEFAULT_ALGORITHM } = options;
   requireKnown(recorded, model);
   try {
@@ -236,7 +231,7 @@ export function linearizable(
 ): Checker & Named<'linearizable'> {
   return {
     name: 'linearizable',
-    check: (history, { timeoutMs }) => verdictOn(history, { ...options, model, timeoutMs }),
+    check: (history, { timeoutMs }) => checkAndExplain(history, { ...options, model, timeoutMs }),
     async online() {
       const { init, split = true } = options;
       // Loaded on demand, so that `splitbrain check` starts without the compressor.
@@ -246,31 +241,31 @@ export function linearizable(
   };
 }
 
-async function verdictOn(history: History, options: CheckOptions): Promise<Verdict> {
+async function checkAndExplain(history: History, options: CheckOptions): Promise<Verdict> {
   const { init, memoryBytes = DEFAULT_MEMORY_BYTES, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  // Time spent on the proof must not endanger the verdict, or use up the time of other checkers.
+  // Proofs must end within half of the time limit, so that they cannot time out this checker or delay the others.
   const deadline = performance.now() + timeoutMs / 2;
   const limits = { memoryBytes, remainingMs: () => deadline - performance.now() };
   const loaded = await loadModel(options.model);
   const { result, parts } = await checkParts(history, loaded, options);
   // Reports group equal problems, and show the proof of the first only.
-  const kinds = new Set<string>();
-  const wrongRead = wrongReads(history, { model: loaded.model, init });
+  const provenKinds = new Set<string>();
+  const explainWrongRead = createWrongReadExplainer(history, { model: loaded.model, init });
   const problems = problemsOf(result, (key) => {
     const confirmed = confirmLoss(key, history);
-    const problem = { ...problemOf(confirmed), ...pictureOf(confirmed, history), ...wrongRead(key) };
-    if (problem.kind === undefined || kinds.has(problem.kind)) return problem;
-    kinds.add(problem.kind);
+    const problem = { ...problemOf(confirmed), ...pictureOf(confirmed, history), ...explainWrongRead(key) };
+    if (problem.kind === undefined || provenKinds.has(problem.kind)) return problem;
+    provenKinds.add(problem.kind);
     return {
       ...problem,
-      ...proofOf(key, parts[result.keys.indexOf(key)], { model: loaded.model, init }, limits),
+      ...buildProof(key, parts[result.keys.indexOf(key)], { model: loaded.model, init }, limits),
     };
   });
   const { valid, examined } = result;
   const verdict = { valid, summary: summaryOf(result), problems, examined, details: detailsOf(result) };
-  // A user's model sees both request and response, and gives them its own meaning.
-  const readsResults = typeof loaded.reference !== 'string' || loaded.reference === 'add-and-get';
-  return readsResults ? verdict : compareResponses(verdict, history);
+  // A user's model and `add-and-get` see both request and response, so a difference between the two is no error.
+  const modelChecksResponses = typeof loaded.reference !== 'string' || loaded.reference === 'add-and-get';
+  return modelChecksResponses ? verdict : compareResponses(verdict, history);
 }
 
 /** The result for programs: the number of keys by verdict, and the keys that are not valid. */

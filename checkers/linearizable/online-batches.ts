@@ -1,8 +1,8 @@
 /**
- * Checks a history that grows in batches, as that of a real cluster does. After each batch, the algorithms of the final
- * check decide the changed keys again, each from its start. That sounds wasteful, but most keys are short, and these
- * algorithms know the later reads. A frontier (online.ts) must try every order of concurrent appends until a read
- * comes, which costs ten times as much. So a frontier gets only the keys that have become too long or too hard.
+ * Checks a history that grows in batches, as that of a real cluster does. After each batch, every changed key is
+ * decided again from its start, with the algorithms of the final check. For short keys that is about ten times cheaper
+ * than the frontier of online.ts, which cannot look ahead to later reads. Only keys that have become too long or too
+ * hard move to the frontier.
  *
  * Open calls count as crashed, so a violation is certain whatever they return later.
  */
@@ -69,24 +69,26 @@ export class BatchedLinearizability extends OnlineLinearizability {
   }
 
   #checkKey(name: string, entries: History): Violation | undefined {
-    const needsFrontier = this.#leftToFrontier.has(name) || entries.length > this.#limits.keyEntries;
-    const fails = needsFrontier ? undefined : this.#isDue(entries) && this.#fails(entries);
-    if (fails === undefined) return this.#addToFrontier(name, entries);
+    const isTooLong = entries.length > this.#limits.keyEntries;
+    if (isTooLong || this.#leftToFrontier.has(name)) return this.#addToFrontier(name, entries);
+    const outcome = this.#shouldDecideNow(entries) ? this.#decide(entries) : 'postponed';
+    if (outcome === 'too hard') return this.#addToFrontier(name, entries);
     this.#unpacked.set(name, entries);
     this.#unpackedEntries += entries.length;
-    if (!fails) return undefined;
-    const failsUpTo = (last: number): boolean => this.#fails(entries.slice(0, last + 1)) === true;
+    if (outcome !== 'fails') return undefined;
+    // Bisect for the entry with which the key first fails.
+    const failsUpTo = (last: number): boolean => this.#decide(entries.slice(0, last + 1)) === 'fails';
     const { index, key } = entries[firstIndexWhere(0, entries.length - 1, failsUpTo)];
     return this.#options.split === false || key === undefined ? { index } : { index, key };
   }
 
-  #isDue(entries: History): boolean {
+  #shouldDecideNow(entries: History): boolean {
     const openCalls = entries.reduce((count, { type }) => count + (type === 'invoke' ? 1 : -1), 0);
     return openCalls === 0 || this.#batches % this.#limits.busyBatches === 0;
   }
 
-  /** Whether the entries of one key have no order. Undefined if deciding takes too many steps. */
-  #fails(entries: History): boolean | undefined {
+  /** Decides the entries of one key, within the limit on steps. */
+  #decide(entries: History): 'passes' | 'fails' | 'too hard' {
     const { model, split = true } = this.#options;
     const recorded = recordCalls(entries, model);
     requireKnown(recorded, model);
@@ -94,9 +96,10 @@ export class BatchedLinearizability extends OnlineLinearizability {
     for (const part of split ? splitCalls(calls, model) : [{ key: undefined, calls }]) {
       const found = new Decider(modelOfPart(this.#options, part)).decide(part.calls, this.#decideOptions);
       const fails = found.kind === 'none' ? undefined : isFailure(found);
-      if (fails !== false) return fails;
+      if (fails === undefined) return 'too hard';
+      if (fails) return 'fails';
     }
-    return false;
+    return 'passes';
   }
 
   #addToFrontier(name: string, entries: History): Violation | undefined {

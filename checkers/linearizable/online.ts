@@ -3,7 +3,7 @@
  * calls and not the history. The first return that no order gets past is reported as soon as it is certain.
  *
  * A search must know a call's answer when the call begins. So entries wait until all earlier calls on their key have
- * ended. The verdict lags behind the test by its slowest call, and no more.
+ * ended. The verdict lags behind the test by the duration of its slowest call.
  *
  * A violation found here is certain, but some may be overlooked: a key with too many possibilities is not followed
  * further. So the whole history is checked after the run in any case. Idle keys are suspended, which takes a hundredth
@@ -43,15 +43,16 @@ const ACTIVE_MAX = 256;
 /** One key: its frontier, and its waiting entries. */
 class LiveKey {
   readonly key: Json | undefined;
-  readonly #whole: StartedModel;
+  readonly #model: StartedModel;
   #frontier: LiveFrontier | undefined;
   #suspended: SuspendedFrontier | undefined;
   #waiting: Waiting[] = [];
+  /** The index of the first entry of `#waiting` that is not processed yet. */
   #next = 0;
 
-  constructor(key: Json | undefined, whole: StartedModel) {
+  constructor(key: Json | undefined, model: StartedModel) {
     this.key = key;
-    this.#whole = whole;
+    this.#model = model;
   }
 
   get isExact(): boolean {
@@ -80,19 +81,19 @@ class LiveKey {
       const { call, isReturn } = this.#waiting[this.#next];
       if (call.end === undefined) break;
       this.#next++;
-      this.#frontier ??= new LiveFrontier(modelOfKey(this.#whole, this.key), this.#suspended);
+      this.#frontier ??= new LiveFrontier(modelOfKey(this.#model, this.key), this.#suspended);
       if (isReturn) this.#frontier.return(call.number);
       else invoke(this.#frontier, call);
       if (this.#frontier.state === 'impossible') return call.returned;
     }
-    this.#forgetPassed();
+    this.#dropProcessed();
     return undefined;
   }
 
-  #forgetPassed(): void {
-    if (this.#next === this.#waiting.length) this.#waiting = [];
-    else if (2 * this.#next > this.#waiting.length) this.#waiting = this.#waiting.slice(this.#next);
-    else return;
+  /** Drops the processed entries once they are the majority, so that the copying takes linear time in total. */
+  #dropProcessed(): void {
+    if (2 * this.#next <= this.#waiting.length) return;
+    this.#waiting = this.#waiting.slice(this.#next);
     this.#next = 0;
   }
 }
@@ -127,8 +128,8 @@ export class OnlineLinearizability implements OnlineCheck {
   add(given: Operation): Violation | undefined {
     const entry = this.#refusals?.mark(given) ?? given;
     if (!isClient(entry)) return undefined;
-    if (entry.type === 'invoke') this.#invoke(entry);
-    else return this.#complete(entry);
+    if (entry.type !== 'invoke') return this.#complete(entry);
+    this.#invoke(entry);
     return undefined;
   }
 
@@ -147,7 +148,7 @@ export class OnlineLinearizability implements OnlineCheck {
   }
 
   #invoke({ f, value, key, process }: Operation & { readonly process: number }): void {
-    const live = this.#keyOf(key);
+    const live = this.#activateKey(key);
     const operation = { f, argument: value, result: undefined, ...(key === undefined ? {} : { key }) };
     const call: PendingCall = {
       number: this.#calls++,
@@ -183,10 +184,10 @@ export class OnlineLinearizability implements OnlineCheck {
     return { index, ...(live.key === undefined ? {} : { key: live.key }) };
   }
 
-  #keyOf(key: Json | undefined): LiveKey {
-    const named = this.#options.split === false ? undefined : key;
-    const name = named === undefined ? '' : canonical(named);
-    const live = getOrInsert(this.#keys, name, () => new LiveKey(named, this.#options));
+  #activateKey(key: Json | undefined): LiveKey {
+    const partKey = this.#options.split === false ? undefined : key;
+    const name = partKey === undefined ? '' : canonical(partKey);
+    const live = getOrInsert(this.#keys, name, () => new LiveKey(partKey, this.#options));
     this.#active.delete(live);
     this.#active.add(live);
     if (this.#active.size > ACTIVE_MAX) this.#suspendOne();

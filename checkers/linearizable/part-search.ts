@@ -14,7 +14,7 @@ import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain/explai
 import type { Algorithm, Reduction, SearchLimits } from './search.ts';
 import { modelOfPart, type Part, type StartedModel } from './split.ts';
 import { GAVE_UP } from './deadline.ts';
-import { isFailure, priceOf } from './explain/trials.ts';
+import { isFailure, stepsSpent } from './explain/trials.ts';
 
 export interface PartSettings {
   readonly algorithm: Algorithm;
@@ -50,26 +50,23 @@ export interface TimeSlice {
 }
 
 /** Approximate number of steps that an otherwise idle processor takes in a millisecond. */
-const STEPS_A_MS = 5000;
+const STEPS_PER_MS = 5000;
 /** An explanation may take this many times the steps of the verdict. */
-const EXPLAINED_FACTOR = 5;
+const EXPLANATION_STEPS_FACTOR = 5;
 
-/** All parts of one check have the same settings. Trials for each small part would cost more than its check. */
+/** One `Sample` for all parts of a check, which share their settings. One for each part would cost too much. */
 const samples = new WeakMap<PartSettings, Sample>();
 
-/**
- * Decides one part, within one time slice if one is given. If the model makes a mistake, the outcome is `unknown` and
- * names the mistake.
- */
+/** Decides one part, within one time slice if one is given. If the model has a bug, the outcome is `unknown`. */
 export function searchPart(
   { key, calls }: Part,
-  whole: Model,
+  model: Model,
   settings: PartSettings,
   remainingMs: SearchLimits['remainingMs'],
   slice: TimeSlice = { steps: Infinity, remainingMs },
 ): PartOutcome {
   try {
-    const started = modelOfPart({ model: whole, init: settings.init }, { key, calls });
+    const started = modelOfPart({ model, init: settings.init }, { key, calls });
     const check = new PartCheck(calls, started, settings, remainingMs);
     const outcome = check.run(slice);
     const sample = getOrInsert(samples, settings, () => new Sample());
@@ -122,11 +119,14 @@ class PartCheck {
     };
     const found = this.#decider.decide(this.#calls, options);
     if (found.kind === 'none') return emptyOutcome(found.why);
-    const explainer = isFailure(found) === false ? undefined : this.#explainer(priceOf(this.#calls, found));
-    return found.kind === 'monitor' ? this.#byMonitor(found, explainer) : this.#bySearch(found, explainer);
+    const explainer =
+      isFailure(found) === false ? undefined : this.#explainer(stepsSpent(this.#calls, found));
+    return found.kind === 'monitor'
+      ? this.#monitorOutcome(found, explainer)
+      : this.#searchOutcome(found, explainer);
   }
 
-  #byMonitor(found: MonitorFound, explainer: Explainer | undefined): PartOutcome {
+  #monitorOutcome(found: MonitorFound, explainer: Explainer | undefined): PartOutcome {
     const { by, verdict } = found;
     const base = { ...BLANK, by };
     if (!verdict.valid)
@@ -134,7 +134,7 @@ class PartCheck {
     return { ...base, valid: true, order: this.#settings.witness ? this.#witness(verdict.order) : [] };
   }
 
-  #bySearch(found: SearchFound, explainer: Explainer | undefined): PartOutcome {
+  #searchOutcome(found: SearchFound, explainer: Explainer | undefined): PartOutcome {
     const { by, decision, configurations, search } = found;
     const base = { ...BLANK, by, configurations };
     switch (decision) {
@@ -144,7 +144,13 @@ class PartCheck {
         return { ...base, valid: false, ...explainer?.failure(found, this.#settings.algorithm) };
       default: {
         const limit = decision === 'undecided' ? undefined : decision;
-        return { ...base, valid: 'unknown', why: GAVE_UP[decision], limit, ...explainer?.soFar(search) };
+        return {
+          ...base,
+          valid: 'unknown',
+          why: GAVE_UP[decision],
+          limit,
+          ...explainer?.partialProgress(search),
+        };
       }
     }
   }
@@ -158,11 +164,10 @@ class PartCheck {
     return found.kind === 'search' && found.decision === 'linearizable' ? found.search.longest() : [];
   }
 
-  /** @param price the number of steps that the verdict took */
-  #explainer(price: number): Explainer | undefined {
+  #explainer(verdictSteps: number): Explainer | undefined {
     if (!this.#settings.explain) return undefined;
     const { explainMs, memoryBytes } = this.#settings;
-    const steps = Math.max(EXPLAINED_FACTOR * price, STEPS_A_MS * explainMs);
+    const steps = Math.max(EXPLANATION_STEPS_FACTOR * verdictSteps, STEPS_PER_MS * explainMs);
     return new Explainer(this.#calls, this.#decider, { steps, memoryBytes, remainingMs: this.#remainingMs });
   }
 }

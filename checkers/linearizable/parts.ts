@@ -1,14 +1,10 @@
 /**
  * Searches the parts of a history within one time limit. The calling thread begins alone, with the smallest part,
- * because nearly all histories are decided in milliseconds, and starting a thread costs tenths of a second on a busy
- * machine. After two seconds it leaves the rest to worker threads. The price: the second core is idle for these two
- * seconds. A model given as a value cannot be sent to a worker, so the calling thread does all its work.
+ * because most histories are decided faster than a thread starts. After about two seconds, worker threads take over.
  *
- * Parts get time slices in rounds, so that a hard part does not use up the time of easy ones. If one part is not
- * linearizable, the verdict is settled: the search finishes the round and leaves the other parts undecided. A slice is
- * a number of steps and not of milliseconds, so the same parts are decided every time, whatever the number of threads
- * and the load of the machine. Each slice starts the search from the beginning. Slices grow so fast that this hardly
- * costs anything.
+ * Parts get time slices in rounds, so that a hard part cannot starve the easy ones. Once a part has failed, the round
+ * is the last. A slice is a number of steps, so the same parts are decided on any machine. Each slice starts the search
+ * again, which costs little because slices grow eightfold.
  */
 import { availableParallelism } from 'node:os';
 import type { LoadedModel } from '../models/load.ts';
@@ -31,18 +27,18 @@ import { TIMED_OUT } from '../../harness/history/time-up.ts';
 const FIRST_SLICE = 1 << 18;
 const SLICE_GROWTH = 8;
 /**
- * How long the calling thread searches alone: in total (OWN_MS), and on one part (OWN_PART_MS). The limits are
+ * How long the calling thread searches alone: in total (LOCAL_MS), and on one part (LOCAL_PART_MS). The limits are
  * generous, so that a busy machine does not start workers for short histories.
  */
-const OWN_MS = 2_500;
-const OWN_PART_MS = 2_000;
-/** A monitor decides a part of this size faster than it is sent to a worker, so its time does not count in OWN_MS. */
+const LOCAL_MS = 2_500;
+const LOCAL_PART_MS = 2_000;
+/** A monitor decides a part of this size faster than it is sent to a worker, so its time does not count in LOCAL_MS. */
 const TRIVIAL_CALLS = 1000;
 /** Smallest remaining time in which starting threads is worthwhile. */
 const THREAD_MS_MIN = 50;
-const SETTLED_WHY = 'this key was skipped, because another key is not linearizable';
+const SKIPPED_WHY = 'this key was skipped, because another key is not linearizable';
 /** A thread that does not stop by itself is terminated after this further fraction of the time limit. */
-const GRACE = 0.05;
+const GRACE_FRACTION = 0.05;
 const GRACE_MS_MIN = 25;
 
 export interface Progress {
@@ -70,7 +66,7 @@ class PartsSearch {
   readonly #deadline: Deadline;
   readonly #outcomes: PartOutcome[];
   /** The time until which the calling thread searches without workers. */
-  #ownEnd = absoluteNow() + OWN_MS;
+  #localDeadline = absoluteNow() + LOCAL_MS;
   #decided = 0;
   #invalid = 0;
 
@@ -78,8 +74,8 @@ class PartsSearch {
     this.#parts = parts;
     this.#request = request;
     this.#deadline = Deadline.at(absoluteNow() + request.timeoutMs);
-    const unseen = emptyOutcome(`${TIMED_OUT} before it reached this key`, 'deadline');
-    this.#outcomes = parts.map(() => unseen);
+    const notReached = emptyOutcome(`${TIMED_OUT} before it reached this key`, 'deadline');
+    this.#outcomes = parts.map(() => notReached);
   }
 
   async run(): Promise<readonly PartOutcome[]> {
@@ -87,32 +83,35 @@ class PartsSearch {
     for (let slice = FIRST_SLICE; waiting.length > 0; slice *= SLICE_GROWTH) {
       // A single part need not share the time with others.
       await this.#searchAll(waiting, waiting.length === 1 ? Infinity : slice);
-      if (this.#invalid > 0 || !this.#canGoOn) break;
+      if (this.#invalid > 0 || !this.#hasTimeLeft) break;
       waiting = waiting.filter((position) => this.#outcomes[position].limit === 'steps');
     }
     if (this.#invalid === 0) return this.#outcomes;
     return this.#outcomes.map((outcome) =>
-      outcome.limit === 'steps' || outcome.limit === 'deadline' ? { ...outcome, why: SETTLED_WHY } : outcome,
+      outcome.limit === 'steps' || outcome.limit === 'deadline' ? { ...outcome, why: SKIPPED_WHY } : outcome,
     );
   }
 
   /** Gives each part a time slice of this many steps. */
   async #searchAll(positions: readonly number[], steps: number): Promise<void> {
     const { reference } = this.#request.loaded;
+    // A model that was given as a value cannot be sent to a worker.
     if (reference === undefined) {
       for (const position of positions)
-        this.#searchHere(position, { steps, remainingMs: () => this.#deadline.remainingMs });
+        this.#searchLocally(position, { steps, remainingMs: () => this.#deadline.remainingMs });
       return;
     }
-    // A user's module may never return, so it never runs in this thread.
-    const rest =
-      typeof reference === 'string'
-        ? positions.filter((position) => !this.#searchBriefly(position, steps))
-        : positions;
-    if (rest.length > 0 && this.#canGoOn) await this.#searchElsewhere(rest, steps, reference);
+    // A string names a built-in model. A user's module may never return, so it runs only in workers.
+    const isBuiltIn = typeof reference === 'string';
+    const rest: number[] = [];
+    for (const position of positions) {
+      const isDone = isBuiltIn && this.#tryLocally(position, steps);
+      if (!isDone) rest.push(position);
+    }
+    if (rest.length > 0 && this.#hasTimeLeft) await this.#searchInWorkers(rest, steps, reference);
   }
 
-  #searchElsewhere(
+  #searchInWorkers(
     rest: readonly number[],
     steps: number,
     reference: PoolRequest['reference'],
@@ -124,39 +123,40 @@ class PartsSearch {
       parts: rest.map((position) => this.#parts[position]),
       steps,
       deadline: this.#deadline,
-      graceMs: Math.max(GRACE_MS_MIN, GRACE * this.#request.timeoutMs),
+      graceMs: Math.max(GRACE_MS_MIN, GRACE_FRACTION * this.#request.timeoutMs),
       onOutcome: (place, outcome) => this.#record(rest[place], outcome),
     });
   }
 
   /** Tries the part's time slice in the calling thread. False if that thread's time ran out first. */
-  #searchBriefly(position: number, steps: number): boolean {
+  #tryLocally(position: number, steps: number): boolean {
     const begun = absoluteNow();
-    const end = Math.min(this.#ownEnd, begun + OWN_PART_MS, this.#deadline.moment);
+    const end = Math.min(this.#localDeadline, begun + LOCAL_PART_MS, this.#deadline.moment);
     const remainingMs = (): number => end - absoluteNow();
-    if (this.#searchHere(position, { steps, remainingMs }) === 'deadline') return false;
+    if (this.#searchLocally(position, { steps, remainingMs }) === 'deadline') return false;
     const { valid, configurations } = this.#outcomes[position];
     const isTrivial =
       valid === true && configurations === 0 && sizeOf(this.#parts[position]).length <= TRIVIAL_CALLS;
-    if (isTrivial) this.#ownEnd += absoluteNow() - begun;
+    if (isTrivial) this.#localDeadline += absoluteNow() - begun;
     return true;
   }
 
-  #searchHere(position: number, slice: TimeSlice): PartOutcome['limit'] {
+  #searchLocally(position: number, slice: TimeSlice): PartOutcome['limit'] {
     const { loaded, settings } = this.#request;
     if (slice.remainingMs() < 0) return 'deadline';
     const part = this.#parts[position];
     const outcome = searchPart(part, loaded.model, settings, () => this.#deadline.remainingMs, slice);
     // If time ran out, a worker starts this part again. Drop the outcome, because it depends on this thread's speed.
-    if (outcome.limit !== 'deadline' || !this.#canGoOn) this.#record(position, outcome);
+    if (outcome.limit !== 'deadline' || !this.#hasTimeLeft) this.#record(position, outcome);
     return outcome.limit;
   }
 
   #record(position: number, outcome: PartOutcome): void {
     const earlier = this.#outcomes[position];
-    const learntLess = outcome.valid === 'unknown' && outcome.order.length < earlier.order.length;
+    // If a later slice ended early, the longer order of the earlier slice stays as the evidence.
+    const isOrderShorter = outcome.valid === 'unknown' && outcome.order.length < earlier.order.length;
     const { limit, why = '' } = outcome;
-    this.#outcomes[position] = learntLess ? { ...earlier, limit, why } : outcome;
+    this.#outcomes[position] = isOrderShorter ? { ...earlier, limit, why } : outcome;
     if (outcome.valid === 'unknown') return;
     this.#decided++;
     if (!outcome.valid) this.#invalid++;
@@ -164,7 +164,7 @@ class PartsSearch {
   }
 
   /** Whether there is time for other threads, or for another round. */
-  get #canGoOn(): boolean {
+  get #hasTimeLeft(): boolean {
     return this.#deadline.remainingMs > THREAD_MS_MIN;
   }
 }

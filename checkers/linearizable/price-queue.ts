@@ -8,6 +8,7 @@ export class PriceQueue<Task> {
   size = 0;
   readonly #lists: (Task[] | undefined)[];
   readonly #priceMin: number;
+  /** The lists below this index are empty. */
   #cheapest = 0;
 
   /** @param priceMin the lowest possible price, at most 0 */
@@ -19,7 +20,8 @@ export class PriceQueue<Task> {
   push(task: Task, price: number): void {
     const index = price - this.#priceMin;
     (this.#lists[index] ??= []).push(task);
-    this.#cheapest = this.size++ === 0 ? index : Math.min(this.#cheapest, index);
+    this.#cheapest = this.size === 0 ? index : Math.min(this.#cheapest, index);
+    this.size++;
   }
 
   /** Undefined if the queue is empty. */

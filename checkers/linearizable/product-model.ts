@@ -19,8 +19,8 @@ class Keys {
   constructor(model: Model, init: Json | undefined, keys: readonly Json[]) {
     for (const key of keys) {
       this.#places.set(canonical(key), this.machines.length);
-      const ofKey = guarded(model, 'perKey', undefined, () => model.perKey?.(key, init)) ?? model;
-      this.machines.push(new StateMachine(ofKey, undefined));
+      const keyModel = guarded(model, 'perKey', undefined, () => model.perKey?.(key, init)) ?? model;
+      this.machines.push(new StateMachine(keyModel, undefined));
     }
   }
 
@@ -62,14 +62,14 @@ export function productModel(model: Model, init: Json | undefined, names: readon
 
 /** Combines a separate `Foresight` for each key. */
 function foreseeKeys(keys: Keys, operations: readonly ModelOperation[]): Foresight<States> {
-  const ofKeys = keys.machines.map(({ model }, place) => {
+  const foresights = keys.machines.map(({ model }, place) => {
     return model.foresee?.(operations.filter((operation) => keys.placeOf(operation) === place));
   });
   /** For each key, the representative of each of its states, or ILLEGAL. */
-  const known = keys.machines.map((): (number | undefined)[] => []);
+  const representatives = keys.machines.map((): (number | undefined)[] => []);
   const standIn = (state: number, place: number): number => {
-    const of = known[place];
-    return (of[state] ??= foreseen(keys.machines[place], ofKeys[place], state));
+    const cache = representatives[place];
+    return (cache[state] ??= findRepresentative(keys.machines[place], foresights[place], state));
   };
   return {
     admits: (states) => states.every((state, place) => standIn(state, place) !== ILLEGAL),
@@ -78,10 +78,15 @@ function foreseeKeys(keys: Keys, operations: readonly ModelOperation[]): Foresig
   };
 }
 
-function foreseen(machine: StateMachine, of: Foresight<unknown> | undefined, state: number): number {
+/** The state that the foresight treats as equal to this one, or ILLEGAL if it rules this one out. */
+function findRepresentative(
+  machine: StateMachine,
+  foresight: Foresight<unknown> | undefined,
+  state: number,
+): number {
   const values = machine.valuesOf(state);
   // A `Foresight` judges single states, so a set of several possible states stays as it is.
-  if (of === undefined || values.length !== 1) return state;
-  if (!of.admits(values[0])) return ILLEGAL;
-  return machine.stateOf(of.standIn === undefined ? values[0] : of.standIn(values[0]));
+  if (foresight === undefined || values.length !== 1) return state;
+  if (!foresight.admits(values[0])) return ILLEGAL;
+  return machine.stateOf(foresight.standIn === undefined ? values[0] : foresight.standIn(values[0]));
 }

@@ -12,7 +12,7 @@ import { Values } from '../common/values.ts';
 
 const INITIAL_CAPACITY = 256;
 /** Up to this length, columns grow in large steps. That saves copies, and the unused end takes no real memory. */
-const SHORT = 1 << 17;
+const FAST_GROWTH_MAX = 1 << 17;
 /** `returned` of an open call. A call that is still open at the end counts as crashed. */
 const OPEN = NEVER;
 
@@ -53,7 +53,7 @@ export class CallRecorder {
   #invoke({ index, time, f, value, key }: Operation, process: number): void {
     const call = this.#length++;
     const isFull = call === this.#columns.invoked.length;
-    if (isFull) this.#columns = resized(this.#columns, (call < SHORT ? 8 : 2) * call);
+    if (isFull) this.#columns = resized(this.#columns, (call < FAST_GROWTH_MAX ? 8 : 2) * call);
     const columns = this.#columns;
     columns.invoked[call] = index;
     columns.returned[call] = OPEN;

@@ -119,13 +119,13 @@ const OTHERS_SHOWN = 2;
 const CORE_SHOWN = 6;
 /** An explanation quotes only one operation with a longer text. Reads of a long list all look alike. */
 const QUOTED_MAX = 40;
-const NOT_PROVED = 'these operations are impossible together; some may be unnecessary';
+const NOT_MINIMAL_NOTE = 'these operations are impossible together; some may be unnecessary';
 /** Number of operations shown from the end of a linearization. */
 const LAST_SHOWN = 5;
 const NO_REASON = 'the check did not finish';
 const ADVICE = 'more time or memory to check, fewer clients or more keys';
 
-function evidence(model: Model, calls: Calls, call: number): OperationEvidence {
+function toEvidence(model: Model, calls: Calls, call: number): OperationEvidence {
   const { process, invoked, returned } = calls.columns;
   const operation = calls.operation(call);
   return {
@@ -139,7 +139,7 @@ function evidence(model: Model, calls: Calls, call: number): OperationEvidence {
 export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyResult {
   const { valid, why = null, by, state, coreIsMinimal, configurations } = outcome;
   const { length, completed } = sizeOf(part);
-  const bare: KeyResult = {
+  const withoutEvidence: KeyResult = {
     key: part.key ?? null,
     valid,
     why,
@@ -158,19 +158,21 @@ export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyRe
     window: null,
     configurations,
   };
-  return valid === true && outcome.order.length === 0 ? bare : withEvidence(bare, model, part.calls, outcome);
+  return valid === true && outcome.order.length === 0
+    ? withoutEvidence
+    : withEvidence(withoutEvidence, model, part.calls, outcome);
 }
 
 function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
   const { order, stuck, core, valid, failedAt, failedAtIsExact, reason } = outcome;
   const inWords = (call: number): OperationEvidence => {
-    const operation = evidence(model, calls, call);
+    const operation = toEvidence(model, calls, call);
     return { ...operation, text: outcome.diagnosis?.labels?.[operation.invoked] ?? operation.text };
   };
   const { invoked, returned } = calls.columns;
-  // If the step budget cut the order short, its stuck calls are not to blame.
-  const isReached = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
-  const wrong = isReached || core.length === 0 ? stuck.map(({ call }) => call) : core;
+  // If the step budget ended the order before the culprit, its stuck calls are unrelated to the failure.
+  const reachesCulprit = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
+  const failingCalls = reachesCulprit || core.length === 0 ? stuck.map(({ call }) => call) : core;
   return {
     ...bare,
     explained: valid === true ? bare.completed : order.filter((call) => !calls.hasCrashed(call)).length,
@@ -180,8 +182,8 @@ function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: Part
     prefix: failedAt === undefined ? null : { end: returned[failedAt], exact: failedAtIsExact },
     core: core.map(inWords),
     reason: reason === '' ? null : reason,
-    window: windowOf(calls, wrong),
-    ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_PROVED }),
+    window: windowOf(calls, failingCalls),
+    ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_MINIMAL_NOTE }),
     ...(outcome.diagnosis !== undefined && { diagnosis: outcome.diagnosis }),
   };
 }
@@ -198,16 +200,17 @@ function windowOf({ columns }: Calls, calls: readonly number[]): readonly [numbe
 export function summaryOf({ valid, model, operations, keys, why }: LinearizableResult): string {
   if (why !== null) return `Not checked: ${why}.`;
   const total = plural(operations, 'operation');
-  const spread = keys.length > 1 ? ` on ${plural(keys.length, 'key')}` : '';
-  if (valid === true) return `Linearizable: ${total}${spread} fit the model ${model}.`;
-  const concerned = keys.filter((key) => key.valid === valid);
-  const where = keys.length > 1 ? ` on ${concerned.length} of ${keys.length} keys` : '';
-  const what = `(model ${model}, ${total})`;
+  const onKeys = keys.length > 1 ? ` on ${plural(keys.length, 'key')}` : '';
+  if (valid === true) return `Linearizable: ${total}${onKeys} fit the model ${model}.`;
+  const keysWithVerdict = keys.filter((key) => key.valid === valid);
+  const where = keys.length > 1 ? ` on ${keysWithVerdict.length} of ${keys.length} keys` : '';
+  const scope = `(model ${model}, ${total})`;
   if (valid === 'unknown')
-    return `Linearizability is unknown${where}: ${concerned[0].why ?? NO_REASON} ${what}.`;
-  const left = keys.filter((key) => key.valid === 'unknown').length;
-  const more = left === 0 ? '' : `; ${left} ${left === 1 ? 'was' : 'were'} not fully checked`;
-  return `No order of the operations explains their results${where}${more} ${what}.`;
+    return `Linearizability is unknown${where}: ${keysWithVerdict[0].why ?? NO_REASON} ${scope}.`;
+  const unknownKeys = keys.filter((key) => key.valid === 'unknown').length;
+  const unknownNote =
+    unknownKeys === 0 ? '' : `; ${unknownKeys} ${unknownKeys === 1 ? 'was' : 'were'} not fully checked`;
+  return `No order of the operations explains their results${where}${unknownNote} ${scope}.`;
 }
 
 /**
@@ -224,26 +227,26 @@ export function problemsOf(
 
 /** The keys that have problems, in the order of their problems. */
 export function wrongKeys(result: LinearizableResult): KeyResult[] {
-  const concerned = result.keys.filter((key) => key.valid === result.valid && key.valid !== true);
-  const bluntness = ({ core }: KeyResult): number =>
+  const keys = result.keys.filter((key) => key.valid === result.valid && key.valid !== true);
+  const coreSize = ({ core }: KeyResult): number =>
     core.length === 0 ? Number.MAX_SAFE_INTEGER : core.length;
-  return concerned.sort((left, right) => bluntness(left) - bluntness(right));
+  return keys.sort((left, right) => coreSize(left) - coreSize(right));
 }
 
 /** Explains why a key is invalid or undecided. */
 export function problemOf(key: KeyResult): Problem {
-  return key.valid === false ? invalid(key) : undecided(key);
+  return key.valid === false ? failureProblem(key) : unknownProblem(key);
 }
 
-function invalid(key: KeyResult): Problem {
+function failureProblem(key: KeyResult): Problem {
   // The strongest evidence comes first, because the rest is cut off where there is little room.
   const quote = createQuoter(key.diagnosis?.labels);
-  const culprit = forbidden(key, quote);
+  const culprit = describeRejection(key, quote);
   const evidence = [
     ...culprit,
-    ...impossible(key, quote),
-    ...upTo(key),
-    ...(culprit.length === 0 ? [] : furthest(key, quote)),
+    ...describeCore(key, quote),
+    ...describePrefix(key),
+    ...(culprit.length === 0 ? [] : describeDeadEnd(key, quote)),
   ];
   const explanation = [
     ...(evidence.length > 0 ? evidence : ['No order of the operations explains their results.']),
@@ -255,15 +258,15 @@ function invalid(key: KeyResult): Problem {
     operations: indicesOf([...key.core, ...key.last, ...key.stuck]),
     ...(key.window === null ? {} : { window: key.window }),
     ...(key.key === null ? {} : { key: key.key }),
-    ...(key.diagnosis === undefined ? {} : diagnosed(key.diagnosis, key.core)),
+    ...(key.diagnosis === undefined ? {} : diagnosisFields(key.diagnosis, key.core)),
   };
 }
 
-function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Problem> {
+function diagnosisFields(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Problem> {
   const { kind, culprit, subject, mismatch, shown, labels, missed, missedAgain } = diagnosis;
   return {
     kind,
-    // The name must not depend on later reads: shrinking drops them, and users' files have the released name.
+    // Known failures match on `namedAs`. It keeps the first kind, because shrinking may drop the later reads.
     ...(missedAgain && { kind: 'lost write', namedAs: kind }),
     sentence: formatDiagnosis(`${capitalized(subject)} by process ${culprit.process}`, diagnosis),
     culprit: culprit.invoked,
@@ -273,18 +276,20 @@ function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Probl
 }
 
 /** A sentence on why the culprit cannot follow the longest order. Empty if that order does not reach the culprit. */
-function forbidden({ stuck, diagnosis }: KeyResult, quote: Quoter): string[] {
-  const odd = stuck.find(({ invoked }) => invoked === diagnosis?.culprit.invoked);
-  return odd === undefined ? [] : [`${capitalized(quote(odd))} is ${odd.why}.`];
+function describeRejection({ stuck, diagnosis }: KeyResult, quote: Quoter): string[] {
+  const culprit = stuck.find(({ invoked }) => invoked === diagnosis?.culprit.invoked);
+  return culprit === undefined ? [] : [`${capitalized(quote(culprit))} is ${culprit.why}.`];
 }
 
 /** Sentences on the core: the few operations that are impossible by themselves. */
-function impossible({ core, reason, coreNote, diagnosis }: KeyResult, quote: Quoter): string[] {
+function describeCore({ core, reason, coreNote, diagnosis }: KeyResult, quote: Quoter): string[] {
   if (core.length === 0) return [];
   // The problem's operations include some that only help to understand the core.
-  const all = new Set([...core, ...(diagnosis?.shown ?? [])].map(({ invoked }) => invoked)).size;
+  const shownCount = new Set([...core, ...(diagnosis?.shown ?? [])].map(({ invoked }) => invoked)).size;
   const subject =
-    all > core.length ? `${core.length} of the ${all} operations shown` : plural(core.length, 'operation');
+    shownCount > core.length
+      ? `${core.length} of the ${shownCount} operations shown`
+      : plural(core.length, 'operation');
   const verb = core.length === 1 ? 'is impossible' : 'are impossible together';
   const list = core.length > CORE_SHOWN ? '' : `: ${core.map(quote).join('; ')}`;
   return [
@@ -294,7 +299,7 @@ function impossible({ core, reason, coreNote, diagnosis }: KeyResult, quote: Quo
   ];
 }
 
-function upTo({ prefix }: KeyResult): string[] {
+function describePrefix({ prefix }: KeyResult): string[] {
   if (prefix === null) return [];
   return [
     `The history up to index ${prefix.end} is enough to show the violation` +
@@ -303,8 +308,11 @@ function upTo({ prefix }: KeyResult): string[] {
 }
 
 /** The end of the longest order, and the operations that cannot follow it. */
-function furthest(key: KeyResult, quote: Quoter): string[] {
-  return [`${longest(key, quote)}.`, ...(key.stuck.length > 1 ? [others(key.stuck.slice(1), quote)] : [])];
+function describeDeadEnd(key: KeyResult, quote: Quoter): string[] {
+  return [
+    `${describeLongestOrder(key, quote)}.`,
+    ...(key.stuck.length > 1 ? [describeAlternatives(key.stuck.slice(1), quote)] : []),
+  ];
 }
 
 function indicesOf(
@@ -314,19 +322,19 @@ function indicesOf(
   return [...new Set(indices)].sort((a, b) => a - b);
 }
 
-function undecided(key: KeyResult): Problem {
+function unknownProblem(key: KeyResult): Problem {
   const tried = `${plural(key.configurations, 'configuration')} tried`;
   const why = key.why ?? NO_REASON;
   const reason = capitalized(why);
   const title = `${nameOf(key)} could not be decided`;
-  // No search gave up here: either the model made a mistake or no monitor applies.
+  // No search ran: either the model has a bug, or no monitor applies.
   if (key.configurations === 0) return { title, explanation: `${reason}.` };
   const state = key.state === '' ? 'the initial state' : key.state;
-  const soFar = `${longest(key, createQuoter())}; the state is ${state}. No violation was found so far`;
+  const soFar = `${describeLongestOrder(key, createQuoter())}; the state is ${state}. No violation was found so far`;
   return { title, explanation: `${reason} (${tried}). ${soFar}; ${ADVICE} would help.` };
 }
 
-function longest({ explained, completed, last }: KeyResult, quote: Quoter): string {
+function describeLongestOrder({ explained, completed, last }: KeyResult, quote: Quoter): string {
   const order = 'The longest valid order found';
   const end = last.at(-1);
   if (end === undefined) return `${order} is empty`;
@@ -335,9 +343,9 @@ function longest({ explained, completed, last }: KeyResult, quote: Quoter): stri
 }
 
 /** The operations that could have come next instead, but cannot. */
-function others(beside: readonly OperationEvidence[], quote: Quoter): string {
-  const more = beside.length - OTHERS_SHOWN;
-  const named = beside.slice(0, OTHERS_SHOWN).map(quote).join('; ');
+function describeAlternatives(alternatives: readonly OperationEvidence[], quote: Quoter): string {
+  const more = alternatives.length - OTHERS_SHOWN;
+  const named = alternatives.slice(0, OTHERS_SHOWN).map(quote).join('; ');
   return `Other operations cannot come next either: ${named}${more > 0 ? `; and ${more} more` : ''}.`;
 }
 
@@ -347,7 +355,9 @@ type Quoter = (operation: OperationEvidence) => string;
 function createQuoter(excerpts: Diagnosis['labels'] = {}): Quoter {
   let longTexts = 0;
   return ({ process, text, invoked, returned }) => {
-    const isOmitted = (text.length > QUOTED_MAX || invoked in excerpts) && ++longTexts > 1;
+    const isLong = text.length > QUOTED_MAX || invoked in excerpts;
+    if (isLong) longTexts++;
+    const isOmitted = isLong && longTexts > 1;
     const where = returned === null ? `${invoked}, crashed` : `${invoked}–${returned}`;
     return `process ${process}'s ${isOmitted ? 'operation' : text} (index ${where})`;
   };

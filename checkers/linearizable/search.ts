@@ -75,7 +75,7 @@ export interface Search {
    */
   readonly failedAt: number | undefined;
   /** True if it is known in advance that there is no order. The search then only finds out how far orders get. */
-  readonly isDoomed?: boolean;
+  readonly isKnownToFail?: boolean;
 }
 
 export interface SearchLimits {
@@ -88,19 +88,20 @@ export interface SearchLimits {
 }
 
 /** Steps between two calls of `paused`: some tenths of a millisecond at most. */
-const INTERVAL = 500;
+const PAUSE_CHECK_STEPS = 500;
 
 /**
- * Wraps `paused`, so that a search can ask at every step. `paused` itself runs every INTERVAL steps, and after each
- * step that the model computed, because that step may have been slow. The interval is a number of steps and not of
+ * Wraps `paused`, so that a search can ask at every step. `paused` itself runs every PAUSE_CHECK_STEPS steps, and after
+ * each step that the model computed, because that step may have been slow. The interval is a number of steps and not of
  * milliseconds, so that a search always gets equally far within a limit on steps.
  */
 export function throttled(machine: StateMachine, paused: () => boolean): () => boolean {
-  let [asked, next] = [machine.stepsAsked, machine.stepsTaken];
+  let lastComputed = machine.stepsAsked;
+  let nextCheck = machine.stepsTaken;
   return () => {
-    if (machine.stepsTaken < next && machine.stepsAsked === asked) return false;
-    asked = machine.stepsAsked;
-    next = machine.stepsTaken + INTERVAL;
+    if (machine.stepsTaken < nextCheck && machine.stepsAsked === lastComputed) return false;
+    lastComputed = machine.stepsAsked;
+    nextCheck = machine.stepsTaken + PAUSE_CHECK_STEPS;
     return paused();
   };
 }

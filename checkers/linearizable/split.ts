@@ -28,7 +28,7 @@ export function requireKnown(calls: Calls, model: Model): void {
   if (call !== -1) refuseUnknown(model, { f: calls.operation(call).f, invoked: calls.columns.invoked[call] });
 }
 
-/** Leaves out crashed calls that never change any state. No client received their answers. Uses up `calls`. */
+/** Leaves out crashed pure calls, which neither change the state nor show it. Changes `calls` in place. */
 export function withoutSilent(calls: Calls, model: Model): Calls {
   const isSilent = (call: number): boolean => {
     const operation = calls.operation(call);
@@ -37,17 +37,17 @@ export function withoutSilent(calls: Calls, model: Model): Calls {
   return calls.drop(calls.crashed().filter(isSilent));
 }
 
-/** Splits by key, and within a key by the model's own parts if each operation belongs to one. Uses up `calls`. */
+/** Splits by key, and within a key by `Model.partition` if each operation has a part. Reorders `calls` in place. */
 export function splitCalls(calls: Calls, model: Model): Part[] {
   const isWhole = model.partition === undefined && calls.columns.key.every((key) => key === ABSENT);
   if (isWhole && calls.length > 0) return [{ key: undefined, calls }];
-  const parts = new PartNumbers(calls, partOf(calls, model));
+  const parts = new PartNumbers(calls, partitionCalls(calls, model));
   const starts = parts.starts();
   const sorted = sortByPart(calls, parts.ofCall, starts);
   return parts.keys.map((key, part) => new PartView(key, sorted, starts[part], starts[part + 1]));
 }
 
-/** Makes its calls on each use. Keeping the views of thousands of parts would keep the garbage collector busy. */
+/** Creates its `Calls` on each use, because thousands of long-lived views would slow down garbage collection. */
 class PartView implements Part {
   readonly key: Json | undefined;
   readonly length: number;
@@ -82,19 +82,19 @@ export function sizeOf(part: Part): Pick<Calls, 'length' | 'completed'> {
  * For each call, the number of its part within its key, or WHOLE if the key is one part. Undefined if every key is
  * one part.
  */
-function partOf(calls: Calls, model: Model): Int32Array | undefined {
+function partitionCalls(calls: Calls, model: Model): Int32Array | undefined {
   if (model.partition === undefined) return undefined;
   const { key } = calls.columns;
   const parts = new Int32Array(calls.length);
-  const whole = new Set<number>();
+  const unsplitKeys = new Set<number>();
   for (let call = 0; call < calls.length; call++) {
     const operation = calls.operation(call);
     const part = guarded(model, 'partition', operation, () => model.partition?.(operation));
-    if (part === undefined) whole.add(key[call]);
+    if (part === undefined) unsplitKeys.add(key[call]);
     else parts[call] = calls.values.idOf(part);
   }
-  if (whole.size === 0) return parts;
-  return parts.map((part, call) => (whole.has(key[call]) ? WHOLE : part));
+  if (unsplitKeys.size === 0) return parts;
+  return parts.map((part, call) => (unsplitKeys.has(key[call]) ? WHOLE : part));
 }
 
 /** Numbers the parts in order of their first calls. */
@@ -103,20 +103,20 @@ class PartNumbers {
   readonly ofCall: Int32Array;
   readonly #sizes: number[] = [];
 
-  constructor(calls: Calls, partOf: Int32Array | undefined) {
+  constructor(calls: Calls, partitions: Int32Array | undefined) {
     const { key } = calls.columns;
-    const width = partOf === undefined ? 1 : calls.values.size + 1;
+    const width = partitions === undefined ? 1 : calls.values.size + 1;
     const numbers = new Map<number, number>();
     this.ofCall = new Int32Array(calls.length);
     for (let call = 0; call < calls.length; call++) {
-      const named = key[call];
-      const within = partOf?.[call] ?? WHOLE;
-      // Packs both ids into one number. It is small, and so quick to look up, unless calls have both.
-      const name = (named + 1) * width + (within + 1);
-      let part = numbers.get(name);
+      const keyId = key[call];
+      const partitionId = partitions?.[call] ?? WHOLE;
+      // Packs both ids into one map key. WHOLE and ABSENT are -1, so each id is shifted by one.
+      const packedIds = (keyId + 1) * width + (partitionId + 1);
+      let part = numbers.get(packedIds);
       if (part === undefined) {
-        part = this.keys.push(keyOf(calls, named, within)) - 1;
-        numbers.set(name, part);
+        part = this.keys.push(keyOf(calls, keyId, partitionId)) - 1;
+        numbers.set(packedIds, part);
         this.#sizes.push(0);
       }
       this.ofCall[call] = part;
@@ -162,13 +162,13 @@ export function modelOfPart(started: StartedModel, { key, calls }: Part): Starte
   if (key !== undefined) return modelOfKey(started, key);
   const keys = new Set(calls.columns.key);
   if (keys.size === 0 || keys.has(ABSENT)) return started;
-  const names = [...keys].map((named) => calls.values.at(named));
+  const names = [...keys].map((keyId) => calls.values.at(keyId));
   return { model: defineModel(productModel(model, init, names)), init: undefined };
 }
 
 export function modelOfKey({ model, init }: StartedModel, key: Json | undefined): StartedModel {
   if (key === undefined || model.partition !== undefined || model.perKey === undefined)
     return { model, init };
-  const ofKey = guarded(model, 'perKey', undefined, () => model.perKey?.(key, init));
-  return { model: ofKey ?? model, init: undefined };
+  const keyModel = guarded(model, 'perKey', undefined, () => model.perKey?.(key, init));
+  return { model: keyModel ?? model, init: undefined };
 }

@@ -1,14 +1,11 @@
 /**
- * Makes a model fast for a search. States and operations become small integers, and the model computes each step
- * once; after that the step is looked up. Operations with equal function, argument, result and key are the same to
- * a model, so they share a class.
+ * Makes a model fast for a search. States and classes of operations become small integers, and each step is computed by
+ * the model once and then looked up.
  *
- * If a step may lead to any of several states, a state of this machine is the set of the model's possible states.
- * That makes the machine deterministic, so searches need no special case: a history has an order if and only if
- * some order leaves a state possible.
+ * If a step may lead to several states, a state of this machine is the set of the model's possible states. So the
+ * machine is deterministic, and searches need no special case.
  *
- * This file also catches wrong models. A model that throws, changes a state that it was given, or answers the same
- * question in two ways gets an error that names the mistake, instead of a verdict that cannot be trusted.
+ * A model that throws, changes a state or is not deterministic causes a ModelError instead of a wrong verdict.
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { assert } from '../common/assert.ts';
@@ -26,7 +23,7 @@ import {
 import type { ModelOperation } from '../models/operation.ts';
 import type { Calls } from './calls.ts';
 import { ClassTable } from './class-table.ts';
-import { StepTable, UNASKED } from './step-table.ts';
+import { StepTable, NOT_STORED } from './step-table.ts';
 
 /** The result of a step that the model does not allow. */
 export const ILLEGAL = -1;
@@ -34,26 +31,26 @@ export const ILLEGAL = -1;
 /** Approximate bytes of one interned state, without its key. */
 const STATE_BYTES = 200;
 /**
- * The cost of a step that the model computes, in cached steps. Each CHARACTERS_A_STEP characters of the operation's
+ * The cost of a step that the model computes, in cached steps. Each CHARACTERS_PER_STEP characters of the operation's
  * argument and result add one.
  */
-const STEPS_OF_ASKING = 10;
-const CHARACTERS_A_STEP = 2;
+const COMPUTED_STEP_COST = 10;
+const CHARACTERS_PER_STEP = 2;
 /** Approximate number of characters of a list item. */
-const CHARACTERS_AN_ITEM = 8;
+const CHARACTERS_PER_ITEM = 8;
 /**
  * Number of cached steps. It matches the size of processor caches: computing a step again costs less than missing the
  * processor's cache every time.
  */
 const STEP_SLOTS_MAX = 1 << 18;
 /** The first steps, and then every 64th, are computed twice to check that the model gives the same answer. */
-const TWICE_AT_FIRST = 64;
-const TWICE_EVERY = 64;
+const VERIFIED_FIRST_STEPS = 64;
+const VERIFIED_STEP_INTERVAL = 64;
 /** Number of cached steps that are computed again before the verdict "no order" is trusted. */
-const RECHECKED = 1000;
+const RECHECKED_STEPS_MAX = 1000;
 
 /** The set of the model's possible states, as ascending numbers. */
-class Possible {
+class StateSet {
   readonly states: readonly number[];
 
   constructor(states: readonly number[]) {
@@ -88,7 +85,7 @@ export class StateMachine {
   readonly #composites = new Map<string | number, number>();
   readonly #operations: ModelOperation[] = [];
   readonly #flags: number[] = [];
-  readonly #unanswered: (number | undefined)[] = [];
+  readonly #resultlessClasses: (number | undefined)[] = [];
   readonly #classes = new Map<string, number>();
   readonly #classesOfCalls = new WeakMap<Calls, Int32Array>();
   readonly #steps = new StepTable(STEP_SLOTS_MAX);
@@ -116,8 +113,8 @@ export class StateMachine {
 
   /** A state as the model gave it. Undefined if any of several is possible. */
   valueOf(state: number): unknown {
-    const held = this.#states[state];
-    return held instanceof Possible ? undefined : held;
+    const stored = this.#states[state];
+    return stored instanceof StateSet ? undefined : stored;
   }
 
   /** Approximate memory in bytes. */
@@ -148,26 +145,25 @@ export class StateMachine {
   }
 
   /**
-   * Reuses the classes of `all`, and so their cached steps, for `some`, which is a selection of these calls. A selected
-   * call whose result was removed gets the class with an unknown result.
+   * Lets a selection of the calls `all` reuse their classes, and so their cached steps.
    *
-   * @param of the position in `all` of each selected call
+   * @param sourceOf the number in `all` of each selected call
    */
-  share(all: Calls, some: Calls, of: (call: number) => number): void {
+  shareClasses(all: Calls, selection: Calls, sourceOf: (call: number) => number): void {
     const classes = this.classesOf(all);
-    const shared = new Int32Array(some.length);
+    const shared = new Int32Array(selection.length);
     for (let call = 0; call < shared.length; call++) {
-      const same = some.columns.result[call] === all.columns.result[of(call)];
-      const operationClass = classes[of(call)];
-      shared[call] = same ? operationClass : this.unanswered(operationClass);
+      const hasSameResult = selection.columns.result[call] === all.columns.result[sourceOf(call)];
+      const operationClass = classes[sourceOf(call)];
+      shared[call] = hasSameResult ? operationClass : this.withoutResult(operationClass);
     }
-    this.#classesOfCalls.set(some, shared);
+    this.#classesOfCalls.set(selection, shared);
   }
 
   /** The class of the same operation with an unknown result. */
-  unanswered(operationClass: number): number {
+  withoutResult(operationClass: number): number {
     const operation = this.#operations[operationClass];
-    return (this.#unanswered[operationClass] ??= this.classOf({ ...operation, result: undefined }));
+    return (this.#resultlessClasses[operationClass] ??= this.classOf({ ...operation, result: undefined }));
   }
 
   /** Whether operations of this class never change any state (`Model.pure`). */
@@ -185,9 +181,15 @@ export class StateMachine {
   /** Whether the order of the two operations does not matter in any state (`Model.commutes`). */
   commute(a: number, b: number): boolean {
     const known = this.#commuting.get(a, b);
-    if (known !== UNASKED) return known === 1;
-    const [one, other] = [this.#operations[a], this.#operations[b]];
-    const answer = guarded(this.model, 'commutes', one, () => this.model.commutes?.(one, other) === true);
+    if (known !== NOT_STORED) return known === 1;
+    const first = this.#operations[a];
+    const second = this.#operations[b];
+    const answer = guarded(
+      this.model,
+      'commutes',
+      first,
+      () => this.model.commutes?.(first, second) === true,
+    );
     this.#commuting.set(a, b, answer ? 1 : 0);
     return answer;
   }
@@ -196,8 +198,8 @@ export class StateMachine {
   step(state: number, operationClass: number): number {
     this.stepsTaken++;
     const known = this.#steps.get(state, operationClass);
-    if (known !== UNASKED) return known;
-    const next = this.#ask(state, operationClass);
+    if (known !== NOT_STORED) return known;
+    const next = this.#computeStep(state, operationClass);
     this.#steps.set(state, operationClass, next);
     return next;
   }
@@ -207,15 +209,16 @@ export class StateMachine {
     let asked = 0;
     this.#steps.each((state, operationClass, next) => {
       const operation = this.#operations[operationClass];
-      if (this.#states[state] instanceof Possible || ++asked > RECHECKED) return;
+      if (this.#states[state] instanceof StateSet || asked >= RECHECKED_STEPS_MAX) return;
+      asked++;
       this.#requireSame(next, this.#askModel(state, operation), state, operation);
     });
   }
 
   describe(state: number): string {
-    const held = this.#states[state];
-    if (held instanceof Possible) return held.states.map((each) => this.describe(each)).join(', or ');
-    return guarded(this.model, 'describeState', undefined, () => describeState(this.model, held));
+    const stored = this.#states[state];
+    if (stored instanceof StateSet) return stored.states.map((each) => this.describe(each)).join(', or ');
+    return guarded(this.model, 'describeState', undefined, () => describeState(this.model, stored));
   }
 
   /** The model's own reason why it rejects this step, if it gives one. */
@@ -235,8 +238,8 @@ export class StateMachine {
 
   /** The states of the model, one or several, that are possible in this state of the machine. */
   valuesOf(state: number): readonly unknown[] {
-    const held = this.#states[state];
-    return held instanceof Possible ? held.states.map((each) => this.#states[each]) : [held];
+    const stored = this.#states[state];
+    return stored instanceof StateSet ? stored.states.map((each) => this.#states[each]) : [stored];
   }
 
   #newClass(operation: ModelOperation): number {
@@ -247,13 +250,13 @@ export class StateMachine {
     return this.#operations.push(operation) - 1;
   }
 
-  #ask(state: number, operationClass: number): number {
+  #computeStep(state: number, operationClass: number): number {
     // Every search passes through here. Without these checks, a wrong index would cause a wrong verdict.
     assert(operationClass < this.#operations.length, 'a model step must use a known operation');
     assert(state < this.#states.length, 'a step starts in a state that was reached');
     const operation = this.#operations[operationClass];
     const before = this.#states[state];
-    if (before instanceof Possible) {
+    if (before instanceof StateSet) {
       const nexts = before.states.map((each) => this.step(each, operationClass));
       return this.#oneOf(nexts.filter((next) => next !== ILLEGAL));
     }
@@ -261,9 +264,9 @@ export class StateMachine {
     this.#requireAsDeclared(next, state, operationClass, operation);
     this.stepsAsked++;
     this.stepsTaken +=
-      STEPS_OF_ASKING +
-      Math.floor((sizeOf(operation.argument) + sizeOf(operation.result)) / CHARACTERS_A_STEP);
-    if (this.stepsAsked <= TWICE_AT_FIRST || this.stepsAsked % TWICE_EVERY === 0) {
+      COMPUTED_STEP_COST +
+      Math.floor((sizeOf(operation.argument) + sizeOf(operation.result)) / CHARACTERS_PER_STEP);
+    if (this.stepsAsked <= VERIFIED_FIRST_STEPS || this.stepsAsked % VERIFIED_STEP_INTERVAL === 0) {
       this.#requireSame(next, this.#askModel(state, operation), state, operation);
     }
     return next;
@@ -278,14 +281,14 @@ export class StateMachine {
     if (after === before) return state;
     if (after === false || after === null)
       refuseFalseState(this.model, { initial: this.#states[this.initial], before, operation, after });
-    if (!(after instanceof Choice)) return this.#admitted(after, operation);
+    if (!(after instanceof Choice)) return this.#internIfAdmitted(after, operation);
     this.hasChoices = true;
-    const nexts = after.states.map((each) => this.#admitted(each, operation));
+    const nexts = after.states.map((each) => this.#internIfAdmitted(each, operation));
     return this.#oneOf(nexts.filter((next) => next !== ILLEGAL));
   }
 
   /** The state's number, or ILLEGAL if the model's `Foresight` rules it out. */
-  #admitted(state: unknown, operation: ModelOperation): number {
+  #internIfAdmitted(state: unknown, operation: ModelOperation): number {
     if (this.#foresight === undefined) return this.#intern(state);
     const admitted = guarded(this.model, 'foresee', operation, () => this.#foresight?.admits(state) ?? true);
     if (!admitted) return ILLEGAL;
@@ -298,13 +301,13 @@ export class StateMachine {
   #oneOf(states: readonly number[]): number {
     const members = new Set<number>();
     for (const state of states) {
-      const held = this.#states[state];
-      if (held instanceof Possible) for (const each of held.states) members.add(each);
+      const stored = this.#states[state];
+      if (stored instanceof StateSet) for (const each of stored.states) members.add(each);
       else members.add(state);
     }
     const sorted = [...members].sort((a, b) => a - b);
     if (sorted.length < 2) return sorted.at(0) ?? ILLEGAL;
-    return this.#numberIn(this.#composites, `one of ${sorted.join()}`, () => new Possible(sorted));
+    return this.#internByKey(this.#composites, `one of ${sorted.join()}`, () => new StateSet(sorted));
   }
 
   /**
@@ -314,10 +317,10 @@ export class StateMachine {
   #requireAsDeclared(next: number, state: number, operationClass: number, operation: ModelOperation): void {
     const isChanged = next !== ILLEGAL && next !== state;
     const isForbidden = next === ILLEGAL && this.#foresight === undefined;
-    const wrong =
-      (isChanged && this.isPure(operationClass) && 'pure, but it changes') ||
-      (isForbidden && this.isBlind(operationClass) && 'blind, but it is not allowed in');
-    if (wrong === false) return;
+    const isFalselyPure = isChanged && this.isPure(operationClass);
+    const isFalselyBlind = isForbidden && this.isBlind(operationClass);
+    if (!isFalselyPure && !isFalselyBlind) return;
+    const wrong = isFalselyPure ? 'pure, but it changes' : 'blind, but it is not allowed in';
     throw new ModelError(
       `the model ${this.model.name} declares "${describeOperation(this.model, operation)}" ` +
         `to be ${wrong} the state ${this.describe(state)}`,
@@ -348,10 +351,10 @@ export class StateMachine {
   }
 
   #intern(state: unknown): number {
-    if (this.model.key !== undefined) return this.#numberIn(this.#ids, this.#keyOf(state), () => state);
-    if (typeof state !== 'object' || state === null) return this.#numberIn(this.#ids, state, () => state);
+    if (this.model.key !== undefined) return this.#internByKey(this.#ids, this.#keyOf(state), () => state);
+    if (typeof state !== 'object' || state === null) return this.#internByKey(this.#ids, state, () => state);
     const key = guarded(this.model, 'step', undefined, () => canonical(state as Json));
-    return this.#numberIn(this.#composites, key, () => {
+    return this.#internByKey(this.#composites, key, () => {
       if (isPlain(state)) return deepFreeze(state);
       throw new ModelError(
         `the model ${this.model.name} has a state that is not JSON (${constructorOf(state)}), ` +
@@ -361,8 +364,8 @@ export class StateMachine {
     });
   }
 
-  #numberIn<Key>(ids: Map<Key, number>, key: Key, state: () => unknown): number {
-    if (typeof key === 'string') this.stepsTaken += Math.floor(key.length / CHARACTERS_A_STEP);
+  #internByKey<Key>(ids: Map<Key, number>, key: Key, state: () => unknown): number {
+    if (typeof key === 'string') this.stepsTaken += Math.floor(key.length / CHARACTERS_PER_STEP);
     const known = ids.get(key);
     if (known !== undefined) return known;
     const id = this.#states.push(state()) - 1;
@@ -376,7 +379,7 @@ export class StateMachine {
 /** Approximate number of characters of a value. */
 function sizeOf(value: Json | undefined): number {
   if (typeof value === 'string') return value.length;
-  return Array.isArray(value) ? CHARACTERS_AN_ITEM * value.length : 0;
+  return Array.isArray(value) ? CHARACTERS_PER_ITEM * value.length : 0;
 }
 
 /** Whether the JSON text of a value contains everything in it. A Map, for example, loses its entries. */

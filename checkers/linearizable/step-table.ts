@@ -5,11 +5,11 @@
  */
 
 /** The result of `get` for a pair without a value. */
-export const UNASKED = -2;
+export const NOT_STORED = -2;
 
 const EMPTY = -1;
 const INITIAL_SLOTS = 64;
-const BYTES_A_SLOT = 12;
+const BYTES_PER_SLOT = 12;
 
 export class StepTable {
   #states = new Int32Array(INITIAL_SLOTS).fill(EMPTY);
@@ -27,12 +27,12 @@ export class StepTable {
   }
 
   get bytes(): number {
-    return this.#states.length * BYTES_A_SLOT;
+    return this.#states.length * BYTES_PER_SLOT;
   }
 
   get(state: number, operationClass: number): number {
     const slot = this.#slotOf(state, operationClass);
-    return this.#states[slot] === EMPTY ? UNASKED : this.#next[slot];
+    return this.#states[slot] === EMPTY ? NOT_STORED : this.#next[slot];
   }
 
   set(state: number, operationClass: number, next: number): void {
@@ -61,14 +61,15 @@ export class StepTable {
 
   /** The pair's slot, or the empty slot where it belongs. */
   #slotOf(state: number, operationClass: number): number {
-    const last = this.#states.length - 1;
+    const mask = this.#states.length - 1;
+    // Multiplicative hashing with two large odd constants, and then linear probing.
     let slot = Math.imul(state, 0x9e3779b1) ^ Math.imul(operationClass, 0x85ebca6b);
-    slot = (slot ^ (slot >>> 15)) & last;
+    slot = (slot ^ (slot >>> 15)) & mask;
     while (
       this.#states[slot] !== EMPTY &&
       (this.#states[slot] !== state || this.#classes[slot] !== operationClass)
     ) {
-      slot = (slot + 1) & last;
+      slot = (slot + 1) & mask;
     }
     return slot;
   }
@@ -79,7 +80,9 @@ export class StepTable {
   }
 
   #grow(): void {
-    const [states, classes, next] = [this.#states, this.#classes, this.#next];
+    const states = this.#states;
+    const classes = this.#classes;
+    const next = this.#next;
     this.#states = new Int32Array(2 * states.length).fill(EMPTY);
     this.#classes = new Int32Array(2 * states.length);
     this.#next = new Int32Array(2 * states.length);

@@ -2,9 +2,8 @@
  * Searches several parts at once in worker threads. A thread that does not answer soon after the deadline is
  * terminated, whatever its model is doing, and a thread that dies is replaced.
  *
- * The columns of calls are in shared memory, so most are sent without a copy. The part's values are copied, and so are
- * the columns with their ids, which are renumbered. With the original ids, each thread would allocate room for the
- * millions of values of a long history to search one small part.
+ * Most columns are in shared memory and need no copy. The part's values are copied and get new, small ids. With the
+ * original ids, each thread would allocate room for all values of a long history to search one small part.
  */
 import type { Json } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
@@ -61,9 +60,10 @@ export async function searchInWorkers(request: PoolRequest): Promise<void> {
   const search = (part: Part, position: number): Promise<void> =>
     pool.use(async (worker) => {
       waiting--;
+      // Each worker tries its first part even after the deadline. Later parts are skipped then.
       if (position >= pool.workers.length && deadline.remainingMs < 0) return;
       onOutcome(position, await worker.run(createTask(part, steps)));
-      // The searches that go on may need its memory.
+      // No part is left for this worker, so its memory is freed for the others.
       if (waiting === 0) await worker.stop();
     });
   await Promise.all(parts.map(search)).finally(() => pool.close());
@@ -98,10 +98,10 @@ class SearchWorker extends PoolWorker<WorkerTask, PartOutcome> {
 
 export function createTask({ key, calls }: Part, steps: number): WorkerTask {
   const { columns, functions, values } = calls;
-  const named = values.list([columns.argument, columns.result, columns.key]);
-  const numbers = new Map(named.ids.map((id, place) => [id, place + 1]));
-  numbers.set(NIL, NIL);
-  const renumbered = (column: Int32Array): Int32Array => column.map((id) => numbers.get(id) ?? ABSENT);
+  const usedValues = values.list([columns.argument, columns.result, columns.key]);
+  const newIds = new Map(usedValues.ids.map((id, place) => [id, place + 1]));
+  newIds.set(NIL, NIL);
+  const renumbered = (column: Int32Array): Int32Array => column.map((id) => newIds.get(id) ?? ABSENT);
   return {
     key,
     columns: {
@@ -111,7 +111,7 @@ export function createTask({ key, calls }: Part, steps: number): WorkerTask {
       key: renumbered(columns.key),
     },
     functions,
-    values: { ids: named.ids.map((id) => numbers.get(id) ?? NIL), values: named.values },
+    values: { ids: usedValues.ids.map((id) => newIds.get(id) ?? NIL), values: usedValues.values },
     steps,
   };
 }

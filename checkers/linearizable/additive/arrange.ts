@@ -1,7 +1,6 @@
 /**
  * Puts the updates between two reads in an order. Their sum does not depend on it, but a model may refuse an update in
- * some states, as a bank refuses an overdraft. The model's own steps decide that, so an order is true even if the
- * model's declaration is not.
+ * some states, as a bank refuses an overdraft. So this is a small backtracking search over the model's own steps.
  */
 import type { Calls } from '../calls.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
@@ -12,7 +11,7 @@ export interface Arranged {
 }
 
 /** The search gives up after it has taken back this many calls. */
-const RETREATS_MAX = 50;
+const BACKTRACKS_MAX = 50;
 
 /** An order of the updates, from this state on, that real time and the model allow. Undefined if it finds none. */
 export function arrange(
@@ -25,23 +24,26 @@ export function arrange(
   const classes = machine.classesOf(calls);
   // The calls that are not placed yet, the first to return last.
   const waiting = updates.toSorted((a, b) => returned[b] - returned[a]);
-  const placed: { readonly call: number; readonly place: number; readonly before: number }[] = [];
+  const placed: { readonly call: number; readonly place: number; readonly stateBefore: number }[] = [];
   let state = from;
   let place = waiting.length - 1;
-  for (let retreats = 0; waiting.length > 0; place--) {
+  for (let backtracks = 0; waiting.length > 0; place--) {
+    // No waiting call fits, so take back the last one and try the calls that return after it.
     if (place < 0) {
       const last = placed.pop();
-      if (last === undefined || ++retreats > RETREATS_MAX) return undefined;
+      backtracks++;
+      if (last === undefined || backtracks > BACKTRACKS_MAX) return undefined;
       waiting.splice(last.place, 0, last.call);
       place = last.place;
-      state = last.before;
+      state = last.stateBefore;
       continue;
     }
     const call = waiting[place];
+    // A call cannot precede one that returned before it began.
     if (invoked[call] > returned[waiting[waiting.length - 1]]) continue;
     const next = machine.step(state, classes[call]);
     if (next === ILLEGAL) continue;
-    placed.push({ call, place, before: state });
+    placed.push({ call, place, stateBefore: state });
     waiting.splice(place, 1);
     place = waiting.length;
     state = next;

@@ -42,64 +42,74 @@ function findOutOfBounds(ledger: Ledger): number {
   const { calls, amounts, initial } = ledger;
   const sweep = new Sweep(ledger);
   const numbers = new Float64Array(calls.length);
-  let first = Infinity;
-  const bound = (measure: (values: readonly number[]) => number, floor: number): void => {
+  let firstViolation = Infinity;
+  const checkBounds = (measure: (values: readonly number[]) => number, floor: number): void => {
     const start = measure(initial.values);
     for (let call = 0; call < numbers.length; call++) numbers[call] = measure(amounts[call].values);
-    first = Math.min(first, sweep.findTooLow(numbers, start, Math.min(start, floor)));
+    firstViolation = Math.min(firstViolation, sweep.findTooLow(numbers, start, Math.min(start, floor)));
+    // A read is too high if its negation is too low.
     for (let call = 0; call < numbers.length; call++) numbers[call] = -numbers[call];
-    first = Math.min(first, sweep.findTooLow(numbers, -start, -Infinity));
+    firstViolation = Math.min(firstViolation, sweep.findTooLow(numbers, -start, -Infinity));
   };
-  initial.values.forEach((_, place) => bound((values) => values[place], ledger.floor));
-  if (initial.values.length > 1) bound(sum, -Infinity);
-  return first;
+  initial.values.forEach((_, place) => checkBounds((values) => values[place], ledger.floor));
+  if (initial.values.length > 1) checkBounds(sum, -Infinity);
+  return firstViolation;
 }
 
 class Sweep {
   readonly #ledger: Ledger;
   readonly #events: Int32Array;
   /** For each read, its lower bound and the sum of the decreases that had returned, both as of its invocation. */
-  readonly #least: Float64Array;
-  readonly #downBefore: Float64Array;
+  readonly #lowerBound: Float64Array;
+  readonly #decreasesBefore: Float64Array;
 
   constructor(ledger: Ledger) {
     this.#ledger = ledger;
     this.#events = eventsOf(ledger.calls);
-    this.#least = new Float64Array(ledger.calls.length);
-    this.#downBefore = new Float64Array(ledger.calls.length);
+    this.#lowerBound = new Float64Array(ledger.calls.length);
+    this.#decreasesBefore = new Float64Array(ledger.calls.length);
   }
 
-  /** @param numbers for each call, what it adds to one number or what it found there */
+  /**
+   * The number of returns before the first read below its lower bound, or Infinity. `numbers` has what each call adds
+   * to one number of the state, or what it found there.
+   *
+   * After an earlier read E, a read R is at least: E's result, plus the decreases invoked before R returns, minus those
+   * that returned before E began. If increases count too, add those that returned before R began, minus those invoked
+   * before E returned. The terms of E are folded into two running maxima, so each read takes constant time.
+   */
   findTooLow(numbers: Float64Array, start: number, floor: number): number {
     const { calls, isRead } = this.#ledger;
     const events = this.#events;
     // The sums of the decreases, and of the increases that certainly take effect, among the calls so far.
-    let downInvoked = 0;
-    let downReturned = 0;
-    let upInvoked = 0;
-    let upReturned = 0;
-    // The highest result so far, without the decreases that were over before its read began. The second number also
-    // leaves out the increases that the read may have seen.
+    let decreasesInvoked = 0;
+    let decreasesReturned = 0;
+    let increasesInvoked = 0;
+    let increasesReturned = 0;
+    // The maxima of E's terms. The second one also subtracts the increases that E may have seen.
     let highest = start;
-    let highestWithoutUp = start;
+    let highestWithoutIncreases = start;
     let position = 0;
     for (let at = 0; at < events.length; at++) {
       const isReturn = events[at] < 0;
       const call = isReturn ? ~events[at] : events[at];
       const number = numbers[call];
       if (isRead[call] && isReturn) {
-        if (number < Math.max(floor, this.#least[call] + downInvoked)) return position;
-        highest = Math.max(highest, number - this.#downBefore[call]);
-        highestWithoutUp = Math.max(highestWithoutUp, number - this.#downBefore[call] - upInvoked);
+        if (number < Math.max(floor, this.#lowerBound[call] + decreasesInvoked)) return position;
+        highest = Math.max(highest, number - this.#decreasesBefore[call]);
+        highestWithoutIncreases = Math.max(
+          highestWithoutIncreases,
+          number - this.#decreasesBefore[call] - increasesInvoked,
+        );
       } else if (isRead[call]) {
-        this.#least[call] = Math.max(highest, highestWithoutUp + upReturned);
-        this.#downBefore[call] = downReturned;
+        this.#lowerBound[call] = Math.max(highest, highestWithoutIncreases + increasesReturned);
+        this.#decreasesBefore[call] = decreasesReturned;
       } else if (number < 0) {
-        if (isReturn) downReturned += number;
-        else downInvoked += number;
+        if (isReturn) decreasesReturned += number;
+        else decreasesInvoked += number;
       } else if (calls.columns.result[call] !== ABSENT) {
-        if (isReturn) upReturned += number;
-        else upInvoked += number;
+        if (isReturn) increasesReturned += number;
+        else increasesInvoked += number;
       }
       if (isReturn) position++;
     }

@@ -11,8 +11,8 @@ import { NEVER } from '../calls.ts';
 import type { Amounts, Ledger } from './ledger.ts';
 import { SubsetSum, type Effort, type Spend, type Supply } from './subset-sum.ts';
 
-/** The situation after a read. */
-export interface Stop {
+/** The situation directly after a read has taken effect. A bridge leads from one checkpoint to the next. */
+export interface Checkpoint {
   readonly found: Amounts;
   /** Number of calls that have been invoked. The completed ones among them are placed, unless they are `open`. */
   readonly invoked: number;
@@ -26,7 +26,7 @@ export interface Stop {
 interface Moment {
   readonly invoked: number;
   readonly open: readonly number[];
-  /** The first `dueCount` calls of `due` have returned since the stop. */
+  /** The first `dueCount` calls of `due` have returned since the checkpoint. */
   readonly due: readonly number[];
   readonly dueCount: number;
 }
@@ -35,7 +35,7 @@ export interface Bridge {
   readonly moment: Moment;
   /** NO_READ for the updates after the last read. */
   readonly read: number;
-  /** The open and crashed calls of the bridge. */
+  /** `chosen` has the open and crashed calls of the bridge, and `crashed` counts the crashed ones among them. */
   readonly chosen: readonly number[];
   readonly crashed: number;
 }
@@ -43,7 +43,7 @@ export interface Bridge {
 export const NO_READ = -1;
 
 interface Request {
-  readonly from: Stop;
+  readonly from: Checkpoint;
   readonly effort: Effort;
   readonly spend: Spend;
   readonly report: (bridge: Bridge) => void;
@@ -75,12 +75,12 @@ export class Bridges {
     this.#kindByAmounts = new Map([...kinds.keys()].map((added, kind) => [added, kind]));
   }
 
-  get start(): Stop {
+  get start(): Checkpoint {
     return { found: this.#ledger.initial, invoked: 0, open: [], used: new Int32Array(this.#kinds.length) };
   }
 
-  /** The stop at the end of a bridge. */
-  cross(from: Stop, { moment, read, chosen, crashed }: Bridge): Stop {
+  /** The checkpoint at the end of a bridge. */
+  cross(from: Checkpoint, { moment, read, chosen, crashed }: Bridge): Checkpoint {
     const { calls, amounts } = this.#ledger;
     const used = crashed === 0 ? from.used : from.used.slice();
     for (const call of chosen) {
@@ -88,12 +88,12 @@ export class Bridges {
       if (kind !== undefined && calls.hasCrashed(call)) used[kind]++;
     }
     const open = moment.open.filter((call) => call !== read && !chosen.includes(call));
-    const invoked = this.#admit(open, moment.invoked);
+    const invoked = this.#openNextCalls(open, moment.invoked);
     return { found: read === NO_READ ? from.found : amounts[read], invoked, open, used };
   }
 
-  /** Reports bridges from the stop. Returns false if the effort may have left some out. */
-  find(from: Stop, effort: Effort, spend: Spend, report: (bridge: Bridge) => void): boolean {
+  /** Reports bridges from the checkpoint. Returns false if the effort may have left some out. */
+  find(from: Checkpoint, effort: Effort, spend: Spend, report: (bridge: Bridge) => void): boolean {
     const { calls, amounts, isRead } = this.#ledger;
     const request = { from, effort, spend, report };
     const sums = from.found.values.slice();
@@ -101,25 +101,26 @@ export class Bridges {
     let { invoked, open } = from;
     let isComplete = true;
     for (;;) {
-      const opened = open.slice();
-      invoked = this.#admit(opened, invoked);
-      const now = opened.length === 0 ? NEVER : calls.columns.returned[opened[0]];
+      const openNow = open.slice();
+      invoked = this.#openNextCalls(openNow, invoked);
+      const now = openNow.length === 0 ? NEVER : calls.columns.returned[openNow[0]];
       this.latestReturn = Math.max(this.latestReturn, now);
-      if (!spend(1 + opened.length)) return false;
-      const moment = { invoked, open: opened, due, dueCount: due.length };
-      const reads = opened.length === 0 ? [NO_READ] : opened.filter((call) => isRead[call]);
-      const fitting = reads.find((read) => this.#subtract(read, sums).every((value) => value === 0));
+      if (!spend(1 + openNow.length)) return false;
+      const moment = { invoked, open: openNow, due, dueCount: due.length };
+      const reads = openNow.length === 0 ? [NO_READ] : openNow.filter((call) => isRead[call]);
+      const fitting = reads.find((read) => this.#differenceTo(read, sums).every((value) => value === 0));
       if (fitting !== undefined && !effort.withDetours) {
-        // A read changes nothing, so it cannot be too early.
+        // Placing a read that already fits loses no order, because it changes nothing.
         report({ moment, read: fitting, chosen: NONE, crashed: 0 });
         return isComplete;
       }
       if (reads.length > 0 && !this.#findAt(request, moment, reads, sums)) isComplete = false;
-      if (opened.length === 0 || isRead[opened[0]]) return isComplete;
-      const { values } = amounts[opened[0]];
+      // The first open call returns now. A read cannot be postponed further, and an update joins every later bridge.
+      if (openNow.length === 0 || isRead[openNow[0]]) return isComplete;
+      const { values } = amounts[openNow[0]];
       for (let place = 0; place < sums.length; place++) sums[place] += values[place];
-      due.push(opened[0]);
-      open = opened.slice(1);
+      due.push(openNow[0]);
+      open = openNow.slice(1);
     }
   }
 
@@ -132,7 +133,7 @@ export class Bridges {
     for (const read of reads) {
       // Of several reads with the same result, one is enough. The others fit after it.
       if (read !== reads.find((other) => amounts[other] === amounts[read])) continue;
-      const isSolved = subsets.solve(this.#subtract(read, sums), (taken, crashed) =>
+      const isSolved = subsets.solve(this.#differenceTo(read, sums), (taken, crashed) =>
         report({ moment, read, chosen: pickCalls(supplies, taken), crashed }),
       );
       isComplete &&= isSolved;
@@ -141,16 +142,17 @@ export class Bridges {
   }
 
   /** The difference between the read's result and these sums. Without a read, no number has to fit. */
-  #subtract(read: number, sums: readonly number[]): number[] {
+  #differenceTo(read: number, sums: readonly number[]): number[] {
     const found = read === NO_READ ? NONE : this.#ledger.amounts[read].values;
     return found.map((value, place) => value - sums[place]);
   }
 
-  #listSupplies({ used }: Stop, moment: Moment, withCrashed: boolean): CallSupply[] {
+  /** The open and crashed updates that a bridge may use at this moment, grouped by their amounts. */
+  #listSupplies({ used }: Checkpoint, moment: Moment, withCrashed: boolean): CallSupply[] {
     const { amounts, isRead } = this.#ledger;
     const byAmounts = new Map<Amounts, number[]>();
     for (const call of moment.open) if (!isRead[call]) addTo(byAmounts, amounts[call], call);
-    // The next moment has the bridges with the update that returns now. An equal update in its place gains nothing.
+    // Bridges with the update that returns now, or an equal one, are found at the next moment.
     const first = moment.open.at(0);
     const returning = first === undefined || isRead[first] ? undefined : amounts[first];
     const supplies: CallSupply[] = [];
@@ -173,7 +175,7 @@ export class Bridges {
   }
 
   /** Adds the completed calls that begin before the first return of an open call. Returns the new number of calls. */
-  #admit(open: number[], from: number): number {
+  #openNextCalls(open: number[], from: number): number {
     const { invoked, returned } = this.#ledger.calls.columns;
     let call = from;
     for (; call < invoked.length && (open.length === 0 || invoked[call] < returned[open[0]]); call++) {

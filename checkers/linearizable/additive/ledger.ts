@@ -47,10 +47,10 @@ class LedgerReader {
   readonly #calls: Calls;
   readonly #machine: StateMachine;
   readonly #scale: number;
-  readonly #places: ReadonlyMap<string, number>;
-  /** With larger amounts, the sum of all calls might be rounded. */
+  readonly #fieldIndices: ReadonlyMap<string, number>;
+  /** With larger amounts, the sum of all calls might be rounded. The divisor has a margin for a few reads. */
   readonly #amountMax: number;
-  readonly #known = new Map<string, Amounts>();
+  readonly #interned = new Map<string, Amounts>();
   #floor = Infinity;
   #compared = 0;
 
@@ -58,8 +58,10 @@ class LedgerReader {
     this.#calls = calls;
     this.#machine = machine;
     this.#scale = scale;
-    this.#places = new Map(Object.keys(toFields(machine.initialValue)).map((name, place) => [name, place]));
-    this.#amountMax = Number.MAX_SAFE_INTEGER / (2 * (calls.length + 5) * this.#places.size);
+    this.#fieldIndices = new Map(
+      Object.keys(toFields(machine.initialValue)).map((name, place) => [name, place]),
+    );
+    this.#amountMax = Number.MAX_SAFE_INTEGER / (2 * (calls.length + 5) * this.#fieldIndices.size);
   }
 
   read(): Ledger | undefined {
@@ -71,6 +73,7 @@ class LedgerReader {
     const amounts: Amounts[] = [];
     const isRead: boolean[] = [];
     for (let call = 0; call < calls.length; call++) {
+      // Calls of one class have the same amounts, so the model describes only the first of them.
       const first = getOrInsert(firstCalls, classes[call], () => call);
       const entry =
         first < call ? { amounts: amounts[first], isRead: isRead[first] } : this.#readCall(call, initial);
@@ -99,14 +102,14 @@ class LedgerReader {
     return guarded(model, 'additive', operation, () => model.additive?.(operation));
   }
 
-  /** @param isWhole whether the value must have every number of the state */
-  #toAmounts(value: unknown, isWhole: boolean): Amounts | undefined {
+  /** @param needsAllFields whether the value must have every number of the state */
+  #toAmounts(value: unknown, needsAllFields: boolean): Amounts | undefined {
     const fields = toFields(value);
     const values: number[] = [];
-    while (values.length < this.#places.size) values.push(0);
+    while (values.length < this.#fieldIndices.size) values.push(0);
     let count = 0;
     for (const name in fields) {
-      const place = this.#places.get(name);
+      const place = this.#fieldIndices.get(name);
       const number = fields[name];
       if (place === undefined || typeof number !== 'number') return undefined;
       values[place] = Math.round(number * this.#scale);
@@ -114,8 +117,8 @@ class LedgerReader {
         return undefined;
       count++;
     }
-    if (isWhole && count < values.length) return undefined;
-    return getOrInsert(this.#known, values.join(), () => ({ id: this.#known.size, values }));
+    if (needsAllFields && count < values.length) return undefined;
+    return getOrInsert(this.#interned, values.join(), () => ({ id: this.#interned.size, values }));
   }
 
   /** A false declaration would make a correct history fail. */
@@ -123,6 +126,7 @@ class LedgerReader {
     const machine = this.#machine;
     const next = machine.step(machine.initial, machine.classesOf(this.#calls)[call]);
     const operation = this.#calls.operation(call);
+    // A call without a result may have had no effect.
     if (next === ILLEGAL || (next === machine.initial && operation.result === undefined)) return;
     // A model that adds in floating point may leave numbers that cannot be compared.
     const after = this.#toAmounts(machine.valueOf(next), true)?.values ?? [];

@@ -3,11 +3,10 @@
  * state, so a general search meets exponentially many states at every return. This search goes from read to read
  * instead, and computes which updates explain the difference between them (bridges.ts).
  *
- * The problem contains subset sum, so the order of the work decides how long it takes. The search does the cheapest
- * task first. Tasks further on in the history are cheaper. A task is dearer if it spends crashed calls, if it looks
- * harder for bridges than before, or if the search was at the same place already with other crashed calls. So it runs
- * ahead while few crashed calls explain each read, and the longer it is stuck, the further back it tries alternatives.
- * No task is dropped, so an empty queue proves that there is no order.
+ * The problem contains subset sum, so the order of the work decides how long it takes. The cheapest task goes first.
+ * Progress in the history makes a task cheaper. Crashed calls, repeated attempts and revisits make it more expensive.
+ * So the search runs ahead while few crashed calls explain each read, and backtracks further the longer it is stuck. No
+ * task is dropped, so an empty queue proves that there is no order.
  *
  * That proof assumes that updates are allowed in every state. It is void once the model has refused a bridge, such as
  * one with an overdraft. Only a relaxed search, which does not ask the model, can then prove that there is no order.
@@ -19,13 +18,13 @@ import { PriceQueue } from '../price-queue.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { arrange, type Arranged } from './arrange.ts';
-import { Bridges, NO_READ, type Bridge, type Stop } from './bridges.ts';
+import { Bridges, NO_READ, type Bridge, type Checkpoint } from './bridges.ts';
 import type { Ledger } from './ledger.ts';
 import type { Effort } from './subset-sum.ts';
 
 /**
- * Prices, in calls of progress. If the crashed calls of a history cost more than its progress earns, the search stays
- * at the beginning. So a crashed call is cheap.
+ * Prices, in units of one completed call of progress. With a high price for crashed calls, the search would never leave
+ * the beginning of a history that has many of them.
  */
 const CRASHED_PRICE = 2;
 const ATTEMPT_PRICE = 3;
@@ -39,9 +38,9 @@ const CROSSING_STEPS = 5;
 const NODE_BYTES = 600;
 const TASK_BYTES = 250;
 
-/** A stop that the search has reached, with the calls that led there from the parent. */
+/** A checkpoint that the search has reached, with the calls that led there from the parent. */
 interface Node {
-  readonly stop: Stop;
+  readonly checkpoint: Checkpoint;
   readonly arranged: Arranged;
   readonly parent: Node | undefined;
   /** The price of the path: that of its crashed calls, minus the number of its completed calls. */
@@ -51,7 +50,7 @@ interface Node {
   /** Number of times that the search has looked for bridges from here. */
   attempts: number;
   isExhausted: boolean;
-  /** Set once the model has refused a bridge from here. */
+  /** Set once the model has refused a bridge from here. Bridges may then add updates whose sum is zero. */
   withDetours: boolean;
 }
 
@@ -61,18 +60,31 @@ interface Task {
   readonly bridge: Bridge | undefined;
 }
 
-function newNode(stop: Stop, arranged: Arranged, parent?: Node, price = 0, revisits = 0): Node {
-  return { stop, arranged, parent, price, revisits, attempts: 0, isExhausted: false, withDetours: false };
+function newNode(checkpoint: Checkpoint, arranged: Arranged, parent?: Node, price = 0, revisits = 0): Node {
+  return {
+    checkpoint,
+    arranged,
+    parent,
+    price,
+    revisits,
+    attempts: 0,
+    isExhausted: false,
+    withDetours: false,
+  };
 }
 
-/** The limit on crashed calls grows by one at first. Then it doubles, because an outage leaves hundreds of them. */
+/**
+ * Each attempt may do more work than the last. The limit on crashed calls grows by one at first, and then doubles,
+ * because an outage leaves hundreds of them.
+ */
 function planEffort({ attempts, withDetours }: Node): Effort {
   const crashed = attempts <= 4 ? attempts : Math.min(CRASHED_MAX, 2 ** (attempts - 2));
   return { crashed, tries: 200 * 3 ** attempts, solutions: 4 * 2 ** attempts, withDetours };
 }
 
 function priceBridge({ moment, chosen, crashed }: Bridge): number {
-  return CRASHED_PRICE * crashed - (moment.dueCount + chosen.length - crashed + 1);
+  const completedCalls = moment.dueCount + (chosen.length - crashed) + 1; // The 1 is the read.
+  return CRASHED_PRICE * crashed - completedCalls;
 }
 
 export class AdditiveSearch implements Search {
@@ -110,7 +122,8 @@ export class AdditiveSearch implements Search {
 
   get bytes(): number {
     return (
-      this.configurations * (NODE_BYTES + this.#furthest.stop.used.byteLength) + this.#queue.size * TASK_BYTES
+      this.configurations * (NODE_BYTES + this.#furthest.checkpoint.used.byteLength) +
+      this.#queue.size * TASK_BYTES
     );
   }
 
@@ -126,7 +139,8 @@ export class AdditiveSearch implements Search {
     let isInterrupted = false;
     const spend = (steps: number): boolean => {
       this.#machine.stepsTaken += steps;
-      return !(isInterrupted ||= isPaused());
+      isInterrupted ||= isPaused();
+      return !isInterrupted;
     };
     while (spend(1)) {
       const task = this.#queue.pop();
@@ -134,31 +148,33 @@ export class AdditiveSearch implements Search {
       const { node, bridge } = task;
       if (bridge === undefined) {
         const effort = planEffort(node);
-        node.isExhausted = this.#bridges.find(node.stop, effort, spend, (found) =>
+        node.isExhausted = this.#bridges.find(node.checkpoint, effort, spend, (found) =>
           this.#schedule(node, found),
         );
+        // An attempt that a pause has interrupted is repeated with the same effort.
         if (spend(0)) node.attempts++;
         if (!node.isExhausted) this.#schedule(node, undefined);
-      } else if (this.#cross(node, bridge) && bridge.read === NO_READ) {
-        return this.#isRelaxed ? 'undecided' : 'linearizable';
+      } else {
+        const isCrossed = this.#cross(node, bridge);
+        if (isCrossed && bridge.read === NO_READ) return this.#isRelaxed ? 'undecided' : 'linearizable';
       }
     }
     return undefined;
   }
 
   #schedule(node: Node, bridge: Bridge | undefined): void {
-    const own = bridge === undefined ? ATTEMPT_PRICE * node.attempts ** 2 : priceBridge(bridge);
-    this.#queue.push({ node, bridge }, node.price + REVISIT_PRICE * node.revisits + own);
+    const taskPrice = bridge === undefined ? ATTEMPT_PRICE * node.attempts ** 2 : priceBridge(bridge);
+    this.#queue.push({ node, bridge }, node.price + REVISIT_PRICE * node.revisits + taskPrice);
   }
 
   /** Adds the node at the end of the bridge. False if the model refuses the bridge, or another node is as good. */
   #cross(from: Node, bridge: Bridge): boolean {
-    const stop = this.#bridges.cross(from.stop, bridge);
-    const { found, invoked, open, used } = stop;
+    const checkpoint = this.#bridges.cross(from.checkpoint, bridge);
+    const { found, invoked, open, used } = checkpoint;
     const rivals = getOrInsert(this.#reached, `${found.id} ${invoked} ${open.join()}`, () => []);
     this.#machine.stepsTaken += CROSSING_STEPS + rivals.length;
     const isLast = bridge.read === NO_READ;
-    if (!isLast && rivals.some((rival) => isWithin(rival, used))) return false;
+    if (!isLast && rivals.some((rival) => usesNoMore(rival, used))) return false;
     const arranged = this.#isRelaxed ? from.arranged : this.#arrange(from, bridge);
     if (arranged === undefined) {
       this.hasRefused = true;
@@ -166,11 +182,10 @@ export class AdditiveSearch implements Search {
       from.withDetours = true;
       return false;
     }
-    const node = newNode(stop, arranged, from, from.price + priceBridge(bridge), rivals.length);
+    const node = newNode(checkpoint, arranged, from, from.price + priceBridge(bridge), rivals.length);
     rivals.push(used);
     this.configurations++;
-    if (isLast || invoked - open.length > this.#furthest.stop.invoked - this.#furthest.stop.open.length)
-      this.#furthest = node;
+    if (isLast || progressAt(checkpoint) > progressAt(this.#furthest.checkpoint)) this.#furthest = node;
     this.#schedule(node, undefined);
     return true;
   }
@@ -185,8 +200,12 @@ export class AdditiveSearch implements Search {
   }
 }
 
+function progressAt({ invoked, open }: Checkpoint): number {
+  return invoked - open.length;
+}
+
 /** Whether no count is higher than the other one of its kind. */
-function isWithin(counts: Int32Array, others: Int32Array): boolean {
+function usesNoMore(counts: Int32Array, others: Int32Array): boolean {
   if (counts === others) return true;
   for (let kind = 0; kind < counts.length; kind++) if (counts[kind] > others[kind]) return false;
   return true;

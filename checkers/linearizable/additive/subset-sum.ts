@@ -30,6 +30,8 @@ export type Spend = (steps: number) => boolean;
 
 /** With at least this many crashed calls left to choose, sorting the branches pays. */
 const SORTED_FROM = 3;
+/** In place of the index of a number: every number has reached its goal. */
+const ALL_FIT = -1;
 
 export class SubsetSum {
   readonly #supplies: readonly Supply[];
@@ -42,8 +44,9 @@ export class SubsetSum {
   readonly #openRoom: number[];
   readonly #crashedRoom: number[];
   /** The largest amount of a crashed call, and the largest count of numbers that such a call changes. */
-  #largest = 0;
-  #width = 0;
+  #amountMax = 0;
+  #changedNumbersMax = 0;
+  /** For each number of the state, what the current set still has to add. */
   #missing: number[] = [];
   #report: (taken: readonly number[], crashed: number) => void = () => {};
   #triesLeft = 0;
@@ -64,9 +67,9 @@ export class SubsetSum {
       let width = 0;
       for (let place = 0; place < numbers; place++) {
         if (values[place] !== 0) width++;
-        this.#largest = Math.max(this.#largest, Math.abs(values[place]));
+        this.#amountMax = Math.max(this.#amountMax, Math.abs(values[place]));
       }
-      this.#width = Math.max(this.#width, width);
+      this.#changedNumbersMax = Math.max(this.#changedNumbersMax, width);
     }
   }
 
@@ -84,66 +87,71 @@ export class SubsetSum {
     return this.#isComplete;
   }
 
-  /** @param left the number of further crashed calls that the set may get */
-  #extend(left: number): void {
+  /** Extends the current set in every way that can lead to a solution, with at most `crashedLeft` crashed calls. */
+  #extend(crashedLeft: number): void {
     const missing = this.#missing;
-    let chosen = -1;
-    let needed = 0;
+    // The number that is furthest from its goal. The search branches on it.
+    let chosen = ALL_FIT;
+    let changesNeeded = 0;
     for (let place = 0; place < missing.length; place++) {
       if (missing[place] === 0) continue;
       const side = missing[place] > 0 ? 2 * place : 2 * place + 1;
       const beyondOpen = Math.abs(missing[place]) - this.#openRoom[side];
+      // All remaining updates together cannot make up this number.
       if (beyondOpen > this.#crashedRoom[side]) return;
-      if (beyondOpen > 0) needed += Math.ceil(beyondOpen / this.#largest);
-      if (chosen === -1 || Math.abs(missing[place]) > Math.abs(missing[chosen])) chosen = place;
+      if (beyondOpen > 0) changesNeeded += Math.ceil(beyondOpen / this.#amountMax);
+      if (chosen === ALL_FIT || Math.abs(missing[place]) > Math.abs(missing[chosen])) chosen = place;
     }
-    if (needed > left * this.#width) {
+    // Crashed calls must make `changesNeeded` changes, and each changes at most `#changedNumbersMax` numbers.
+    if (changesNeeded > crashedLeft * this.#changedNumbersMax) {
       this.#isComplete = false;
       return;
     }
-    if (chosen === -1) {
+    if (chosen === ALL_FIT) {
       this.#solutionsLeft--;
-      this.#report(this.#taken, this.#effort.crashed - left);
+      this.#report(this.#taken, this.#effort.crashed - crashedLeft);
       if (!this.#effort.withDetours) return;
     }
-    this.#tryEach(this.#listBranches(chosen, left), left);
+    this.#tryEach(this.#listBranches(chosen, crashedLeft), crashedLeft);
   }
 
-  /** The supplies that move the chosen number in the right direction, or all if it is -1. The best come first. */
-  #listBranches(chosen: number, left: number): number[] {
+  /** The supplies that move the chosen number in the right direction, or all for ALL_FIT. The best come first. */
+  #listBranches(chosen: number, crashedLeft: number): number[] {
     const supplies = this.#supplies;
     const branches: number[] = [];
     for (let index = 0; index < supplies.length; index++) {
       const { values, open, crashed } = supplies[index];
-      if (chosen !== -1 && values[chosen] * this.#missing[chosen] <= 0) continue;
+      if (chosen !== ALL_FIT && values[chosen] * this.#missing[chosen] <= 0) continue;
       if (this.#isBarred[index] || this.#taken[index] === open + crashed) continue;
-      if (left > 0 || this.#taken[index] < open) branches.push(index);
+      if (crashedLeft > 0 || this.#taken[index] < open) branches.push(index);
       else this.#isComplete = false;
     }
-    if (left < SORTED_FROM) return branches;
+    if (crashedLeft < SORTED_FROM) return branches;
     const rated = branches.map((index) => ({ index, distance: this.#distanceAfter(index) }));
     return rated.sort((a, b) => a.distance - b.distance).map(({ index }) => index);
   }
 
+  /** How far the set is from a solution with one more call of this supply. An open call gets a bonus. */
   #distanceAfter(index: number): number {
     const { values, open } = this.#supplies[index];
-    let distance = this.#taken[index] < open ? -this.#largest : 0;
+    let distance = this.#taken[index] < open ? -this.#amountMax : 0;
     for (let place = 0; place < this.#missing.length; place++)
       distance += Math.abs(this.#missing[place] - values[place]);
     return distance;
   }
 
-  #tryEach(branches: readonly number[], left: number): void {
+  #tryEach(branches: readonly number[], crashedLeft: number): void {
     let tried = 0;
     for (; tried < branches.length; tried++) {
-      if (this.#triesLeft-- <= 0 || this.#solutionsLeft <= 0 || !this.#spend(1)) {
+      if (this.#triesLeft <= 0 || this.#solutionsLeft <= 0 || !this.#spend(1)) {
         this.#isComplete = false;
         break;
       }
+      this.#triesLeft--;
       const index = branches[tried];
       const isOpen = this.#taken[index] < this.#supplies[index].open;
       this.#take(index, isOpen, 1);
-      this.#extend(isOpen ? left : left - 1);
+      this.#extend(isOpen ? crashedLeft : crashedLeft - 1);
       this.#take(index, isOpen, -1);
       this.#bar(index, true);
     }

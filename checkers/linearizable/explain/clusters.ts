@@ -36,7 +36,7 @@ export class Clusters {
   }
 
   /** Whether the call names no value, as a removal without an answer does. It may have affected any value. */
-  isBlank(call: number): boolean {
+  concernsNoValue(call: number): boolean {
     return this.#values.get(this.#classes[call]) === NONE;
   }
 
@@ -61,7 +61,8 @@ export class Clusters {
   }
 
   #unite(a: string, b: string): void {
-    const [rootA, rootB] = [this.#find(a), this.#find(b)];
+    const rootA = this.#find(a);
+    const rootB = this.#find(b);
     if (rootA !== rootB) this.#parents.set(rootA, rootB);
   }
 }

@@ -64,11 +64,11 @@ interface Finding extends Pick<Diagnosis, 'kind' | 'subject' | 'predicate' | 'mi
   readonly source?: number | undefined;
   readonly inForce?: string;
   /** The element that the culprit repeats or lacks. */
-  readonly element?: Step;
+  readonly element?: Access;
 }
 
 /** What an operation, or one step of a transaction, added or read. Only steps of transactions have a `list`. */
-interface Step {
+interface Access {
   readonly list: Json | undefined;
   readonly value: Json;
 }
@@ -89,19 +89,11 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     rules.replacedValue() ??
     rules.disagreeingReads() ??
     rules.impossibleStep();
-  const shown = [
-    ...new Set([
-      culprit,
-      witness,
-      ...core.toReversed(),
-      source,
-      witness === undefined ? undefined : rules.writerOf(witness),
-    ]),
-  ]
-    .filter((call) => call !== undefined)
-    .slice(0, SHOWN_MAX);
+  const witnessWriter = witness === undefined ? undefined : rules.writerOf(witness);
+  const mostRelevantFirst = new Set([culprit, witness, ...core.toReversed(), source, witnessWriter]);
+  const shown = [...mostRelevantFirst].filter((call) => call !== undefined).slice(0, SHOWN_MAX);
   const isMiss = witness !== undefined && (words.kind === 'stale read' || words.kind === 'lost write');
-  const missed = isMiss ? (rules.writerOf(witness) ?? witness) : undefined;
+  const missed = isMiss ? (witnessWriter ?? witness) : undefined;
   const missedAgain = missed === undefined ? [] : rules.listLaterMisses(missed).map((call) => invoked[call]);
   const longReads = shown.filter((call) => rules.listLongReads(call).length > 0);
   const labels = Object.fromEntries(longReads.map((call) => [invoked[call], rules.text(call, element)]));
@@ -113,10 +105,9 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     ...(missed !== undefined && { missed: invoked[missed] }),
     ...(missedAgain.length > 0 && { missedAgain }),
     culprit: { invoked: invoked[culprit], process: process[culprit] },
-    ...(witness === undefined || inForce === undefined
-      ? {}
-      : { inForce: { since: invoked[witness], words: inForce } }),
-    ...(words.kind === 'impossible answer' && { hidden: rules.updatesAmong(shown) }),
+    ...(witness !== undefined &&
+      inForce !== undefined && { inForce: { since: invoked[witness], words: inForce } }),
+    ...(words.kind === 'impossible answer' && { hidden: rules.countUpdatesAmong(shown) }),
     shown: shown.map((call) => ({
       invoked: invoked[call],
       returned: calls.hasCrashed(call) ? null : returned[call],
@@ -143,6 +134,7 @@ function shorten(words: string): string {
     : `${words.slice(0, STATE_MAX / 4)} … ${words.slice(-STATE_MAX / 2)}`;
 }
 
+/** Each rule returns a finding if it recognizes the failure. `impossibleStep` always does, so it comes last. */
 class Rules {
   readonly #calls: Calls;
   readonly #machine: StateMachine;
@@ -157,24 +149,27 @@ class Rules {
     this.#evidence = evidence;
     this.#states = evidence.order === undefined ? [] : statesAlong(calls, machine, evidence.order);
     const { f } = calls.operation(evidence.culprit);
-    this.#subject = f === 'txn' ? 'a transaction' : READS.includes(f) ? f : this.text(evidence.culprit);
+    if (f === 'txn') this.#subject = 'a transaction';
+    else this.#subject = READS.includes(f) ? f : this.text(evidence.culprit);
   }
 
   /** Matches if the culprit shows an element twice although only one call added it. */
   duplicatedElement(): Finding | undefined {
     const { culprit, core } = this.#evidence;
     if (core.length > 1) return undefined;
-    for (const { list, value } of this.#steps(culprit, READS)) {
-      const twice = [...Map.groupBy(elementsOf(value), canonical).values()].find(({ length }) => length > 1);
-      if (twice === undefined) continue;
-      const element = { list, value: twice[0] };
-      const adders = this.#all().flatMap((call) =>
-        this.#steps(call, ADDS)
+    for (const { list, value } of this.#accesses(culprit, READS)) {
+      const repeats = [...Map.groupBy(elementsOf(value), canonical).values()].find(
+        ({ length }) => length > 1,
+      );
+      if (repeats === undefined) continue;
+      const element = { list, value: repeats[0] };
+      const adders = this.#allCalls().flatMap((call) =>
+        this.#accesses(call, ADDS)
           .filter((step) => isSame(step, element))
           .map(() => call),
       );
       if (adders.length !== 1) continue;
-      const times = twice.length === 2 ? 'twice' : `${twice.length} times`;
+      const times = repeats.length === 2 ? 'twice' : `${repeats.length} times`;
       return {
         kind: 'duplicated write',
         subject: this.#subject,
@@ -192,31 +187,39 @@ class Rules {
     // A counter has `add` too, but no elements.
     if (typeof this.#machine.initialValue === 'number') return undefined;
     const { culprit, core } = this.#evidence;
-    const all = this.#all();
-    const onlyGrows = all.every((call) => this.#isPure(call) || this.#steps(call, ADDS).length > 0);
+    const all = this.#allCalls();
+    const onlyGrows = all.every((call) => this.#isPure(call) || this.#accesses(call, ADDS).length > 0);
     // If other calls can remove elements, the element may be missing for a good reason.
     if (!onlyGrows && core.length !== 2) return undefined;
-    const added = this.#lacked(onlyGrows ? [...core, ...all] : core, (call) => this.#steps(call, ADDS));
+    const added = this.#findLackedElement(onlyGrows ? [...core, ...all] : core, (call) =>
+      this.#accesses(call, ADDS),
+    );
     const found =
-      added ?? this.#lacked(onlyGrows ? core : [], (call) => this.#steps(call, READS).flatMap(itemsOf));
+      added ??
+      this.#findLackedElement(onlyGrows ? core : [], (call) => this.#accesses(call, READS).flatMap(itemsOf));
     if (found === undefined) return undefined;
     const { witness, element } = found;
-    const last = all.findLast((call) => this.#steps(call, READS).some(({ list }) => list === element.list));
+    const lastRead = all.findLast((call) =>
+      this.#accesses(call, READS).some(({ list }) => list === element.list),
+    );
     const isLost =
-      onlyGrows && last !== undefined && this.#precedes(culprit, last) && this.#lacks(last)(element);
+      onlyGrows &&
+      lastRead !== undefined &&
+      this.#precedes(culprit, lastRead) &&
+      this.#createLackTest(lastRead)(element);
     const kind = isLost ? 'lost write' : 'stale read';
     const { result = null } = this.#calls.operation(culprit);
     // Only a collection has elements. Any other object, such as a string or a user's counter, misses an operation.
     if (added !== undefined && (result === null || typeof result === 'string')) {
       const expected = `a result that includes ${this.text(witness)}`;
       const got = result === null ? valueWords(result) : showElements(result, [element.value]);
-      return { ...this.#stale(witness, expected), mismatch: { expected, got }, kind, element };
+      return { ...this.#staleRead(witness, expected), mismatch: { expected, got }, kind, element };
     }
     const by = added === undefined ? 'which another read had seen' : 'which had been added';
     return {
       kind,
       subject: this.#subject,
-      predicate: `missed ${elementWords(element)}, ${by} ${this.#earlier(witness)}`,
+      predicate: `missed ${elementWords(element)}, ${by} ${this.#timeBeforeCulprit(witness)}`,
       mismatch: { expected: `a result with ${elementWords(element)}`, got: 'a result without it' },
       witness,
       element,
@@ -225,12 +228,12 @@ class Rules {
   }
 
   /** The first of these calls that precedes the culprit and has an element that the culprit lacks. */
-  #lacked(
+  #findLackedElement(
     calls: readonly number[],
-    elementsIn: (call: number) => Step[],
-  ): { witness: number; element: Step } | undefined {
+    elementsIn: (call: number) => Access[],
+  ): { witness: number; element: Access } | undefined {
     const { culprit } = this.#evidence;
-    const lacks = this.#lacks(culprit);
+    const lacks = this.#createLackTest(culprit);
     for (const witness of calls) {
       const element = this.#precedes(witness, culprit) ? elementsIn(witness).find(lacks) : undefined;
       if (element !== undefined) return { witness, element };
@@ -242,23 +245,23 @@ class Rules {
   earlierState(): Finding | undefined {
     const { culprit, core, order = [] } = this.#evidence;
     const needs = this.#cell(culprit)?.needs;
-    const fits = this.#states.findLastIndex((state) => this.#allows(state));
-    if (fits < 0 || (needs === undefined && !this.#isPure(culprit))) return undefined;
-    const source = order.slice(0, fits).findLast((call) => !this.#isPure(call));
-    const later = order.slice(fits).filter((call) => this.#precedes(call, culprit));
+    const lastFitting = this.#states.findLastIndex((state) => this.#allowsCulprit(state));
+    if (lastFitting < 0 || (needs === undefined && !this.#isPure(culprit))) return undefined;
+    const source = order.slice(0, lastFitting).findLast((call) => !this.#isPure(call));
+    const later = order.slice(lastFitting).filter((call) => this.#precedes(call, culprit));
     // Other orders are possible, so only the core and real time can prove that a call comes after the earlier state.
     const overwrites = (call: number): boolean =>
       this.#cell(call)?.leaves !== undefined && (source === undefined || this.#precedes(source, call));
-    const proven =
+    const provenLater =
       core.length === 2 || needs !== undefined ? later.filter((call) => core.includes(call)) : [];
     const witness =
-      proven.findLast((call) => !this.#isPure(call)) ?? later.findLast(overwrites) ?? proven.at(-1);
+      provenLater.findLast((call) => !this.#isPure(call)) ?? later.findLast(overwrites) ?? provenLater.at(-1);
     if (witness === undefined || core.length === 1) return undefined;
     const after = this.#states[order.indexOf(witness) + 1];
     const value = this.#valueAfter(witness);
     const state = value === undefined || !isShort(value) ? this.#contrast(after) : valueWords(value);
     const expected = after === this.#states.at(-1) ? state : `${state} or a later value`;
-    return { ...this.#stale(witness, expected), source: needs === undefined ? undefined : source };
+    return { ...this.#staleRead(witness, expected), source: needs === undefined ? undefined : source };
   }
 
   /** Like `earlierState`, but from the core alone, for a register whose history is too long to find an order. */
@@ -269,12 +272,12 @@ class Rules {
     for (const witness of core.filter((call) => this.#precedes(call, culprit)).toReversed()) {
       const value = this.#valueAfter(witness);
       if (value !== undefined && !equal(value, needs))
-        return this.#stale(witness, `${valueWords(value)} or a later value`);
+        return this.#staleRead(witness, `${valueWords(value)} or a later value`);
     }
     return undefined;
   }
 
-  #stale(witness: number, expected: string): Finding {
+  #staleRead(witness: number, expected: string): Finding {
     const value = this.#valueAfter(witness);
     const finished = `${this.text(witness)}, which had finished`;
     const seen =
@@ -284,7 +287,7 @@ class Rules {
     return {
       kind: 'stale read',
       subject: this.#subject,
-      predicate: `${this.#isPure(witness) ? seen : `missed ${finished}`} ${this.#earlier(witness)}`,
+      predicate: `${this.#isPure(witness) ? seen : `missed ${finished}`} ${this.#timeBeforeCulprit(witness)}`,
       mismatch: this.#mismatch(expected),
       witness,
       inForce: expected,
@@ -315,17 +318,20 @@ class Rules {
   /** Matches if two reads saw different values, and no call can have changed one into the other. */
   disagreeingReads(): Finding | undefined {
     const { culprit, core } = this.#evidence;
-    const [one, other] = core.map((call) => (this.#isPure(call) ? this.#cell(call)?.needs : undefined));
-    if (core.length !== 2 || !core.includes(culprit) || one === undefined || other === undefined)
+    const [firstValue, secondValue] = core.map((call) =>
+      this.#isPure(call) ? this.#cell(call)?.needs : undefined,
+    );
+    if (core.length !== 2 || !core.includes(culprit) || firstValue === undefined || secondValue === undefined)
       return undefined;
-    const interferes = (call: number): boolean => {
-      if (this.#isPure(call) || core.every((read) => this.#precedes(call, read))) return false;
-      const { leaves = one } = this.#cell(call) ?? {};
-      return (
-        !core.every((read) => this.#precedes(read, call)) && (equal(leaves, one) || equal(leaves, other))
-      );
+    const mayExplainBoth = (call: number): boolean => {
+      const isBeforeBoth = core.every((read) => this.#precedes(call, read));
+      const isAfterBoth = core.every((read) => this.#precedes(read, call));
+      if (this.#isPure(call) || isBeforeBoth || isAfterBoth) return false;
+      // A call that does not declare its value may have written either.
+      const { leaves = firstValue } = this.#cell(call) ?? {};
+      return equal(leaves, firstValue) || equal(leaves, secondValue);
     };
-    if (equal(one, other) || this.#all().some(interferes)) return undefined;
+    if (equal(firstValue, secondValue) || this.#allCalls().some(mayExplainBoth)) return undefined;
     const witness = core[1 - core.indexOf(culprit)];
     return {
       kind: 'impossible answer',
@@ -340,7 +346,7 @@ class Rules {
     const { culprit, core, reason, order = [] } = this.#evidence;
     const base = { kind: 'impossible answer', subject: this.text(culprit) } as const;
     const last = this.#states.at(-1);
-    if (last === undefined || this.#allows(last))
+    if (last === undefined || this.#allowsCulprit(last))
       return { ...base, predicate: `is impossible in any order of the operations${reason && `: ${reason}`}` };
     const state = this.#contrast(last);
     const needs = this.#cell(culprit)?.needs;
@@ -369,7 +375,7 @@ class Rules {
   writerOf(reader: number): number | undefined {
     const needs = this.#isPure(reader) ? this.#cell(reader)?.needs : undefined;
     if (needs === undefined) return undefined;
-    return this.#all().findLast((call) => {
+    return this.#allCalls().findLast((call) => {
       const leaves =
         this.#precedes(reader, call) || this.#isPure(call) ? undefined : this.#cell(call)?.leaves;
       return leaves !== undefined && equal(leaves, needs);
@@ -387,7 +393,7 @@ class Rules {
       return [];
     const isOld = (value: Json | undefined): boolean => value !== undefined && equal(value, old);
     const reads: number[] = [];
-    for (const call of this.#all().filter((other) => !this.#precedes(other, write))) {
+    for (const call of this.#allCalls().filter((other) => !this.#precedes(other, write))) {
       const { needs, lacks, leaves } = this.#cell(call) ?? {};
       if (!this.#isPure(call) && isOld(leaves)) return [];
       if (this.#calls.hasCrashed(call) || this.#precedes(call, culprit)) continue;
@@ -398,30 +404,36 @@ class Rules {
   }
 
   /** The number of other calls that may have changed the state from the first of these calls to the culprit. */
-  updatesAmong(shown: readonly number[]): number {
-    const [first, { culprit }] = [Math.min(...shown), this.#evidence];
+  countUpdatesAmong(shown: readonly number[]): number {
+    const { culprit } = this.#evidence;
+    const first = Math.min(...shown);
     const isAmong = (call: number): boolean => !this.#precedes(call, first) && !this.#precedes(culprit, call);
-    return this.#all().filter((call) => isAmong(call) && !shown.includes(call) && !this.#isPure(call)).length;
+    return this.#allCalls().filter((call) => isAmong(call) && !shown.includes(call) && !this.#isPure(call))
+      .length;
   }
 
   /** The call in words. A long read keeps `element`, or else the part that contradicts the other calls. */
-  text(call: number, element?: Step): string {
+  text(call: number, element?: Access): string {
     return this.listLongReads(call).reduce(
       (text, read) => insertExcerpt(text, read.value, this.#excerpt(call, read, element)),
       this.#describe(call),
     );
   }
 
-  listLongReads(call: number): Step[] {
-    return this.#steps(call, READS).filter(({ value }) => !isShort(value));
+  listLongReads(call: number): Access[] {
+    return this.#accesses(call, READS).filter(({ value }) => !isShort(value));
   }
 
-  #excerpt(call: number, { list, value }: Step, element?: Step): string {
+  /**
+   * Shortens a long read to the most telling part: the given element, elements that the core adds, the difference from
+   * another read, an element that nothing added, or the difference from the state, in this order.
+   */
+  #excerpt(call: number, { list, value }: Access, element?: Access): string {
     if (element !== undefined)
       return element.list === list ? showElements(value, [element.value]) : show(value);
     const listValues = (calls: readonly number[], functions: readonly string[]): Json[] =>
       calls
-        .flatMap((other) => this.#steps(other, functions))
+        .flatMap((other) => this.#accesses(other, functions))
         .filter((step) => step.list === list)
         .map((step) => step.value);
     const others = this.#evidence.core.filter((other) => other !== call);
@@ -429,7 +441,7 @@ class Rules {
     if (addedInCore.length > 0) return showElements(value, addedInCore);
     const otherRead = listValues(others, READS).at(-1);
     if (otherRead !== undefined) return showDifference(value, otherRead);
-    const begun = this.#all().filter((other) => !this.#precedes(call, other));
+    const begun = this.#allCalls().filter((other) => !this.#precedes(call, other));
     const initial = elementsOf(findCounterpart(this.#machine, this.#machine.initial, value));
     const added = new Set([...initial, ...listValues(begun, ADDS)].map(canonical));
     const unexpected = elementsOf(value).find((item) => !added.has(canonical(item)));
@@ -444,7 +456,8 @@ class Rules {
   }
 
   #describe(call: number): string {
-    const [{ model }, operation] = [this.#machine, this.#calls.operation(call)];
+    const { model } = this.#machine;
+    const operation = this.#calls.operation(call);
     // An object with one value has one key, which would only lengthen the sentence.
     const { key: _, ...keyless } = operation;
     return guarded(model, 'describe', operation, () =>
@@ -453,11 +466,12 @@ class Rules {
   }
 
   #cell(call: number): CellAccess | undefined {
-    const [{ model }, operation] = [this.#machine, this.#calls.operation(call)];
+    const { model } = this.#machine;
+    const operation = this.#calls.operation(call);
     return guarded(model, 'cell', operation, () => model.cell?.(operation));
   }
 
-  #all(): number[] {
+  #allCalls(): number[] {
     return [...this.#calls.columns.invoked.keys()];
   }
 
@@ -465,7 +479,7 @@ class Rules {
     return this.#machine.isPure(this.#machine.classesOf(this.#calls)[call]);
   }
 
-  #allows(state: number): boolean {
+  #allowsCulprit(state: number): boolean {
     return (
       this.#machine.step(state, this.#machine.classesOf(this.#calls)[this.#evidence.culprit]) !== ILLEGAL
     );
@@ -476,7 +490,7 @@ class Rules {
   }
 
   /** How long before the culprit began this call returned. Gives no duration if the times are only indices. */
-  #earlier(call: number): string {
+  #timeBeforeCulprit(call: number): string {
     const { invoked, returned, invokedAt, returnedAt } = this.#calls.columns;
     const { culprit } = this.#evidence;
     const nanos = invokedAt[culprit] - returnedAt[call];
@@ -484,19 +498,19 @@ class Rules {
   }
 
   /** What the call added, or what it read. */
-  #steps(call: number, functions: readonly string[]): Step[] {
+  #accesses(call: number, functions: readonly string[]): Access[] {
     const { f, argument, result } = this.#calls.operation(call);
     const value = functions === READS ? result : argument;
     if (f !== 'txn') return value !== undefined && functions.includes(f) ? [{ list: undefined, value }] : [];
     const steps = elementsOf(value ?? null).map(elementsOf);
-    return steps.flatMap(([name, list, own = null]) =>
-      functions.some((one) => one === name) ? [{ list, value: own }] : [],
+    return steps.flatMap(([name, list, stepValue = null]) =>
+      functions.some((wanted) => wanted === name) ? [{ list, value: stepValue }] : [],
     );
   }
 
   /** Returns a test of whether the list, set or text that the call read lacks an element. */
-  #lacks(call: number): (element: Step) => boolean {
-    const reads = this.#steps(call, READS).map((read) => ({
+  #createLackTest(call: number): (element: Access) => boolean {
+    const reads = this.#accesses(call, READS).map((read) => ({
       ...read,
       has: new Set(elementsOf(read.value).map(canonical)),
     }));
@@ -515,14 +529,14 @@ export function elementsOf(value: Json): readonly Json[] {
   return (isJsonObject(value) ? setElements(value) : undefined) ?? [];
 }
 
-function itemsOf({ list, value }: Step): Step[] {
+function itemsOf({ list, value }: Access): Access[] {
   return elementsOf(value).map((item) => ({ list, value: item }));
 }
 
-const isSame = (a: Step, b: Step): boolean => a.list === b.list && equal(a.value, b.value);
+const isSame = (a: Access, b: Access): boolean => a.list === b.list && equal(a.value, b.value);
 
 const valueWords = (value: Json): string => (value === null ? 'nothing' : show(value));
 
-function elementWords({ list, value }: Step): string {
+function elementWords({ list, value }: Access): string {
   return `element ${show(value)}${list === undefined ? '' : ` of list ${show(list)}`}`;
 }

@@ -3,8 +3,8 @@
  * the longest order with the calls that cannot follow it.
  *
  * An explanation costs about as much as the verdict. The cost is counted in steps (trials.ts) and not in time, so
- * the explanation is the same on every machine and in every run. When the steps run out, the evidence is less sharp
- * and says so: the prefix may not be the shortest, the core may not be minimal.
+ * the explanation is the same on every machine. When the steps run out, the prefix may not be the shortest and the core
+ * may not be minimal, and the evidence says so.
  */
 import type { Calls } from '../calls.ts';
 import type { Decider } from '../decide.ts';
@@ -58,20 +58,24 @@ export class Explainer {
   /** Explains that there is no order. The evidence does not depend on the algorithm that found this out. */
   failure(found: Found, algorithm: Algorithm): Explanation {
     const { steps } = this.#limits;
-    const prefixes = this.#trials(this.#calls, PREFIX_SHARE * steps);
-    const isUsual = algorithm === 'auto' || found.kind === 'monitor';
-    const whole = isUsual ? found : (prefixes.decide(this.#calls) ?? found);
+    const prefixTrials = this.#trials(this.#calls, PREFIX_SHARE * steps);
+    // The result of another search is replaced by that of `auto`, so that all algorithms give the same evidence.
+    const isFromAuto = algorithm === 'auto' || found.kind === 'monitor';
+    const whole = isFromAuto ? found : (prefixTrials.decide(this.#calls) ?? found);
     const prefix = shortestFailingPrefix(this.#calls, whole, (calls, verdictOnly) =>
-      prefixes.decide(calls, verdictOnly),
+      prefixTrials.decide(calls, verdictOnly),
     );
-    const selections = this.#trials(this.#prefixUpTo(prefix.last), prefixes.stepsLeft + CORE_SHARE * steps);
-    const core = this.#coreOf(prefix, selections);
-    const isSuspect =
+    const selections = this.#trials(
+      this.#prefixUpTo(prefix.last),
+      prefixTrials.stepsLeft + CORE_SHARE * steps,
+    );
+    const core = this.#findCore(prefix, selections);
+    const isLastCallInvolved =
       prefix.isExact || prefix.contradictions.some(({ conflict }) => conflict.includes(prefix.last));
-    if (!isSuspect && core.core.length === 0) {
-      // The call that ends such a prefix may be innocent. All that is known is how far the search got.
+    if (!isLastCallInvolved && core.core.length === 0) {
+      // The call that ends the prefix may be unrelated to the failure. All that is known is how far the search got.
       const reached =
-        whole.kind === 'search' && afterOrder(this.#calls, this.#decider.machine, whole.search.longest());
+        whole.kind === 'search' ? afterOrder(this.#calls, this.#decider.machine, whole.search.longest()) : {};
       return { ...NOTHING_EXPLAINED, ...reached, failedAt: prefix.last };
     }
     const longest = longestOrder(this.#calls, this.#decider, prefix, {
@@ -97,7 +101,7 @@ export class Explainer {
   }
 
   /** Reports how far a search got before a limit ended it. */
-  soFar(search: Search): Explanation {
+  partialProgress(search: Search): Explanation {
     return {
       ...NOTHING_EXPLAINED,
       ...afterOrder(this.#calls, this.#decider.machine, search.longest()),
@@ -111,11 +115,11 @@ export class Explainer {
 
   #prefixUpTo(last: number): Calls {
     const prefix = prefixUpTo(this.#calls, last);
-    this.#decider.machine.share(this.#calls, prefix, (call) => call);
+    this.#decider.machine.shareClasses(this.#calls, prefix, (call) => call);
     return prefix;
   }
 
-  #coreOf(prefix: FailingPrefix, selections: Trials): Core & Pick<Explanation, 'reason'> {
+  #findCore(prefix: FailingPrefix, selections: Trials): Core & Pick<Explanation, 'reason'> {
     const { last, isExact, contradictions } = prefix;
     // The shortest failing prefix has an order without the call whose return ends it. So the core needs that call.
     const needed = isExact ? last : undefined;

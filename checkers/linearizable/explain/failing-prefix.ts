@@ -10,7 +10,7 @@ import { orderBy } from '../monitors/order.ts';
 import { type Found, isFailure } from './trials.ts';
 
 /** The prefixes to try before bisecting, as offsets from the return at which a search failed. */
-const DISTANCES = [0, -1, 1, 4, 16, 64];
+const PROBE_OFFSETS = [0, -1, 1, 4, 16, 64];
 
 /** The search for a shorter prefix gives up after this many undecided ones. */
 const UNDECIDED_MAX = 2;
@@ -47,30 +47,35 @@ export function shortestFailingPrefix(
   const returns = orderBy(calls.columns.returned).subarray(0, calls.completed);
   assert(returns.length > 0, 'a failing history must have a completed call');
   const contradictions: Contradiction[] = [];
-  const suspects: number[] = [];
-  const learn = (found: Found): void => {
+  const likelyRanks: number[] = [];
+  const addLikelyRanks = (found: Found): void => {
     if (found.kind === 'search') {
-      suspects.push(...DISTANCES.map((distance) => found.search.position + distance));
+      likelyRanks.push(...PROBE_OFFSETS.map((distance) => found.search.position + distance));
     } else if (!found.verdict.valid) {
       contradictions.push(found.verdict);
-      suspects.push(...endsOf(found.verdict, returns));
+      likelyRanks.push(...ranksAround(found.verdict, returns));
     }
   };
-  learn(whole);
-  let [passes, fails] = [certainlyPasses(whole, returns), returns.length - 1];
+  addLikelyRanks(whole);
+  // Bisect: the prefix of rank `passes` has an order, and that of rank `fails` has none. Rank -1 is the empty prefix.
+  let passes = lastPassingRank(whole, returns);
+  let fails = returns.length - 1;
   const undecided: number[] = [];
   let before = passes === -1 ? undefined : whole;
   while (fails - passes > 1 && undecided.length < UNDECIDED_MAX) {
     const isOpen = (rank: number): boolean => rank > passes && rank < fails && !undecided.includes(rank);
-    const rank = suspects.find(isOpen) ?? (passes + fails) >> 1;
-    const found = decide(prefixUpTo(calls, returns[rank]), rank === passes + 1);
+    const rank = likelyRanks.find(isOpen) ?? (passes + fails) >> 1;
+    // If this prefix fails, it is the shortest, so the position of the failure is not needed as a hint.
+    const verdictOnly = rank === passes + 1;
+    const found = decide(prefixUpTo(calls, returns[rank]), verdictOnly);
     if (found === undefined) {
       undecided.push(rank);
     } else if (isFailure(found) === true) {
       fails = rank;
-      learn(found);
+      addLikelyRanks(found);
     } else {
-      [passes, before] = [rank, found];
+      passes = rank;
+      before = found;
     }
   }
   const isExact = fails - passes === 1;
@@ -81,7 +86,7 @@ export function shortestFailingPrefix(
  * Prefixes to try for a contradiction. For each of its calls, the last to return first: the prefix just before the
  * call's return, which may pass, and the prefix up to that return.
  */
-function endsOf({ conflict }: Contradiction, returns: Int32Array): readonly number[] {
+function ranksAround({ conflict }: Contradiction, returns: Int32Array): readonly number[] {
   const calls = new Set(conflict);
   const ranks = Array.from(returns.keys()).filter((rank) => calls.has(returns[rank]));
   return ranks.reverse().flatMap((rank) => [rank - 1, rank]);
@@ -91,7 +96,7 @@ function endsOf({ conflict }: Contradiction, returns: Int32Array): readonly numb
  * The rank of the last return up to which the prefix certainly passes. A search that failed at a return had an
  * order that got past all returns before it.
  */
-function certainlyPasses(found: Found, returns: Int32Array): number {
+function lastPassingRank(found: Found, returns: Int32Array): number {
   const failedAt = found.kind === 'search' ? found.search.failedAt : undefined;
   return failedAt === undefined ? -1 : returns.indexOf(failedAt) - 1;
 }

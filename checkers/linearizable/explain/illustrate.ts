@@ -21,7 +21,9 @@ import { callAt } from '../../common/blame.ts';
 type Order = Pick<LongestOrder, 'order' | 'stuck'>;
 
 /** Limits in steps and not in time, so that the evidence is the same on every machine. */
-const STEPS = { base: 500_000, opinionACall: 100, orderACall: 400 };
+const BASE_STEPS = 500_000;
+const SECOND_OPINION_STEPS_PER_CALL = 100;
+const ORDER_STEPS_PER_CALL = 400;
 /** Algorithms for a second opinion. `wgl` shares no search code with the others, but is too slow for long histories. */
 const SECOND_ALGORITHMS = ['wgl', 'stream', 'frontier'] as const;
 
@@ -52,9 +54,9 @@ export function pictureOf(
   if (culprit === undefined) return {};
   const lanes = processLanes(calls, (call) => callMark(call, call === culprit, texts.get(call.invoke.index)));
   const { hidden = 0 } = diagnosis;
-  const isWhole = core.every(({ invoked }) => texts.has(invoked));
+  const showsWholeCore = core.every(({ invoked }) => texts.has(invoked));
   const title =
-    `${isWhole ? 'The' : 'Some of the'} operations that show the violation` +
+    `${showsWholeCore ? 'The' : 'Some of the'} operations that show the violation` +
     (key === null ? '' : `, on key ${show(key)}`) +
     (hidden === 0 ? '' : ` (not shown: ${plural(hidden, 'other update')} in this period)`);
   return {
@@ -63,6 +65,7 @@ export function pictureOf(
   };
 }
 
+/** A lane that shows the value which the culprit should have seen, from the call that established it. */
 function valueLane({ inForce }: Diagnosis, calls: readonly Call[], culprit: Call): Lane[] {
   const since = calls.find(({ invoke }) => invoke.index === inForce?.since);
   if (inForce === undefined || since === undefined || culprit.completion === undefined) return [];
@@ -76,7 +79,7 @@ function valueLane({ inForce }: Diagnosis, calls: readonly Call[], culprit: Call
 }
 
 /** The longest order with its states, and a second opinion. Empty if the model fails here; the verdict stands. */
-export function proofOf(
+export function buildProof(
   key: KeyResult,
   part: Part,
   model: StartedModel,
@@ -85,7 +88,7 @@ export function proofOf(
   try {
     const decider = new Decider(modelOfPart(model, part));
     const { calls } = part;
-    return { ...walk(key, calls, decider, limits), ...secondOpinion(key, calls, decider, limits) };
+    return { ...orderWithStates(key, calls, decider, limits), ...secondOpinion(key, calls, decider, limits) };
   } catch (error) {
     if (error instanceof ModelError) return {};
     throw error;
@@ -93,7 +96,7 @@ export function proofOf(
 }
 
 /** The order that leads up to the culprit. Empty if none was found: a shorter order would blame the wrong operation. */
-function walk(
+function orderWithStates(
   key: KeyResult,
   calls: Calls,
   decider: Decider,
@@ -129,9 +132,9 @@ function orderIn({ linearization, stuck }: KeyResult, { columns: { invoked } }: 
 
 /** Searches again with a larger budget, because an explanation has too few steps to order a long history. */
 function orderUpTo(last: number, calls: Calls, decider: Decider, limits: SearchLimits): Order {
-  const generous = { ...limits, steps: STEPS.base + STEPS.orderACall * calls.length };
-  const before = new Trials(calls, decider, generous).decide(calls.before(calls.columns.returned[last]));
-  return longestOrder(calls, decider, { last, before }, generous);
+  const largerLimits = { ...limits, steps: BASE_STEPS + ORDER_STEPS_PER_CALL * calls.length };
+  const before = new Trials(calls, decider, largerLimits).decide(calls.before(calls.columns.returned[last]));
+  return longestOrder(calls, decider, { last, before }, largerLimits);
 }
 
 /** Checks the failing prefix with a search other than the one that gave the verdict. */
@@ -144,7 +147,7 @@ function secondOpinion(
   const calls = prefix === null ? all : all.before(prefix.end + 1);
   const others = SECOND_ALGORITHMS.filter((name) => !by.includes(name));
   for (const algorithm of others) {
-    const steps = STEPS.base + (algorithm === 'wgl' ? 0 : STEPS.opinionACall * calls.length);
+    const steps = BASE_STEPS + (algorithm === 'wgl' ? 0 : SECOND_OPINION_STEPS_PER_CALL * calls.length);
     const found = decider.decide(calls, { ...limits, steps, algorithm, without: new Set() });
     const fails = found.kind === 'search' ? isFailure(found) : undefined;
     if (fails !== undefined) return { secondOpinion: { algorithm, valid: !fails } };

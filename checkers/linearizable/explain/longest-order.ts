@@ -38,19 +38,22 @@ export function longestOrder(
 ): LongestOrder {
   const { machine } = decider;
   const end = calls.columns.returned[last];
-  const matters = matteringBefore(calls, machine, end);
-  const known = found === undefined ? undefined : orderIn(found);
-  // A replay takes less time than preparing a search, if the state is one value and cannot grow.
+  const isRelevant = createRelevanceTest(calls, machine, end);
+  const recorded = found === undefined ? undefined : recordedOrder(found);
+  // Try the recorded order first. Its replay needs no limit if the state is one value, which cannot grow.
   const isCheap = machine.model.cell !== undefined && machine.model.foresee === undefined;
   const steps = isCheap ? Infinity : limits.steps;
   const isLegal = (order: readonly number[]): boolean =>
     stateAfter(calls, machine, order, { ...limits, steps }) !== ILLEGAL;
-  const legal = known && (isCheap ? [known, known.filter(matters)] : [known]).find(isLegal);
+  const candidates = recorded === undefined ? [] : [recorded];
+  if (recorded !== undefined && isCheap) candidates.push(recorded.filter(isRelevant));
+  const legal = candidates.find(isLegal);
   if (legal !== undefined) return afterOrder(calls, machine, legal);
-  const picked = Array.from(calls.columns.invoked.keys()).filter(matters);
+  // Search the calls that began before `end`. Those that were still open there count as crashed.
+  const picked = Array.from(calls.columns.invoked.keys()).filter(isRelevant);
   const before = calls.pick(picked);
   before.columns.returned.forEach((at, place, returned) => (returned[place] = at < end ? at : NEVER));
-  machine.share(calls, before, (place) => picked[place]);
+  machine.shareClasses(calls, before, (place) => picked[place]);
   // If all these calls have an order, a search with a look-ahead finds it soonest. If they have none, a look-ahead
   // would prune the longest order, so the second search runs without it.
   const complete = search(before, decider.machineFor(before), new Set(), limits);
@@ -68,7 +71,7 @@ export function longestOrder(
  * The order that the search or monitor recorded, if any. It may contain calls that were still open, with answers that
  * differ from those they got later.
  */
-function orderIn(found: Found): readonly number[] | undefined {
+function recordedOrder(found: Found): readonly number[] | undefined {
   if (found.kind === 'search') return found.search.longest();
   return found.verdict.valid ? found.verdict.order?.() : undefined;
 }
@@ -92,7 +95,7 @@ function search(
  * Selects the calls that began before `end`. A call that was still open then need not take effect, but if it does, it
  * has its recorded answer. So open calls that never change the state are left out.
  */
-function matteringBefore(calls: Calls, machine: StateMachine, end: number): (call: number) => boolean {
+function createRelevanceTest(calls: Calls, machine: StateMachine, end: number): (call: number) => boolean {
   const { invoked, returned } = calls.columns;
   const classes = machine.classesOf(calls);
   return (call) => invoked[call] < end && (returned[call] < end || !machine.isPure(classes[call]));
@@ -117,10 +120,11 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
   const forbidden = next.filter((call) => step(state, call) === ILLEGAL);
   const result = forbidden.length > 0 ? calls.operation(forbidden[0]).result : undefined;
   const inWords = contrastState(machine, state, result);
-  const [stuck, why] =
+  const stuck = forbidden.length > 0 ? forbidden : next;
+  const why =
     forbidden.length > 0
-      ? [forbidden, `not allowed in the state ${inWords}`]
-      : [next, 'allowed here, but does not lead to a longer valid order'];
+      ? `not allowed in the state ${inWords}`
+      : 'allowed here, but does not lead to a longer valid order';
   const explain = (call: number): string =>
     [why, machine.findRejection(state, classes[call])].filter(Boolean).join(': ');
   return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why: explain(call) })) };

@@ -46,8 +46,8 @@ export class Minimizer {
   readonly #machine: StateMachine;
   readonly #selections: Selections;
   readonly #needed: number | undefined;
-  /** The calls that are not pure, and so may have changed the state. */
-  readonly #effective: readonly number[];
+  /** The calls that are not pure. */
+  readonly #updates: readonly number[];
 
   /** @param needed a call that certainly cannot be left out, if one is known */
   constructor(calls: Calls, machine: StateMachine, selections: Selections, needed?: number) {
@@ -56,7 +56,7 @@ export class Minimizer {
     this.#selections = selections;
     this.#needed = needed;
     const classes = machine.classesOf(calls);
-    this.#effective = Array.from(classes.keys()).filter((call) => !machine.isPure(classes[call]));
+    this.#updates = Array.from(classes.keys()).filter((call) => !machine.isPure(classes[call]));
   }
 
   /** The core of all calls. Empty if no smaller set of calls is known to fail. */
@@ -66,9 +66,9 @@ export class Minimizer {
     const lastFirst = completed.toSorted((a, b) => returned[b] - returned[a]);
     for (let size = FIRST_WINDOW; size < completed.length; size *= WINDOW_GROWTH) {
       const window = this.#candidates(lastFirst.slice(0, size).sort((a, b) => a - b));
-      if (this.#isPossible(window.calls, window) === false) return this.#smallest(window);
+      if (this.#isPossible(window.calls, window) === false) return this.#findCoreIn(window);
     }
-    const { core, coreIsMinimal } = this.#smallest(this.#candidates(completed));
+    const { core, coreIsMinimal } = this.#findCoreIn(this.#candidates(completed));
     return { core: coreIsMinimal || core.length < completed.length ? core : [], coreIsMinimal };
   }
 
@@ -76,6 +76,7 @@ export class Minimizer {
   minimizeConflict(conflict: readonly number[]): Core | undefined {
     const known = conflict.filter((call) => call < this.#calls.length);
     const calls = this.#completed(known);
+    // First prove the conflict with only its own calls. That is cheap, and often shows that it is minimal too.
     const alone = { calls, others: known.filter((call) => this.#calls.hasCrashed(call)) };
     if (this.#isPossible(calls, alone) !== false) return undefined;
     if (calls.every((call) => this.#selections.isPossible(without(calls, call), alone.others) === true)) {
@@ -85,23 +86,23 @@ export class Minimizer {
     const isPossible = this.#isPossible(calls, candidates);
     // If the other calls can give the conflict an order, they can do so for each subset too. So it cannot shrink.
     return isPossible === false
-      ? this.#smallest(candidates)
+      ? this.#findCoreIn(candidates)
       : { core: calls, coreIsMinimal: isPossible === true };
   }
 
   /** The core within failing candidates: a pair if a pair suffices. */
-  #smallest(candidates: Candidates): Core {
+  #findCoreIn(candidates: Candidates): Core {
     const { calls } = candidates;
     const needed = this.#needed;
-    if (needed === undefined || calls.length > PAIRED_MAX) return this.#thinned(candidates);
+    if (needed === undefined || calls.length > PAIRED_MAX) return this.#removeUnneeded(candidates);
     if (this.#isPossible([needed], candidates) === false) return { core: [needed], coreIsMinimal: true };
     const pairs = without(calls, needed).map((call) => [call, needed].sort((a, b) => a - b));
     const pair = pairs.findLast((each) => this.#isPossible(each, candidates) === false);
-    return pair === undefined ? this.#thinned(candidates) : { core: pair, coreIsMinimal: true };
+    return pair === undefined ? this.#removeUnneeded(candidates) : { core: pair, coreIsMinimal: true };
   }
 
   /** Leaves out as many candidates as possible: first halves, then quarters, finally single calls. */
-  #thinned(candidates: Candidates): Core {
+  #removeUnneeded(candidates: Candidates): Core {
     let core = candidates.calls;
     for (let size = core.length >> 1; size >= 1; size >>= 1) {
       for (let start = 0; start < core.length && size < core.length;) {
@@ -117,18 +118,21 @@ export class Minimizer {
 
   /** Whether the required calls have an order if every other call of the candidates may take effect or not. */
   #isPossible(required: readonly number[], { calls, others }: Candidates): boolean | undefined {
-    const own = new Set(required);
-    if (this.#needed !== undefined && !own.has(this.#needed)) return true;
-    return this.#selections.isPossible(required, [...others, ...calls.filter((call) => !own.has(call))]);
+    const requiredSet = new Set(required);
+    if (this.#needed !== undefined && !requiredSet.has(this.#needed)) return true;
+    return this.#selections.isPossible(required, [
+      ...others,
+      ...calls.filter((call) => !requiredSet.has(call)),
+    ]);
   }
 
   /** The calls as candidates, with the other calls on the same values that can affect the state that they meet. */
   #candidates(calls: readonly number[]): Candidates {
-    const own = new Set(calls);
-    const clusters = new Clusters(this.#calls, this.#machine, [...new Set([...this.#effective, ...calls])]);
+    const candidateSet = new Set(calls);
+    const clusters = new Clusters(this.#calls, this.#machine, [...new Set([...this.#updates, ...calls])]);
     const wanted = new Set(calls.map((call) => clusters.of(call)));
-    const others = this.#effective.filter(
-      (call) => !own.has(call) && (wanted.has(clusters.of(call)) || clusters.isBlank(call)),
+    const others = this.#updates.filter(
+      (call) => !candidateSet.has(call) && (wanted.has(clusters.of(call)) || clusters.concernsNoValue(call)),
     );
     const begun = this.#calls.columns.invoked[calls[0]];
     return { calls, others: this.#selections.essential(others, begun) };

@@ -19,8 +19,8 @@ import { insertExcerpt, showElements } from '../../common/excerpt.ts';
 
 const WRITES = ['write', 'put', 'append', 'add', 'cas'];
 
-/** Returns a function that gives the better fields for the problem of a key, if there are any. */
-export function wrongReads(
+/** Returns a function that gives fields to override in the problem of a key, or none if neither kind applies. */
+export function createWrongReadExplainer(
   history: History,
   { model, init }: StartedModel,
 ): (key: KeyResult) => Partial<Problem> {
@@ -31,12 +31,14 @@ export function wrongReads(
     const calls = byKey.get(canonical(key)) ?? [];
     const read = calls.find(({ invoke }) => invoke.index === diagnosis.culprit.invoked);
     if (read === undefined || !hasAnswer(read)) return {};
-    return model === counter ? wrongSum(read, calls, core, asDecimal(init ?? 0)) : failedWrite(read, calls);
+    return model === counter
+      ? explainWrongSum(read, calls, core, asDecimal(init ?? 0))
+      : explainFailedWrite(read, calls);
   };
 }
 
-/** Counts from the latest start that shows the read to be wrong. */
-function wrongSum(
+/** Adds up from the latest earlier read that shows the sum to be wrong, or else from the initial value. */
+function explainWrongSum(
   read: Answered,
   calls: readonly Call[],
   core: KeyResult['core'],
@@ -47,7 +49,8 @@ function wrongSum(
   const inCore = earlier.findLast(({ invoke }) => core.some(({ invoked }) => invoked === invoke.index));
   for (const start of new Set([earlier.at(-1) ?? init, inCore ?? init, init])) {
     const tally = tallyOf(read, start, adds);
-    const [expected, got] = [brokenBound(tally), show(read.completion.value)];
+    const expected = brokenBound(tally);
+    const got = show(read.completion.value);
     if (expected === undefined) continue;
     return {
       ...explainSum(tally, earlier.at(-1)),
@@ -67,14 +70,14 @@ function foundBy({ invoke, completion }: Answered): Json | undefined {
   return invoke.f === 'cas' && completion.value !== false ? elementsOf(invoke.value).at(0) : undefined;
 }
 
-function failedWrite(read: Answered, calls: readonly Call[]): Partial<Problem> {
+function explainFailedWrite(read: Answered, calls: readonly Call[]): Partial<Problem> {
   const begun = calls.filter(({ invoke }) => WRITES.includes(invoke.f) && invoke.index < returnOf(read));
   const writers = Map.groupBy(begun, (call) => canonical(writtenBy(call)));
   const value = foundBy(read);
   if (value === undefined) return {};
   const write = [value, ...elementsOf(value)]
     .map((seen) => writers.get(canonical(seen)))
-    .find((own) => own?.every(({ completion }) => completion?.type === 'fail'))
+    .find((sameValueWrites) => sameValueWrites?.every(({ completion }) => completion?.type === 'fail'))
     ?.at(-1);
   if (write === undefined) return {};
   const { invoke, completion } = write;

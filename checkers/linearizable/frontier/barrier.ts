@@ -6,7 +6,7 @@ import type { Calls } from '../calls.ts';
 import { NO_VALUE, type Uses } from './uses.ts';
 
 /** A position before every return, for the initial value. */
-const AT_FIRST = -1;
+const BEFORE_HISTORY = -1;
 /** The position of something that has not happened. It is before all others. */
 const NOT_YET = -2;
 
@@ -16,25 +16,25 @@ const NOT_YET = -2;
  */
 class LatestCalls {
   #value = NO_VALUE;
-  #begun = NOT_YET;
-  #begunOther = NOT_YET;
+  #latest = NOT_YET;
+  #latestWithOtherValue = NOT_YET;
 
-  add(value: number, begun: number): void {
+  add(value: number, invoked: number): void {
     if (value === NO_VALUE) return;
     if (value === this.#value) {
-      this.#begun = Math.max(this.#begun, begun);
-    } else if (begun > this.#begun) {
-      this.#begunOther = this.#begun;
-      this.#begun = begun;
+      this.#latest = Math.max(this.#latest, invoked);
+    } else if (invoked > this.#latest) {
+      this.#latestWithOtherValue = this.#latest;
+      this.#latest = invoked;
       this.#value = value;
     } else {
-      this.#begunOther = Math.max(this.#begunOther, begun);
+      this.#latestWithOtherValue = Math.max(this.#latestWithOtherValue, invoked);
     }
   }
 
   /** The latest invocation of a call that left or found a value other than this one. */
-  latestBut(value: number): number {
-    return value === this.#value ? this.#begunOther : this.#begun;
+  latestExcept(value: number): number {
+    return value === this.#value ? this.#latestWithOtherValue : this.#latest;
   }
 }
 
@@ -44,34 +44,36 @@ class LatestCalls {
  * A value is certainly gone if all calls that write it have returned, and after that another call began, left or
  * found another value, and returned. The same holds for a value that no call writes.
  *
- * @param events as in uses.ts
- * @param first the initial value
+ * @param events see `eventsOf` in timeline.ts
  */
 export function findBarrier(
   calls: Calls,
   classes: Int32Array,
   events: Int32Array,
   uses: Uses,
-  first: number,
+  initialValue: number,
 ): number {
   const { invoked, returned } = calls.columns;
-  const others = new LatestCalls();
-  const goneSince = new Int32Array(calls.length);
+  const returnedCalls = new LatestCalls();
+  /** For each call, the latest invocation of a call that returned before it began, and left or found another value. */
+  const replacedAfter = new Int32Array(calls.length);
   /** For each value, the last return of a call that leaves it, among the calls invoked so far. */
-  const lastLeft = new Map<number, number>([[first, AT_FIRST]]);
-  const lastReturn = (value: number): number => lastLeft.get(value) ?? NOT_YET;
+  const lastWriteReturns = new Map<number, number>([[initialValue, BEFORE_HISTORY]]);
+  const lastWriteReturn = (value: number): number => lastWriteReturns.get(value) ?? NOT_YET;
   let position = 0;
   for (let at = 0; at < events.length; at++) {
     const event = events[at];
     const call = event < 0 ? ~event : event;
     const { needs, leaves } = uses.access(classes[call]);
     if (event >= 0) {
-      if (needs !== NO_VALUE) goneSince[call] = others.latestBut(needs);
-      if (leaves !== NO_VALUE) lastLeft.set(leaves, Math.max(lastReturn(leaves), returned[call]));
+      if (needs !== NO_VALUE) replacedAfter[call] = returnedCalls.latestExcept(needs);
+      if (leaves !== NO_VALUE)
+        lastWriteReturns.set(leaves, Math.max(lastWriteReturn(leaves), returned[call]));
       continue;
     }
-    if (needs !== NO_VALUE && lastReturn(needs) <= goneSince[call]) return position;
-    others.add(leaves === NO_VALUE ? needs : leaves, invoked[call]);
+    // Every write of the needed value had returned before a call with another value began.
+    if (needs !== NO_VALUE && lastWriteReturn(needs) <= replacedAfter[call]) return position;
+    returnedCalls.add(leaves === NO_VALUE ? needs : leaves, invoked[call]);
     position++;
   }
   return Infinity;

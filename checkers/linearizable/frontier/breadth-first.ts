@@ -11,7 +11,7 @@ import { type CountingAccounts, ExactAccounts, RelaxedAccounts } from './crashes
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
 import { Frontier, NO_TRAIL, type Trails } from './frontier.ts';
 import type { Via } from './moves.ts';
-import { orderOf } from './order.ts';
+import { replayMoves } from './order.ts';
 import { NO_CALL, Timeline } from './timeline.ts';
 
 const INITIAL_TRAILS = 1 << 8;
@@ -101,12 +101,12 @@ export class BreadthFirst implements Search {
 
   get failedAt(): number | undefined {
     // A relaxed search may get past returns that no order gets past.
-    const knows = this.#decision === 'not-linearizable' && !this.#options.relaxed;
-    return knows ? this.#timeline.response : undefined;
+    const isKnown = this.#decision === 'not-linearizable' && !this.#options.relaxed;
+    return isKnown ? this.#timeline.returning : undefined;
   }
 
   /** The calls, except crashed ones, whose effects led to any of the current configurations. */
-  effective(): ReadonlySet<number> {
+  effectiveCalls(): ReadonlySet<number> {
     const trails: number[] = [];
     this.#frontier.each((_, trail) => trails.push(trail));
     return this.#trails.callsOn(trails);
@@ -114,26 +114,31 @@ export class BreadthFirst implements Search {
 
   longest(): readonly number[] {
     const moves = this.#trails.moves(this.#longest);
-    return orderOf(moves, this.#calls, this.#machine, timelineOptions(this.#options));
+    return replayMoves(moves, this.#calls, this.#machine, timelineOptions(this.#options));
   }
 
   advance(paused: () => boolean): Decision | undefined {
     if (this.#decision !== undefined) return this.#decision;
     const isPaused = throttled(this.#machine, paused);
     const timeline = this.#timeline;
-    while (timeline.response !== NO_CALL) {
+    while (timeline.returning !== NO_CALL) {
       this.#longest = this.#frontier.trail;
-      if (timeline.position >= timeline.ahead.barrier) return (this.#decision = 'not-linearizable');
+      if (timeline.position >= timeline.ahead.barrier) return this.#finish('not-linearizable');
       if (isPaused() || !this.#frontier.pass(timeline.slot, isPaused)) return undefined;
-      if (this.#frontier.size === 0) return (this.#decision = 'not-linearizable');
+      if (this.#frontier.size === 0) return this.#finish('not-linearizable');
       timeline.forward();
       this.#frontier.enter(timeline.entered);
     }
-    return (this.#decision = this.#judge());
+    return this.#finish(this.#decideAtEnd());
+  }
+
+  #finish(decision: Decision): Decision {
+    this.#decision = decision;
+    return decision;
   }
 
   /** Every completed call has taken effect. Decides whether some order uses each crashed call at most once. */
-  #judge(): Decision {
+  #decideAtEnd(): Decision {
     const ends: { readonly overdrawn: readonly number[]; readonly trail: number }[] = [];
     this.#frontier.each(({ account }, trail) =>
       ends.push({ overdrawn: this.#accounts.overdrawn(account), trail }),

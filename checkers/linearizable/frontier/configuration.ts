@@ -1,7 +1,6 @@
 /**
- * A configuration describes one possible situation at a position of the timeline: which open calls have taken
- * effect, the state of the object, and which crashed calls were used. This file has the moves of a configuration,
- * and every reduction that concerns a single configuration or a pair of them:
+ * One configuration of a frontier search: which open calls have taken effect, the state of the object, and which
+ * crashed calls were used. These reductions apply to it:
  *
  * - *eager*: a pure call that is allowed takes effect at once. It changes nothing, so it cannot be too early.
  * - *hiding*: when a blind call takes effect, every other open blind call may have taken effect just before it,
@@ -19,7 +18,7 @@
  * them, and until then iterators cost more than the work itself.
  */
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
-import { NONE_USED, NOT_LEFT, type CrashAccounts } from './crashes.ts';
+import { NONE_USED, USED_UP, type CrashAccounts } from './crashes.ts';
 import { clearBit, hasBit, setBit, type OpenCalls } from './open-calls.ts';
 
 /** Words of a stored configuration before its masks: the state, and the account of crashed calls. */
@@ -45,7 +44,7 @@ export class Configuration {
   used: Int32Array;
   hidden: Int32Array;
   /** Whether the last change of state let other calls take effect eagerly, or hid them. */
-  gained = false;
+  hasSettledOthers = false;
   /** Called with the slot of each pure call that takes effect eagerly. Used to record orders. */
   onEager: ((slot: number) => void) | undefined;
   /** Called with the slot of each call that is hidden because it changes nothing. */
@@ -90,7 +89,7 @@ export class Configuration {
   /** Lets the call in this slot take effect. The caller has checked `allows`. */
   place(slot: number): void {
     this.state = this.#machine.step(this.state, this.#open.classAt[slot]);
-    this.gained = false;
+    this.hasSettledOthers = false;
     setBit(this.used, slot);
     clearBit(this.hidden, slot);
     if (hasBit(this.#open.blind, slot)) this.#hideOthers();
@@ -102,13 +101,13 @@ export class Configuration {
    * the class is left, or if it would not change the state.
    */
   placeCrashed(index: number): boolean {
-    const invoked = this.#open.crashed[index];
+    const invoked = this.#open.crashCounts[index];
     if (invoked === 0) return false;
     const operationClass = this.#open.crashClasses[index];
     const next = this.#open.step(this.state, operationClass);
     if (next === ILLEGAL || next === this.state) return false;
     const account = this.#accounts.use(this.account, index, invoked);
-    if (account === NOT_LEFT) return false;
+    if (account === USED_UP) return false;
     this.account = account;
     this.state = next;
     if (this.#open.hides(operationClass)) this.#hideOthers();
@@ -118,7 +117,7 @@ export class Configuration {
 
   /** Replaces the state by one that allows the same orders from here on. */
   normalize(): void {
-    this.state = this.#open.normal(this.state);
+    this.state = this.#open.normalize(this.state);
   }
 
   /**
@@ -156,33 +155,36 @@ export class Configuration {
    */
   compare(words: Int32Array, at: number): Comparison {
     const { used, hidden } = this;
-    let weaker = true;
-    let stronger = true;
+    let isWeaker = true;
+    let isStronger = true;
     for (let word = 0; word < used.length; word++) {
       const theirUsed = words[at + HEADER + word];
       const theirHidden = words[at + HEADER + used.length + word];
       const ownUsed = used[word];
       const ownHidden = hidden[word];
       if (theirUsed === ownUsed && theirHidden === ownHidden) continue;
-      weaker &&= this.#covers(word, theirUsed, theirHidden, ownUsed, ownHidden);
-      stronger &&= this.#covers(word, ownUsed, ownHidden, theirUsed, theirHidden);
-      if (!weaker && !stronger) return INCOMPARABLE;
+      isWeaker &&= this.#dominatesInWord(word, theirUsed, theirHidden, ownUsed, ownHidden);
+      isStronger &&= this.#dominatesInWord(word, ownUsed, ownHidden, theirUsed, theirHidden);
+      if (!isWeaker && !isStronger) return INCOMPARABLE;
     }
     const account = words[at + 1];
     // Comparing accounts can be most of a search's work, so it counts towards the time slice.
     if (account !== this.account) this.#machine.stepsTaken++;
-    if (weaker && this.#accounts.dominates(account, this.account)) return WEAKER;
-    return stronger && this.#accounts.dominates(this.account, account) ? STRONGER : INCOMPARABLE;
+    if (isWeaker && this.#accounts.dominates(account, this.account)) return WEAKER;
+    return isStronger && this.#accounts.dominates(this.account, account) ? STRONGER : INCOMPARABLE;
   }
 
   /**
    * Whether a configuration with masks `a` can do everything that one with masks `b` can. See *dominance* above.
    */
-  #covers(word: number, aUsed: number, aHidden: number, bUsed: number, bHidden: number): boolean {
+  #dominatesInWord(word: number, aUsed: number, aHidden: number, bUsed: number, bHidden: number): boolean {
     const pure = this.#open.pure[word];
-    const once = this.#open.once[word];
+    const once = this.#open.writtenOnce[word];
+    // `a` must not have spent a state change that `b` can still make.
     if ((aUsed & ~bUsed & ~pure & ~once) !== 0) return false;
+    // `a` must have satisfied every pure call that `b` has.
     if ((bUsed & ~aUsed & pure) !== 0) return false;
+    // `a` must be able to pass the return of every other call that `b` can pass.
     return ((bUsed | bHidden) & ~(aUsed | aHidden) & ~pure) === 0;
   }
 
@@ -211,7 +213,7 @@ export class Configuration {
     if (!this.#open.isHiding || hasBit(this.used, slot) || hasBit(this.hidden, slot)) return;
     if (!this.#open.keeps(this.state, slot)) return;
     setBit(this.hidden, slot);
-    this.gained = true;
+    this.hasSettledOthers = true;
     this.onIdle?.(slot);
   }
 
@@ -219,7 +221,7 @@ export class Configuration {
   #placeIfPure(slot: number): void {
     if (!this.#open.keeps(this.state, slot)) return;
     setBit(this.used, slot);
-    this.gained = true;
+    this.hasSettledOthers = true;
     this.onEager?.(slot);
   }
 }

@@ -11,16 +11,16 @@
  * happened.
  */
 import { getOrInsert } from '../../../harness/base/collections.ts';
-import { StepTable, UNASKED } from '../step-table.ts';
+import { StepTable, NOT_STORED } from '../step-table.ts';
 
 /** The result of `use` if all calls of the class are used up. */
-export const NOT_LEFT = -1;
+export const USED_UP = -1;
 /** The account of a configuration that has used no crashed call. */
 export const NONE_USED = 0;
 
 export interface CrashAccounts {
   /**
-   * The account after one more use of the class with this index, or NOT_LEFT. `invoked` is the number of calls of
+   * The account after one more use of the class with this index, or USED_UP. `invoked` is the number of calls of
    * this class that have been invoked.
    */
   use(account: number, index: number, invoked: number): number;
@@ -28,7 +28,7 @@ export interface CrashAccounts {
   dominates(a: number, b: number): boolean;
 }
 
-/** Accounts that can tell whether an order is a true one. */
+/** Accounts that can tell whether an order uses each crashed call at most once. */
 export interface CountingAccounts extends CrashAccounts {
   /** The classes of which the account used more calls than there were. */
   overdrawn(account: number): readonly number[];
@@ -43,9 +43,9 @@ export class ExactAccounts implements CountingAccounts {
   use(account: number, index: number, invoked: number): number {
     const counts: readonly (number | undefined)[] = this.#counts[account];
     const used = counts[index] ?? 0;
-    if (used >= invoked) return NOT_LEFT;
+    if (used >= invoked) return USED_UP;
     const known = this.#after.get(account, index);
-    if (known !== UNASKED) return known;
+    if (known !== NOT_STORED) return known;
     const next = Array.from({ length: Math.max(counts.length, index + 1) }, (_, at) => counts[at] ?? 0);
     next[index] = used + 1;
     const id = this.idOf(next);
@@ -75,7 +75,7 @@ export class ExactAccounts implements CountingAccounts {
 }
 
 /** A relaxed account: the last use of a crashed call, and the account `before` it. */
-interface Use {
+interface CrashUse {
   readonly before: number;
   readonly index: number;
   /** Number of uses of this class, including this one. */
@@ -86,14 +86,14 @@ interface Use {
   readonly exact: number;
 }
 
-/** The cost of using a call that is not left. Other uses cost 1, so a search prefers a detour to an overdraft. */
+/** The cost of using more calls of a class than there are. Other uses cost 1, so any legal order is cheaper. */
 const OVERDRAFT_COST = 1000;
 
 /** Counts the uses of scarce classes exactly, and all others together. */
 export class RelaxedAccounts implements CountingAccounts {
   readonly #scarce: readonly number[];
   readonly #exact = new ExactAccounts();
-  readonly #uses: Use[] = [
+  readonly #uses: CrashUse[] = [
     { before: NONE_USED, index: -1, count: 0, isOverdrawn: false, cost: 0, exact: NONE_USED },
   ];
 
@@ -103,21 +103,25 @@ export class RelaxedAccounts implements CountingAccounts {
 
   use(account: number, index: number, invoked: number): number {
     const uses = this.#uses;
-    const place = this.#scarce.indexOf(index);
-    const exact = place === -1 ? uses[account].exact : this.#exact.use(uses[account].exact, place, invoked);
-    if (exact === NOT_LEFT) return NOT_LEFT;
-    let last = account;
-    while (last !== NONE_USED && uses[last].index !== index) last = uses[last].before;
-    const count = uses[last].count + 1;
+    const scarceIndex = this.#scarce.indexOf(index);
+    const exact =
+      scarceIndex === -1 ? uses[account].exact : this.#exact.use(uses[account].exact, scarceIndex, invoked);
+    if (exact === USED_UP) return USED_UP;
+    // The accounts form a linked list. Find the previous use of this class in it.
+    let previousUse = account;
+    while (previousUse !== NONE_USED && uses[previousUse].index !== index)
+      previousUse = uses[previousUse].before;
+    const count = uses[previousUse].count + 1;
     const isOverdrawn = count > invoked;
     const cost = uses[account].cost + (isOverdrawn ? OVERDRAFT_COST : 1);
     return uses.push({ before: account, index, count, isOverdrawn, cost, exact }) - 1;
   }
 
   dominates(a: number, b: number): boolean {
-    const one = this.#uses[a];
-    const other = this.#uses[b];
-    return one.exact === other.exact ? one.cost <= other.cost : this.#exact.dominates(one.exact, other.exact);
+    const useA = this.#uses[a];
+    const useB = this.#uses[b];
+    // With the same scarce calls, the cheaper account wins. That is sound, because the cost never forbids a move.
+    return useA.exact === useB.exact ? useA.cost <= useB.cost : this.#exact.dominates(useA.exact, useB.exact);
   }
 
   overdrawn(account: number): readonly number[] {

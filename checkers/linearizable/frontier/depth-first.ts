@@ -3,9 +3,7 @@
  * a call that has not taken effect, and goes back when no move is left. It is fast if an order exists, because it
  * looks for one order and not for all.
  *
- * A configuration is a position among the returns, a mask of open calls that took effect, and a state. The mask is
- * only as wide as the peak of concurrency, which makes this search cheaper than a search over sets of calls. A
- * configuration is not entered if another one at the same position dominates it (configuration.ts).
+ * A configuration is not entered if another one at the same position dominates it (configuration.ts).
  *
  * If crashed calls build on each other, as additions do, each subset of them leads to another state. After one wrong
  * move, a plain search tries all these subsets before it goes back. A *thrifty* search makes the same moves in another
@@ -15,14 +13,14 @@ import type { Calls } from '../calls.ts';
 import { PriceQueue } from '../price-queue.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import type { StateMachine } from '../state-machine.ts';
-import { StepTable, UNASKED } from '../step-table.ts';
+import { StepTable, NOT_STORED } from '../step-table.ts';
 import { Configuration, STRONGER, WEAKER } from './configuration.ts';
 import { ExactAccounts, RelaxedAccounts, type CountingAccounts } from './crashes.ts';
 import { Entries, NO_ENTRY } from './entries.ts';
 import { crashOf, Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
 import { hasBit } from './open-calls.ts';
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
-import { orderOf } from './order.ts';
+import { replayMoves } from './order.ts';
 import { NO_CALL, Timeline } from './timeline.ts';
 
 /**
@@ -30,16 +28,16 @@ import { NO_CALL, Timeline } from './timeline.ts';
  * beginning of a history in which a quarter of the calls crashed.
  */
 const CRASHED_PRICE = 3;
-/** Approximate bytes of a visit. */
-const VISIT_BYTES = 64;
+/** Approximate bytes of a branch. */
+const BRANCH_BYTES = 64;
 
-/** An entry, and the number of its next move. */
-interface Visit {
+/** An entry from which not all moves have been tried. */
+interface Branch {
   readonly entry: number;
-  /** Numbers of all moves that led here, and of the crashed calls among them. */
+  /** The number of moves that led here, and the number of crashed calls among them. */
   readonly moves: number;
   readonly crashed: number;
-  next: number;
+  nextMove: number;
 }
 
 export class DepthFirst implements Search {
@@ -57,7 +55,7 @@ export class DepthFirst implements Search {
   readonly #dominance: boolean;
   readonly #isThrifty: boolean;
   /** The entries that have moves left. Without thrift, all have the same price, which makes the queue a stack. */
-  readonly #queue: PriceQueue<Visit>;
+  readonly #queue: PriceQueue<Branch>;
   #furthest = NO_ENTRY;
   #furthestMoves = 0;
   #decision: Decision | undefined;
@@ -76,7 +74,7 @@ export class DepthFirst implements Search {
     this.#entries = new Entries(this.#timeline.open.words);
     this.#configuration.enter(this.#timeline.entered);
     this.#queue = new PriceQueue(this.#isThrifty ? -this.#timeline.returns : 0);
-    this.#enter({ entry: NO_ENTRY, moves: -1, crashed: 0, next: 0 }, PASSED_UNSEEN);
+    this.#enter({ entry: NO_ENTRY, moves: -1, crashed: 0, nextMove: 0 }, PASSED_UNSEEN);
   }
 
   get configurations(): number {
@@ -88,10 +86,10 @@ export class DepthFirst implements Search {
   }
 
   get bytes(): number {
-    return this.#entries.bytes + this.#lists.bytes + VISIT_BYTES * this.#queue.size;
+    return this.#entries.bytes + this.#lists.bytes + BRANCH_BYTES * this.#queue.size;
   }
 
-  get isDoomed(): boolean {
+  get isKnownToFail(): boolean {
     return this.#timeline.ahead.barrier !== Infinity;
   }
 
@@ -99,30 +97,30 @@ export class DepthFirst implements Search {
     // A relaxed search may get past returns that no order gets past.
     if (this.#decision !== 'not-linearizable' || this.#options.relaxed) return undefined;
     this.#timeline.moveTo(this.#entries.position[this.#furthest]);
-    return this.#timeline.response;
+    return this.#timeline.returning;
   }
 
   longest(): readonly number[] {
     const vias: Via[] = [];
     const { parent, via } = this.#entries;
     for (let entry = this.#furthest; entry > 0; entry = parent[entry]) vias.push(via[entry]);
-    return orderOf(vias.reverse(), this.#calls, this.#machine, timelineOptions(this.#options));
+    return replayMoves(vias.reverse(), this.#calls, this.#machine, timelineOptions(this.#options));
   }
 
   advance(paused: () => boolean): Decision | undefined {
     const isPaused = throttled(this.#machine, paused);
     while (this.#decision === undefined) {
       if (isPaused()) return undefined;
-      const visit = this.#queue.pop();
-      if (visit === undefined) this.#decision = 'not-linearizable';
-      else this.#moveOn(visit);
+      const branch = this.#queue.pop();
+      if (branch === undefined) this.#decision = 'not-linearizable';
+      else this.#makeNextMove(branch);
     }
     return this.#decision;
   }
 
   /** Makes the entry's next move, or leaves the entry if it has none. */
-  #moveOn(visit: Visit): void {
-    const { entry } = visit;
+  #makeNextMove(branch: Branch): void {
+    const { entry } = branch;
     const entries = this.#entries;
     const timeline = this.#timeline;
     const configuration = this.#configuration;
@@ -130,56 +128,57 @@ export class DepthFirst implements Search {
     timeline.moveTo(entries.position[entry]);
     configuration.load(entries.words, entry * entries.stride);
     const last = entries.last[entry];
-    const first = visit.next;
+    const first = branch.nextMove;
     for (let move = first; move < moves.count; move++) {
       if (this.#isThrifty && moves.isCrash(move) && !moves.isCrash(first)) {
-        // Crashed calls have a higher price, so other visits may come first.
-        this.#schedule(visit, move);
+        // Crashed calls have a higher price, so other branches may come first.
+        this.#schedule(branch, move);
         return;
       }
       const via = moves.make(move, configuration, timeline.slot, last);
       if (via === undefined) continue;
-      this.#schedule(visit, move + 1);
+      this.#schedule(branch, move + 1);
       if (via === PASSED_UNSEEN) this.#pass();
-      this.#enter(visit, via);
+      this.#enter(branch, via);
       return;
     }
   }
 
-  #schedule(visit: Visit, next: number): void {
-    visit.next = next;
-    this.#queue.push(visit, this.#isThrifty ? this.#price(visit) : 0);
+  #schedule(branch: Branch, next: number): void {
+    branch.nextMove = next;
+    this.#queue.push(branch, this.#isThrifty ? this.#price(branch) : 0);
   }
 
-  #price({ crashed, next }: Visit): number {
-    return CRASHED_PRICE * (crashed + (this.#moves.isCrash(next) ? 1 : 0)) - this.#timeline.position;
+  #price({ crashed, nextMove }: Branch): number {
+    return CRASHED_PRICE * (crashed + (this.#moves.isCrash(nextMove) ? 1 : 0)) - this.#timeline.position;
   }
 
   /** Passes all returns of calls that have taken effect, then enters the configuration unless it can be pruned. */
-  #enter(from: Visit, via: Via): void {
+  #enter(from: Branch, via: Via): void {
     const parent = from.entry;
     const timeline = this.#timeline;
     const configuration = this.#configuration;
     const entries = this.#entries;
-    while (timeline.response !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
+    while (timeline.returning !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
     const { position } = timeline;
-    if (timeline.response === NO_CALL && this.#accounts.overdrawn(configuration.account).length > 0) {
-      // This pass can refute nothing any more, and other searches are better at saving crashed calls.
+    if (timeline.returning === NO_CALL && this.#accounts.overdrawn(configuration.account).length > 0) {
+      // A relaxed order reaches the end, so this pass cannot refute the history. The order is no witness either.
       this.#decision = 'undecided';
       return;
     }
     configuration.normalize();
     if (!this.#admit(position)) return;
-    const independent = via >= 0 && position === entries.position[parent] && !configuration.gained;
-    const last = independent ? timeline.slotOf(via) : NO_SLOT;
+    // The reduction `commuting` applies only if an open call moved, passed no return, and settled no other call.
+    const mayCommute = via >= 0 && position === entries.position[parent] && !configuration.hasSettledOthers;
+    const last = mayCommute ? timeline.slotOf(via) : NO_SLOT;
     const entry = entries.add(configuration, { position, parent, via, last });
     entries.linkTo(entry, this.#lists);
     const moves = from.moves + 1;
     this.#noteFurthest(entry, position, moves);
     if (position >= timeline.ahead.barrier) this.#decision = 'not-linearizable';
-    if (timeline.response === NO_CALL) this.#decision = 'linearizable';
+    if (timeline.returning === NO_CALL) this.#decision = 'linearizable';
     const crashed = from.crashed + (crashOf(via) >= 0 ? 1 : 0);
-    this.#schedule({ entry, moves, crashed, next: 0 }, 0);
+    this.#schedule({ entry, moves, crashed, nextMove: 0 }, 0);
   }
 
   /** An entry is further if it has passed more returns or, with equally many, made more moves. */
@@ -201,7 +200,7 @@ export class DepthFirst implements Search {
     const entries = this.#entries;
     const configuration = this.#configuration;
     const head = this.#lists.get(position, configuration.state);
-    if (head === UNASKED) return true;
+    if (head === NOT_STORED) return true;
     let before = NO_ENTRY;
     for (let entry = head; entry !== NO_ENTRY; entry = entries.next[entry]) {
       const at = entry * entries.stride;
@@ -211,8 +210,9 @@ export class DepthFirst implements Search {
       }
       const comparison = configuration.compare(entries.words, at);
       if (comparison === WEAKER) return false;
-      if (comparison !== STRONGER || before === NO_ENTRY) before = entry;
-      else entries.next[before] = entries.next[entry];
+      // The head of the list stays even if it is dominated, because `#lists` points to it.
+      if (comparison === STRONGER && before !== NO_ENTRY) entries.next[before] = entries.next[entry];
+      else before = entry;
     }
     return true;
   }

@@ -3,7 +3,7 @@
  * object for each would cost more than the search itself.
  */
 import { grown } from '../../../harness/base/collections.ts';
-import { type StepTable, UNASKED } from '../step-table.ts';
+import { type StepTable, NOT_STORED } from '../step-table.ts';
 import { storedWords, type Configuration } from './configuration.ts';
 import type { Via } from './moves.ts';
 
@@ -67,7 +67,7 @@ export class Entries {
     const position = this.position[entry];
     const state = this.words[entry * this.stride];
     const head = lists.get(position, state);
-    this.next[entry] = head === UNASKED ? NO_ENTRY : head;
+    this.next[entry] = head === NOT_STORED ? NO_ENTRY : head;
     lists.set(position, state, entry);
   }
 

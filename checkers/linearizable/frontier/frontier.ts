@@ -7,14 +7,14 @@
  * than the model's step.
  */
 import type { StateMachine } from '../state-machine.ts';
-import { StepTable, UNASKED } from '../step-table.ts';
+import { StepTable, NOT_STORED } from '../step-table.ts';
 import { Configuration, STRONGER, WEAKER } from './configuration.ts';
 import type { CrashAccounts } from './crashes.ts';
 import { Entries, NO_ENTRY } from './entries.ts';
 import { NO_SLOT, PASSED_UNSEEN, type MoveOptions, Moves, type Via } from './moves.ts';
 import { hasBit, type OpenCalls } from './open-calls.ts';
 
-const NOT_BEGUN = -1;
+const NOT_PASSING = -1;
 /** `#lists` is emptied at this many bytes. Its keys contain the generation, so older keys are never read again. */
 const LISTS_BYTES_MAX = 1 << 20;
 
@@ -31,7 +31,7 @@ export const NO_TRAIL = 0;
 class ConfigurationSet {
   readonly entries: Entries;
   /** For each entry, whether a later one dominates it. */
-  readonly dead: boolean[] = [];
+  readonly isDominated: boolean[] = [];
   readonly #lists = new StepTable();
   readonly #dominance: boolean;
   #generation = 0;
@@ -43,7 +43,7 @@ class ConfigurationSet {
 
   clear(): void {
     this.entries.clear();
-    this.dead.length = 0;
+    this.isDominated.length = 0;
     this.#generation++;
     if (this.#lists.bytes > LISTS_BYTES_MAX) this.#lists.clear();
   }
@@ -52,8 +52,8 @@ class ConfigurationSet {
   add(configuration: Configuration, trail: number, via: Via, last: number): void {
     const { entries } = this;
     const head = this.#lists.get(this.#generation, configuration.state);
-    for (let entry = head === UNASKED ? NO_ENTRY : head; entry !== NO_ENTRY; entry = entries.next[entry]) {
-      if (this.dead[entry]) continue;
+    for (let entry = head === NOT_STORED ? NO_ENTRY : head; entry !== NO_ENTRY; entry = entries.next[entry]) {
+      if (this.isDominated[entry]) continue;
       const at = entry * entries.stride;
       if (!this.#dominance) {
         if (configuration.equals(entries.words, at)) return;
@@ -61,10 +61,10 @@ class ConfigurationSet {
       }
       const comparison = configuration.compare(entries.words, at);
       if (comparison === WEAKER) return;
-      if (comparison === STRONGER) this.dead[entry] = true;
+      if (comparison === STRONGER) this.isDominated[entry] = true;
     }
     entries.add(configuration, { position: this.#generation, parent: trail, via, last });
-    this.dead.push(false);
+    this.isDominated.push(false);
     entries.linkTo(entries.count - 1, this.#lists);
   }
 
@@ -76,12 +76,12 @@ class ConfigurationSet {
       via: PASSED_UNSEEN,
       last: NO_SLOT,
     });
-    this.dead.push(false);
+    this.isDominated.push(false);
   }
 }
 
 /** A saved configuration, from which another frontier can resume. */
-export interface KeptConfiguration {
+export interface SavedConfiguration {
   readonly state: number;
   readonly account: number;
   readonly used: ArrayLike<number>;
@@ -91,17 +91,19 @@ export interface KeptConfiguration {
 /** The frontier of one object. The caller opens calls and reports their returns. */
 export class Frontier {
   /** Number of configurations reached for all returns passed so far. */
-  #passed = 1;
-  /** Number of configurations expanded for the return that is being passed, or NOT_BEGUN. */
-  #expanded = NOT_BEGUN;
+  #reachedEarlier = 1;
+  /** Number of configurations expanded for the return that is being passed, or NOT_PASSING. */
+  #expanded = NOT_PASSING;
   readonly #machine: StateMachine;
   readonly #open: OpenCalls;
   readonly #moves: Moves;
   readonly #trails: Trails | undefined;
   readonly #configuration: Configuration;
-  #now: ConfigurationSet;
+  /** The configurations before the return that is being passed, and those after it. */
+  #current: ConfigurationSet;
   #next: ConfigurationSet;
-  readonly #seen: ConfigurationSet;
+  /** The work list of `pass`: configurations in which the returning call has not taken effect yet. */
+  readonly #unplaced: ConfigurationSet;
 
   constructor(
     machine: StateMachine,
@@ -115,38 +117,40 @@ export class Frontier {
     this.#moves = new Moves(open, machine, options);
     this.#trails = trails;
     this.#configuration = new Configuration(machine, open, accounts);
-    const set = (): ConfigurationSet => new ConfigurationSet(open.words, options.dominance);
-    [this.#now, this.#next, this.#seen] = [set(), set(), set()];
-    this.#now.addOnly(this.#configuration, NO_TRAIL);
+    this.#current = new ConfigurationSet(open.words, options.dominance);
+    this.#next = new ConfigurationSet(open.words, options.dominance);
+    this.#unplaced = new ConfigurationSet(open.words, options.dominance);
+    this.#current.addOnly(this.#configuration, NO_TRAIL);
   }
 
   /** Number of configurations reached so far, at all moments. */
   get reached(): number {
-    return this.#passed + (this.#expanded === NOT_BEGUN ? 0 : this.#seen.entries.count);
+    return this.#reachedEarlier + (this.#expanded === NOT_PASSING ? 0 : this.#unplaced.entries.count);
   }
 
   /** Number of current configurations. 0 if no order is left. */
   get size(): number {
-    return this.#now.entries.count;
+    return this.#current.entries.count;
   }
 
+  /** The trail of one of the current configurations. */
   get trail(): number {
-    return this.#now.entries.parent[0];
+    return this.#current.entries.parent[0];
   }
 
   /** Number of configurations reached so far for the return that is being passed. */
   get pending(): number {
-    return this.#seen.entries.count + this.#next.entries.count;
+    return this.#unplaced.entries.count + this.#next.entries.count;
   }
 
   get bytes(): number {
-    return this.#now.entries.bytes + this.#next.entries.bytes + this.#seen.entries.bytes;
+    return this.#current.entries.bytes + this.#next.entries.bytes + this.#unplaced.entries.bytes;
   }
 
   /** Handles new calls in these slots. */
   enter(slots: readonly number[]): void {
     if (slots.length === 0) return;
-    const { entries } = this.#now;
+    const { entries } = this.#current;
     for (let entry = 0; entry < entries.count; entry++) {
       this.#configuration.load(entries.words, entry * entries.stride);
       this.#configuration.enter(slots);
@@ -159,30 +163,30 @@ export class Frontier {
    * false if `paused` interrupted the work. Call `pass` again with the same slot to continue.
    */
   pass(slot: number, paused: () => boolean): boolean {
-    if (this.#expanded === NOT_BEGUN) {
-      if (this.#passAlone(slot)) return true;
+    if (this.#expanded === NOT_PASSING) {
+      if (this.#passSingleConfiguration(slot)) return true;
       this.#next.clear();
-      this.#seen.clear();
-      this.#sort(slot);
+      this.#unplaced.clear();
+      this.#classifyAll(slot);
       this.#expanded = 0;
     }
-    const { entries, dead } = this.#seen;
+    const { entries, isDominated } = this.#unplaced;
     for (; this.#expanded < entries.count; this.#expanded++) {
       if (paused()) return false;
-      if (!dead[this.#expanded]) this.#expand(this.#expanded, slot);
+      if (!isDominated[this.#expanded]) this.#expand(this.#expanded, slot);
     }
-    this.#expanded = NOT_BEGUN;
-    this.#passed += entries.count;
-    const passed = this.#now;
-    this.#now = this.#next;
+    this.#expanded = NOT_PASSING;
+    this.#reachedEarlier += entries.count;
+    const passed = this.#current;
+    this.#current = this.#next;
     this.#next = passed;
-    this.#dropDead();
+    this.#dropDominated();
     return true;
   }
 
   /** Replaces the current configurations by these. Their masks may be shorter than the current ones. */
-  resume(configurations: readonly KeptConfiguration[]): void {
-    this.#now.clear();
+  resume(configurations: readonly SavedConfiguration[]): void {
+    this.#current.clear();
     const configuration = this.#configuration;
     for (const { state, account, used, hidden } of configurations) {
       configuration.state = state;
@@ -191,13 +195,13 @@ export class Frontier {
       configuration.used.set(used);
       configuration.hidden.fill(0);
       configuration.hidden.set(hidden);
-      this.#now.add(configuration, NO_TRAIL, PASSED_UNSEEN, NO_SLOT);
+      this.#current.add(configuration, NO_TRAIL, PASSED_UNSEEN, NO_SLOT);
     }
-    this.#dropDead();
+    this.#dropDominated();
   }
 
-  keep(): KeptConfiguration[] {
-    const kept: KeptConfiguration[] = [];
+  save(): SavedConfiguration[] {
+    const kept: SavedConfiguration[] = [];
     this.each(({ state, account, used, hidden }) => {
       kept.push({ state, account, used: used.slice(), hidden: hidden.slice() });
     });
@@ -206,7 +210,7 @@ export class Frontier {
 
   /** Calls `visit` with each configuration and its trail. */
   each(visit: (configuration: Configuration, trail: number) => void): void {
-    const { entries } = this.#now;
+    const { entries } = this.#current;
     for (let entry = 0; entry < entries.count; entry++) {
       this.#configuration.load(entries.words, entry * entries.stride);
       visit(this.#configuration, entries.parent[entry]);
@@ -216,18 +220,18 @@ export class Frontier {
   /**
    * Fast path for a single configuration in which the call has taken effect or is the only open one. False otherwise.
    */
-  #passAlone(slot: number): boolean {
-    const { entries } = this.#now;
+  #passSingleConfiguration(slot: number): boolean {
+    const { entries } = this.#current;
     if (entries.count !== 1) return false;
     const configuration = this.#configuration;
     configuration.load(entries.words, 0);
     let trail = entries.parent[0];
     if (!hasBit(configuration.used, slot)) {
-      const alone = this.#open.count === 1 && this.#open.crashKinds === 0 && !this.#machine.hasChoices;
+      const alone = this.#open.count === 1 && this.#open.crashClassCount === 0 && !this.#machine.hasChoices;
       if (!alone || this.#open.isPure(slot) || hasBit(configuration.hidden, slot)) return false;
-      this.#passed++;
+      this.#reachedEarlier++;
       if (!configuration.allows(slot)) {
-        this.#now.clear();
+        this.#current.clear();
         return true;
       }
       configuration.place(slot);
@@ -239,39 +243,40 @@ export class Frontier {
     return true;
   }
 
-  /**
-   * Splits the current configurations into those in which the call has taken effect, and those that must still move.
-   */
-  #sort(slot: number): void {
-    const { entries } = this.#now;
+  #classifyAll(slot: number): void {
+    const { entries } = this.#current;
     for (let entry = 0; entry < entries.count; entry++) {
       this.#configuration.load(entries.words, entry * entries.stride);
-      this.#file(slot, entries.parent[entry], NO_SLOT);
+      this.#classify(slot, entries.parent[entry], NO_SLOT);
     }
   }
 
   #expand(entry: number, slot: number): void {
-    const { entries } = this.#seen;
+    const { entries } = this.#unplaced;
     const trail = entries.parent[entry];
     const last = entries.last[entry];
     this.#configuration.load(entries.words, entry * entries.stride);
-    // Move 0 passes the return of a hidden call. `#file` does that, so the loop starts at 1.
+    // Move 0 passes the return of a hidden call. `#classify` does that, so the loop starts at 1.
     for (let move = 1; move < this.#moves.count; move++) {
       const via = this.#moves.make(move, this.#configuration, slot, last);
       if (via === undefined) continue;
-      const moved = this.#configuration.gained ? NO_SLOT : this.#moves.slotOf(move);
-      this.#file(slot, this.#extend(trail, via), moved);
+      const moved = this.#configuration.hasSettledOthers ? NO_SLOT : this.#moves.slotOf(move);
+      this.#classify(slot, this.#extend(trail, via), moved);
       // Stop if the new configuration dominates the one that it came from.
-      if (this.#seen.dead[entry]) return;
+      if (this.#unplaced.isDominated[entry]) return;
       this.#configuration.load(entries.words, entry * entries.stride);
     }
   }
 
-  #file(slot: number, trail: number, last: number): void {
+  /**
+   * Puts the loaded configuration into `#next` if it can pass the return, and into `#unplaced` if the returning call
+   * has not taken effect. A hidden call allows both: it may pass unseen, or still take effect.
+   */
+  #classify(slot: number, trail: number, last: number): void {
     const configuration = this.#configuration;
     const used = hasBit(configuration.used, slot);
     configuration.normalize();
-    if (!used) this.#seen.add(configuration, trail, PASSED_UNSEEN, last);
+    if (!used) this.#unplaced.add(configuration, trail, PASSED_UNSEEN, last);
     if (!used && !hasBit(configuration.hidden, slot)) return;
     configuration.pass(slot);
     this.#next.add(configuration, used ? trail : this.#extend(trail, PASSED_UNSEEN), PASSED_UNSEEN, NO_SLOT);
@@ -281,17 +286,17 @@ export class Frontier {
     return this.#trails === undefined ? NO_TRAIL : this.#trails.extend(trail, via);
   }
 
-  #dropDead(): void {
-    const { entries, dead } = this.#now;
-    if (!dead.includes(true)) return;
+  #dropDominated(): void {
+    const { entries, isDominated } = this.#current;
+    if (!isDominated.includes(true)) return;
     let kept = 0;
     for (let entry = 0; entry < entries.count; entry++) {
-      if (dead[entry]) continue;
+      if (isDominated[entry]) continue;
       entries.words.copyWithin(kept * entries.stride, entry * entries.stride, (entry + 1) * entries.stride);
       entries.parent[kept++] = entries.parent[entry];
     }
     entries.count = kept;
-    dead.length = kept;
-    dead.fill(false);
+    isDominated.length = kept;
+    isDominated.fill(false);
   }
 }

@@ -16,10 +16,10 @@ import { OpenCalls } from './open-calls.ts';
 const MACHINE_BYTES_MIN = 1 << 19;
 const MACHINE_GROWTH = 4;
 /**
- * Limits on the configurations at one return. Above COUNTED_MAX the frontier stops counting crashed calls, and above
- * CONFIGURATIONS_MAX it gives up.
+ * Limits on the configurations at one return. Above COUNTING_CONFIGURATIONS_MAX the frontier stops counting crashed
+ * calls, and above CONFIGURATIONS_MAX it gives up.
  */
-const COUNTED_MAX = 2_000;
+const COUNTING_CONFIGURATIONS_MAX = 2_000;
 const CONFIGURATIONS_MAX = 5_000;
 
 const OPTIONS = { eager: true, hiding: true } as const;
@@ -69,7 +69,7 @@ export class LiveFrontier {
   constructor(started: StartedModel, from?: SuspendedFrontier) {
     this.#started = started;
     this.#machine = new StateMachine(started.model, started.init);
-    this.#open = this.#openCalls();
+    this.#open = this.#buildOpenCalls();
     this.#frontier = this.#newFrontier();
     if (from !== undefined) this.#resume(from);
   }
@@ -82,7 +82,7 @@ export class LiveFrontier {
   /** Returns the state to save, or undefined if a call is open that will still return. */
   suspend(): SuspendedFrontier | undefined {
     if (this.#slots.size > 0) return undefined;
-    const configurations = this.#frontier.keep().map(({ state, account }) => ({
+    const configurations = this.#frontier.save().map(({ state, account }) => ({
       values: this.#machine.valuesOf(state),
       used: this.#exact.countsOf(account),
     }));
@@ -122,12 +122,12 @@ export class LiveFrontier {
     this.#open.remove(slot);
     this.#calls[slot] = undefined;
     this.#free.push(slot);
-    if (!passed) this.#lose();
+    if (!passed) this.#giveUp();
     else if (this.#frontier.size === 0) this.state = 'impossible';
-    else this.#keepSmall();
+    else this.#replaceLargeMachine();
   }
 
-  #lose(): void {
+  #giveUp(): void {
     this.state = 'lost';
     this.#isExact = false;
     this.#frontier = this.#newFrontier();
@@ -139,15 +139,15 @@ export class LiveFrontier {
    */
   #pass(slot: number): boolean {
     const counting = this.#isExact && this.#crashed.length > 0;
-    const most = counting ? COUNTED_MAX : CONFIGURATIONS_MAX;
-    if (this.#frontier.pass(slot, () => this.#frontier.pending > most)) return true;
+    const limit = counting ? COUNTING_CONFIGURATIONS_MAX : CONFIGURATIONS_MAX;
+    if (this.#frontier.pass(slot, () => this.#frontier.pending > limit)) return true;
     if (!counting) return false;
     this.#isExact = false;
     this.#rebuild(this.#machine);
     return this.#pass(slot);
   }
 
-  #keepSmall(): void {
+  #replaceLargeMachine(): void {
     if (this.#machine.bytes < this.#replaceAt) return;
     const { model, init } = this.#started;
     this.#rebuild(new StateMachine(model, init));
@@ -159,7 +159,7 @@ export class LiveFrontier {
     this.#isExact = isExact;
     this.#crashed.push(...crashed);
     this.#crashCounts.push(...crashCounts);
-    this.#open = this.#openCalls();
+    this.#open = this.#buildOpenCalls();
     this.#frontier = this.#newFrontier();
     this.#frontier.resume(
       configurations.map(({ values, used }) => ({
@@ -173,9 +173,10 @@ export class LiveFrontier {
 
   /** Copies the configurations into a new frontier: for a new machine, for more slots, or to stop counting crashes. */
   #rebuild(machine: StateMachine): void {
-    const [kept, before] = [this.#frontier.keep(), this.#machine];
+    const kept = this.#frontier.save();
+    const before = this.#machine;
     this.#machine = machine;
-    this.#open = this.#openCalls();
+    this.#open = this.#buildOpenCalls();
     this.#frontier = this.#newFrontier();
     this.#frontier.resume(
       kept.map((configuration) => ({
@@ -187,7 +188,7 @@ export class LiveFrontier {
   }
 
   /** The open calls in their slots, with the classes of the current machine. */
-  #openCalls(): OpenCalls {
+  #buildOpenCalls(): OpenCalls {
     const open = new OpenCalls(this.#machine, OPTIONS);
     open.reserve(Math.max(1, this.#calls.length));
     this.#open = open;

@@ -16,14 +16,13 @@
  * ever goes back. It amounts to placing clusters by their zones (Gibbons and Korach, "Testing shared memories",
  * 1997). If values recur and the search is easy anyway, the look-ahead only costs a little time.
  *
- * The price: a search with a look-ahead gives no evidence, because its dead ends depend on later calls. A second
- * search without it finds the evidence.
+ * The dead ends of such a search depend on later calls, so an explanation searches again without a look-ahead.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Calls } from '../calls.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { findBarrier } from './barrier.ts';
-import { NO_VALUE, type Use, Uses } from './uses.ts';
+import { NO_VALUE, type Usage, Uses } from './uses.ts';
 
 const NO_STATE = -1;
 
@@ -40,21 +39,22 @@ export class LookAhead {
   readonly #calls: Calls;
   /** Undefined if nothing is known. */
   readonly #uses: Uses | undefined;
-  readonly #useByState: (Use | null | undefined)[] = [];
+  /** A cache for `#usageOf`. Undefined: not looked up yet. Null: looked up, and the state has no usage. */
+  readonly #usageByState: (Usage | null | undefined)[] = [];
   /** The state that stands for every state whose value does not matter, or no longer matters. */
   readonly #spent: number = NO_STATE;
 
-  /** @param events in order of time: a call's number for its invocation, and the bitwise complement for its return */
+  /** @param events see `eventsOf` in timeline.ts */
   constructor(calls: Calls, machine: StateMachine, events: Int32Array, isOn: boolean) {
     this.#calls = calls;
     this.#machine = machine;
     this.classes = machine.classesOf(calls);
     this.#uses = isOn ? Uses.count(calls, machine, this.classes, events) : undefined;
     if (this.#uses === undefined) return;
-    const first = calls.values.idOf(machine.initialValue as Json);
-    this.barrier = findBarrier(calls, this.classes, events, this.#uses, first);
-    this.classes = this.#merge(this.classes, this.#uses);
-    this.#spent = this.#makeSpent();
+    const initialValue = calls.values.idOf(machine.initialValue as Json);
+    this.barrier = findBarrier(calls, this.classes, events, this.#uses, initialValue);
+    this.classes = this.#mergeClasses(this.classes, this.#uses);
+    this.#spent = this.#createSpentState();
   }
 
   get isOn(): boolean {
@@ -64,29 +64,31 @@ export class LookAhead {
   /** Whether later calls allow a call of this class to take effect in this state, at this position. */
   admits(state: number, operationClass: number, position: number): boolean {
     if (this.#uses === undefined) return true;
-    const use = this.#useOf(state);
-    if (use === undefined || use.written !== 1) return true;
-    const { left } = this.#uses.access(operationClass);
-    if (left === undefined || left === use) return true;
+    const use = this.#usageOf(state);
+    if (use === undefined || use.writeCount !== 1) return true;
+    const { leftUsage } = this.#uses.access(operationClass);
+    if (leftUsage === undefined || leftUsage === use) return true;
+    // The call would overwrite a value that never comes back. Its readers must have begun, and if exactly one call
+    // changes the value, as a compare-and-set does, this must be that call.
     if (position < use.neededUntil) return false;
     return use.changers !== 1 || use.changerClass === operationClass;
   }
 
   /** Whether calls of this class certainly need or leave another value than that of the state. */
-  isAboutOther(state: number, operationClass: number): boolean {
-    const value = state === this.#spent ? NO_VALUE : this.#useOf(state)?.value;
+  concernsOtherValue(state: number, operationClass: number): boolean {
+    const value = state === this.#spent ? NO_VALUE : this.#usageOf(state)?.value;
     if (this.#uses === undefined || value === undefined) return false;
     const { needs, leaves } = this.#uses.access(operationClass);
     return (needs !== NO_VALUE && needs !== value) || (leaves !== NO_VALUE && leaves !== value);
   }
 
   /** The state, or its representative. Both allow the same orders from this position on. */
-  normal(state: number, position: number): number {
-    const use = this.#useOf(state);
-    if (use === undefined || use.isLacked) return state;
-    const isOver =
-      use.written === 1 && position >= use.neededUntil && use.changers === 0 && !use.mayBeChanged;
-    return isOver || !use.matters ? this.#spent : state;
+  normalize(state: number, position: number): number {
+    const use = this.#usageOf(state);
+    if (use === undefined || use.isNeededAbsent) return state;
+    const isNoLongerNeeded =
+      use.writeCount === 1 && position >= use.neededUntil && use.changers === 0 && !use.mayBeChanged;
+    return isNoLongerNeeded || !use.matters ? this.#spent : state;
   }
 
   /**
@@ -98,9 +100,9 @@ export class LookAhead {
    * satisfy that call.
    */
   isOnce(operationClass: number): boolean {
-    const use = this.#uses?.access(operationClass).left;
-    if (use === undefined || this.#uses?.hasLacks === true || use.mayBeChanged) return false;
-    return use.written === 1 || !use.matters;
+    const use = this.#uses?.access(operationClass).leftUsage;
+    if (use === undefined || this.#uses?.needsAbsence === true || use.mayBeChanged) return false;
+    return use.writeCount === 1 || !use.matters;
   }
 
   /**
@@ -108,8 +110,8 @@ export class LookAhead {
    * and was read.
    */
   isHideable(operationClass: number): boolean {
-    const use = this.#uses?.access(operationClass).left;
-    return use === undefined || use.written !== 1 || !use.isFound;
+    const use = this.#uses?.access(operationClass).leftUsage;
+    return use === undefined || use.writeCount !== 1 || !use.isNeededByCompleted;
   }
 
   /**
@@ -120,41 +122,41 @@ export class LookAhead {
    * call, and calls that write the value it needs. Last round: all others, which can wait.
    */
   roundOf(operationClass: number, returning: number, position: number): number {
-    const use = this.#uses?.access(operationClass).left;
+    const use = this.#uses?.access(operationClass).leftUsage;
     if (use === undefined || use.settledAt <= position) return 0;
     const isWanted = operationClass === returning || use.value === this.#uses?.access(returning).needs;
     return isWanted ? 1 : ROUNDS - 1;
   }
 
   /** Puts calls into one class if they need the same value and leave values that do not matter. */
-  #merge(classes: Int32Array, uses: Uses): Int32Array {
+  #mergeClasses(classes: Int32Array, uses: Uses): Int32Array {
     const representatives = new Map<number, number>();
     return classes.map((operationClass, call) => {
-      const { needs, left } = uses.access(operationClass);
-      if (left === undefined || left.matters || left.isLacked) return operationClass;
+      const { needs, leftUsage } = uses.access(operationClass);
+      if (leftUsage === undefined || leftUsage.matters || leftUsage.isNeededAbsent) return operationClass;
       const isCrashed = this.#calls.hasCrashed(call) ? 1 : 0;
-      const name = 2 * needs + isCrashed;
-      const representative = representatives.get(name) ?? operationClass;
-      representatives.set(name, representative);
+      const neededValueAndCrash = 2 * needs + isCrashed;
+      const representative = representatives.get(neededValueAndCrash) ?? operationClass;
+      representatives.set(neededValueAndCrash, representative);
       return representative;
     });
   }
 
   /** How the history uses the state's value (uses.ts). Undefined if that is unknown, and for the spent state. */
-  #useOf(state: number): Use | undefined {
+  #usageOf(state: number): Usage | undefined {
     if (this.#uses === undefined) return undefined;
-    const known = this.#useByState[state];
+    const known = this.#usageByState[state];
     if (known !== undefined) return known ?? undefined;
     const value = this.#machine.valueOf(state);
     const use = value === undefined ? undefined : this.#uses.ofJson(value as Json);
-    this.#useByState[state] = use ?? null;
+    this.#usageByState[state] = use ?? null;
     return use;
   }
 
   /** A state whose value occurs nowhere in this history. */
-  #makeSpent(): number {
-    let nobodys: Json = ['spent'];
-    while (this.#calls.values.has(nobodys)) nobodys = [nobodys];
-    return this.#machine.stateOf(nobodys);
+  #createSpentState(): number {
+    let unusedValue: Json = ['spent'];
+    while (this.#calls.values.has(unusedValue)) unusedValue = [unusedValue];
+    return this.#machine.stateOf(unusedValue);
   }
 }

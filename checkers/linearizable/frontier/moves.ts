@@ -12,7 +12,7 @@ import type { StateMachine } from '../state-machine.ts';
 import type { Configuration } from './configuration.ts';
 import { hasBit, type OpenCalls } from './open-calls.ts';
 
-/** A move: the number of a call, PASSED_UNSEEN, or a negative number for a class of crashed calls (`viaCrash`). */
+/** A move as one integer: a call's number (0 or more), PASSED_UNSEEN (-1), or a class of crashed calls (below -1). */
 export type Via = number;
 /** The returning call took effect unseen, because another call overwrote it at once. */
 export const PASSED_UNSEEN = -1;
@@ -34,7 +34,11 @@ export interface MoveOptions {
 /** No slot: the next move does not depend on the last one. */
 export const NO_SLOT = -1;
 
-/** The moves among the open calls, up to the next return. */
+/**
+ * The moves up to the next return. With `n` as `#openMoves`, move 0 passes the return unseen, and moves 1 to `n` place
+ * open calls. One move for each class of crashed calls follows. If the model is not deterministic, one move for each
+ * slot comes last, and places a pure call that rules out some of the possible states.
+ */
 export class Moves {
   readonly #open: OpenCalls;
   readonly #machine: StateMachine;
@@ -48,23 +52,23 @@ export class Moves {
 
   /** Number of moves. Some of them turn out to be impossible. */
   get count(): number {
-    const { crashKinds, words } = this.#open;
-    return 1 + this.#tries + crashKinds + (this.#machine.hasChoices ? 32 * words : 0);
+    const { crashClassCount, words } = this.#open;
+    return 1 + this.#openMoves + crashClassCount + (this.#machine.hasChoices ? 32 * words : 0);
   }
 
   /** Number of moves for open calls: one for each call and round. A call can move in only one of its rounds. */
-  get #tries(): number {
+  get #openMoves(): number {
     return this.#open.rounds * this.#open.count;
   }
 
   /** Whether this move lets a crashed call take effect. */
   isCrash(move: number): boolean {
-    return move > this.#tries && move <= this.#tries + this.#open.crashKinds;
+    return move > this.#openMoves && move <= this.#openMoves + this.#open.crashClassCount;
   }
 
   /** The slot of the call that makes this move, or NO_SLOT. */
   slotOf(move: number): number {
-    return move > 0 && move <= this.#tries ? this.#open.byReturn[(move - 1) % this.#open.count] : NO_SLOT;
+    return move > 0 && move <= this.#openMoves ? this.#open.byReturn[(move - 1) % this.#open.count] : NO_SLOT;
   }
 
   /**
@@ -78,25 +82,31 @@ export class Moves {
   make(move: number, configuration: Configuration, slot: number, last: number): Via | undefined {
     const open = this.#open;
     if (move === 0) return hasBit(configuration.hidden, slot) ? PASSED_UNSEEN : undefined;
-    const index = move - 1 - this.#tries;
+    const index = move - 1 - this.#openMoves;
     if (index < 0) return this.#placeInRound(move - 1, configuration, slot, last);
-    if (index < open.crashKinds) return configuration.placeCrashed(index) ? viaCrash(index) : undefined;
-    return this.#placeChoosing(index - open.crashKinds, configuration);
+    if (index < open.crashClassCount) return configuration.placeCrashed(index) ? viaCrash(index) : undefined;
+    return this.#placeNarrowing(index - open.crashClassCount, configuration);
   }
 
-  #placeInRound(at: number, configuration: Configuration, returning: number, last: number): Via | undefined {
+  #placeInRound(
+    openMove: number,
+    configuration: Configuration,
+    returning: number,
+    last: number,
+  ): Via | undefined {
     const open = this.#open;
-    const place = at % open.count;
+    const place = openMove % open.count;
     const slot = open.byReturn[place];
     if (hasBit(configuration.used, slot)) return undefined;
-    if (open.roundOf(slot, returning) !== (at - place) / open.count) return undefined;
+    const round = (openMove - place) / open.count;
+    if (open.roundOf(slot, returning) !== round) return undefined;
     return this.#placeOpen(place, slot, configuration, last);
   }
 
   #placeOpen(place: number, slot: number, configuration: Configuration, last: number): Via | undefined {
     const open = this.#open;
     if (!configuration.allows(slot)) return undefined;
-    if (this.#options.symmetry && open.hasTwinBefore(place, configuration.used)) return undefined;
+    if (this.#options.symmetry && open.hasEqualCallBefore(place, configuration.used)) return undefined;
     if (last !== NO_SLOT && this.#shouldPrecede(slot, last)) return undefined;
     configuration.place(slot);
     return open.callAt[slot];
@@ -111,7 +121,7 @@ export class Moves {
   }
 
   /** Places a pure call that rules out some of several possible states. */
-  #placeChoosing(slot: number, configuration: Configuration): Via | undefined {
+  #placeNarrowing(slot: number, configuration: Configuration): Via | undefined {
     const open = this.#open;
     if (!open.isPure(slot) || hasBit(configuration.used, slot) || !configuration.allows(slot))
       return undefined;

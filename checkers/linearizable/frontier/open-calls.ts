@@ -22,33 +22,33 @@ export class OpenCalls {
   position = 0;
   /** Number of words in a mask. */
   words = 0;
-  /**
-   * Masks of slots, by the kind of their call: pure; blind; blind and allowed to be hidden; leaving a value that is
-   * written once (look-ahead.ts); optional.
-   */
+  // Masks with one bit for each slot.
   pure = new Int32Array(0);
   blind = new Int32Array(0);
+  /** Blind calls that may be overwritten unseen. */
   hideable = new Int32Array(0);
-  once = new Int32Array(0);
+  /** Calls that write a value which is written only once (`LookAhead.isOnce`). */
+  writtenOnce = new Int32Array(0);
   optional = new Int32Array(0);
   /** The class and the number of the call in each slot. */
   classAt = new Int32Array(0);
   callAt = new Int32Array(0);
   /** Slots of calls that are not pure, in order of return. */
   byReturn = new Int32Array(0);
+  /** The number of slots in `byReturn`. */
   count = 0;
   /**
    * Number of classes of open crashed calls. The arrays have each class and its count, in order of first invocation.
    */
-  crashKinds = 0;
+  crashClassCount = 0;
   readonly crashClasses: number[] = [];
-  readonly crashed: number[] = [];
+  readonly crashCounts: number[] = [];
   readonly #machine: StateMachine;
   readonly #options: OpenCallsOptions;
   readonly #ahead: LookAhead | undefined;
   #returnAt = new Int32Array(0);
   /** Number of calls of each class in `byReturn`. */
-  #ofClass = new Int32Array(64);
+  #countByClass = new Int32Array(64);
 
   /** @param ahead the look-ahead, if the whole history is known */
   constructor(machine: StateMachine, options: OpenCallsOptions, ahead?: LookAhead) {
@@ -59,19 +59,21 @@ export class OpenCalls {
 
   /** The state after an operation of this class. ILLEGAL if the model or the look-ahead rules it out. */
   step(state: number, operationClass: number): number {
-    if (this.#ahead?.admits(state, operationClass, this.position) === false) return this.#refuse();
+    if (this.#ahead?.admits(state, operationClass, this.position) === false)
+      return this.#rejectWithoutModel();
     return this.#machine.step(state, operationClass);
   }
 
   /** Whether the call in this slot is allowed in the state and leaves it as it is. */
   keeps(state: number, slot: number): boolean {
     const operationClass = this.classAt[slot];
-    const isOther = this.#ahead?.isAboutOther(state, operationClass) === true;
-    return (isOther ? this.#refuse() : this.step(state, operationClass)) === state;
+    const concernsOtherValue = this.#ahead?.concernsOtherValue(state, operationClass) === true;
+    const next = concernsOtherValue ? this.#rejectWithoutModel() : this.step(state, operationClass);
+    return next === state;
   }
 
-  /** A step that the look-ahead answers. With unique values, the model would have to compute nearly every one. */
-  #refuse(): number {
+  /** Counts a step that the look-ahead has rejected, so that time slices still end. */
+  #rejectWithoutModel(): number {
     this.#machine.stepsTaken++;
     return ILLEGAL;
   }
@@ -84,7 +86,7 @@ export class OpenCalls {
     this.pure = grown(this.pure, this.words);
     this.blind = grown(this.blind, this.words);
     this.hideable = grown(this.hideable, this.words);
-    this.once = grown(this.once, this.words);
+    this.writtenOnce = grown(this.writtenOnce, this.words);
     this.optional = grown(this.optional, this.words);
     this.classAt = grown(this.classAt, room);
     this.callAt = grown(this.callAt, room);
@@ -98,8 +100,8 @@ export class OpenCalls {
   }
 
   /** The state, or one that allows the same orders from here on. */
-  normal(state: number): number {
-    return this.#ahead === undefined ? state : this.#ahead.normal(state, this.position);
+  normalize(state: number): number {
+    return this.#ahead === undefined ? state : this.#ahead.normalize(state, this.position);
   }
 
   /** Number of rounds in which open calls are tried. */
@@ -140,9 +142,11 @@ export class OpenCalls {
       setBit(this.blind, slot);
       if (this.#ahead?.isHideable(operationClass) !== false) setBit(this.hideable, slot);
     }
-    if (this.#ahead?.isOnce(operationClass) === true) setBit(this.once, slot);
-    if (operationClass >= this.#ofClass.length) this.#ofClass = grown(this.#ofClass, 2 * operationClass);
-    this.#ofClass[operationClass]++;
+    if (this.#ahead?.isOnce(operationClass) === true) setBit(this.writtenOnce, slot);
+    if (operationClass >= this.#countByClass.length)
+      this.#countByClass = grown(this.#countByClass, 2 * operationClass);
+    this.#countByClass[operationClass]++;
+    // Insertion sort: few calls are open at once.
     let place = this.count++;
     for (; place > 0 && this.#returnAt[this.byReturn[place - 1]] > returned; place--) {
       this.byReturn[place] = this.byReturn[place - 1];
@@ -163,8 +167,8 @@ export class OpenCalls {
     }
     clearBit(this.blind, slot);
     clearBit(this.hideable, slot);
-    clearBit(this.once, slot);
-    this.#ofClass[this.classAt[slot]]--;
+    clearBit(this.writtenOnce, slot);
+    this.#countByClass[this.classAt[slot]]--;
     let place = 0;
     while (this.byReturn[place] !== slot) place++;
     this.count--;
@@ -172,9 +176,9 @@ export class OpenCalls {
   }
 
   /** Whether an unused call of the same class returns before the call at this place of `byReturn`. */
-  hasTwinBefore(place: number, used: Int32Array): boolean {
+  hasEqualCallBefore(place: number, used: Int32Array): boolean {
     const operationClass = this.classAt[this.byReturn[place]];
-    if (this.#ofClass[operationClass] < 2) return false;
+    if (this.#countByClass[operationClass] < 2) return false;
     for (let earlier = 0; earlier < place; earlier++) {
       const slot = this.byReturn[earlier];
       if (this.classAt[slot] === operationClass && !hasBit(used, slot)) return true;
@@ -188,17 +192,17 @@ export class OpenCalls {
 
   /** Opens one more crashed call. `index` is the place of its class in the order of first invocations. */
   addCrashed(index: number, operationClass: number): void {
-    const count = this.crashed.at(index) ?? 0;
-    if (count === 0) this.crashKinds++;
+    const count = this.crashCounts.at(index) ?? 0;
+    if (count === 0) this.crashClassCount++;
     this.crashClasses[index] = operationClass;
-    this.crashed[index] = count + 1;
+    this.crashCounts[index] = count + 1;
   }
 
   /** Removes one crashed call, when a search goes back. */
   removeCrashed(index: number): void {
-    const count = this.crashed[index] - 1;
-    if (count === 0) this.crashKinds--;
-    this.crashed[index] = count;
+    const count = this.crashCounts[index] - 1;
+    if (count === 0) this.crashClassCount--;
+    this.crashCounts[index] = count;
   }
 }
 

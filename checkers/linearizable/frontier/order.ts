@@ -71,29 +71,29 @@ class Replay {
     this.#calls = calls;
     this.#timeline = new Timeline(calls, machine, options);
     this.#configuration = new Configuration(machine, this.#timeline.open, new RelaxedAccounts());
-    this.#crashed = this.#crashedCalls(calls);
+    this.#crashed = this.#groupCrashedCalls(calls);
     this.#configuration.onEager = (slot) => void this.#order.insert(this.#timeline.open.callAt[slot], END);
     this.#configuration.onIdle = (slot) => void this.#idleAfter.set(slot, this.#order.last);
     this.#configuration.enter(this.#timeline.entered);
-    this.#passAll();
+    this.#passPlacedCalls();
   }
 
   /** Makes a move. False if it needs more crashed calls than there are, which can happen after a relaxed search. */
   make(via: Via): boolean {
     const timeline = this.#timeline;
     const configuration = this.#configuration;
-    if (via < PASSED_UNSEEN && !this.#hasCrashed(crashOf(via))) return false;
+    if (via < PASSED_UNSEEN && !this.#hasCrashedCallLeft(crashOf(via))) return false;
     if (via === PASSED_UNSEEN) {
-      this.#placeHidden(timeline.response, timeline.slot);
+      this.#placeHidden(timeline.returning, timeline.slot);
       this.#pass();
     } else {
-      const place = this.#order.insert(via >= 0 ? via : this.#nextCrashed(crashOf(via)), END);
+      const place = this.#order.insert(via >= 0 ? via : this.#takeCrashedCall(crashOf(via)), END);
       const hidden = configuration.hidden.slice();
       if (via >= 0) configuration.place(timeline.slotOf(via));
       else configuration.placeCrashed(crashOf(via));
       this.#noteHidden(hidden, place);
     }
-    this.#passAll();
+    this.#passPlacedCalls();
     return true;
   }
 
@@ -118,10 +118,10 @@ class Replay {
     }
   }
 
-  #passAll(): void {
+  #passPlacedCalls(): void {
     const timeline = this.#timeline;
     const configuration = this.#configuration;
-    while (timeline.response !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
+    while (timeline.returning !== NO_CALL && hasBit(configuration.used, timeline.slot)) this.#pass();
   }
 
   #pass(): void {
@@ -132,17 +132,17 @@ class Replay {
     this.#configuration.enter(this.#timeline.entered);
   }
 
-  #hasCrashed(index: number): boolean {
-    return (this.#used[index] ?? 0) < this.#timeline.open.crashed[index];
+  #hasCrashedCallLeft(index: number): boolean {
+    return (this.#used[index] ?? 0) < this.#timeline.open.crashCounts[index];
   }
 
-  #nextCrashed(index: number): number {
+  #takeCrashedCall(index: number): number {
     const used = this.#used[index] ?? 0;
     this.#used[index] = used + 1;
     return this.#crashed[index][used];
   }
 
-  #crashedCalls(calls: Calls): number[][] {
+  #groupCrashedCalls(calls: Calls): number[][] {
     const byIndex: number[][] = [];
     for (let call = 0; call < calls.length; call++) {
       if (!calls.hasCrashed(call)) continue;
@@ -155,13 +155,13 @@ class Replay {
 }
 
 /** The order of calls that these moves produce. It ends before a move that needs more crashed calls than exist. */
-export function orderOf(
+export function replayMoves(
   vias: readonly Via[],
   calls: Calls,
   machine: StateMachine,
   options: TimelineOptions,
 ): readonly number[] {
   const replay = new Replay(calls, machine, options);
-  vias.every((via) => replay.make(via));
+  for (const via of vias) if (!replay.make(via)) break;
   return replay.calls();
 }

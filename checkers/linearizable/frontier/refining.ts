@@ -1,7 +1,7 @@
 /**
  * A relaxed search that learns which crashed calls are scarce. If its best order uses a class of crashed calls too
- * often, it starts again and counts that class exactly. Every pass is a relaxation, so its verdict is exact, and the
- * last possible pass counts all classes.
+ * often, it starts again and counts that class exactly. Each pass allows every legal order, so a pass that finds no
+ * order refutes the history. At worst, the last pass counts all classes.
  *
  * An exact search keeps every way of spending crashed calls, and their number is exponential in the number of classes.
  * A verdict usually depends on a few classes only, such as those that leave the value of a wrong read. The method is
@@ -16,20 +16,19 @@ import type { FrontierOptions } from './options.ts';
 export class Refining implements Search {
   readonly name: string;
   readonly failedAt = undefined;
-  readonly #start: (scarce: readonly number[]) => BreadthFirst;
+  readonly #startPass: (scarce: readonly number[]) => BreadthFirst;
   #scarce: readonly number[] = [];
   #pass: BreadthFirst;
-  /** Number of configurations in earlier passes. */
-  #earlier = 0;
+  #earlierConfigurations = 0;
 
   constructor(calls: Calls, machine: StateMachine, options: FrontierOptions) {
-    this.#start = (scarce) => new BreadthFirst(calls, machine, { ...options, scarce });
-    this.#pass = this.#start(this.#scarce);
+    this.#startPass = (scarce) => new BreadthFirst(calls, machine, { ...options, scarce });
+    this.#pass = this.#startPass(this.#scarce);
     this.name = this.#pass.name;
   }
 
   get configurations(): number {
-    return this.#earlier + this.#pass.configurations;
+    return this.#earlierConfigurations + this.#pass.configurations;
   }
 
   get bytes(): number {
@@ -48,9 +47,9 @@ export class Refining implements Search {
     for (;;) {
       const decision = this.#pass.advance(paused);
       if (decision !== 'undecided') return decision;
-      this.#earlier += this.#pass.configurations;
+      this.#earlierConfigurations += this.#pass.configurations;
       this.#scarce = [...this.#scarce, ...this.#pass.overdrawn];
-      this.#pass = this.#start(this.#scarce);
+      this.#pass = this.#startPass(this.#scarce);
     }
   }
 }

@@ -27,7 +27,7 @@ export class Timeline {
   /** Number of returns passed. */
   position = 0;
   /** The call that returns next, or NO_CALL at the end, and its slot. */
-  response = NO_CALL;
+  returning = NO_CALL;
   slot = 0;
   /** Slots of the calls invoked since the previous return. Valid only directly after a move forward. */
   entered: number[] = [];
@@ -89,9 +89,9 @@ export class Timeline {
       } else if (this.#returned[event] !== NEVER) {
         this.#slots[event] = free.pop() ?? slots++;
       } else {
-        const name = crashCounts ? this.classOf(event) : crashed++;
-        const index = indices.get(name) ?? indices.size;
-        indices.set(name, index);
+        const group = crashCounts ? this.classOf(event) : crashed++;
+        const index = indices.get(group) ?? indices.size;
+        indices.set(group, index);
         this.#slots[event] = index;
       }
     }
@@ -113,7 +113,7 @@ export class Timeline {
       this.#openCall(event, returned);
       this.entered.push(slot);
     }
-    this.#look();
+    this.#findReturningCall();
   }
 
   #back(): void {
@@ -123,8 +123,8 @@ export class Timeline {
       else this.open.remove(this.slotOf(event));
     }
     this.open.position = --this.position;
-    this.#look();
-    this.#openCall(this.response, this.#returned[this.response]);
+    this.#findReturningCall();
+    this.#openCall(this.returning, this.#returned[this.returning]);
   }
 
   #openCall(call: number, returned: number): void {
@@ -132,10 +132,10 @@ export class Timeline {
     if (this.#calls.isOptional(call)) this.open.makeOptional(this.slotOf(call));
   }
 
-  #look(): void {
+  #findReturningCall(): void {
     const isOver = this.#next === this.#events.length;
-    this.response = isOver ? NO_CALL : ~this.#events[this.#next];
-    this.slot = isOver ? 0 : this.slotOf(this.response);
+    this.returning = isOver ? NO_CALL : ~this.#events[this.#next];
+    this.slot = isOver ? 0 : this.slotOf(this.returning);
   }
 }
 
@@ -163,8 +163,10 @@ export function eventsOf({ columns: { invoked, returned }, length, completed }: 
   const byReturn = orderBy(returned);
   const events = new Int32Array(length + completed);
   for (let at = 0, call = 0; at < events.length; at++) {
-    const due = byReturn[at - call];
-    events[at] = call < length && invoked[call] <= returned[due] ? call++ : ~due;
+    // Merges two sorted lists. Of the `at` events so far, `call` were invocations and the rest were returns.
+    const nextToReturn = byReturn[at - call];
+    const isInvocationNext = call < length && invoked[call] <= returned[nextToReturn];
+    events[at] = isInvocationNext ? call++ : ~nextToReturn;
   }
   return events;
 }

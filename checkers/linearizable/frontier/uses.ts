@@ -12,26 +12,26 @@ import type { StateMachine } from '../state-machine.ts';
 
 export const NO_VALUE = -1;
 const NO_CLASS = -1;
-const UNKNOWN = -1;
+const NOT_COMPUTED = -1;
 
 /** The ids of the values that calls of one class need and leave. */
 export interface Access {
   readonly needs: number;
   readonly leaves: number;
   /** How the history uses the value `leaves`. Undefined if the calls leave no value. */
-  readonly left: Use | undefined;
+  readonly leftUsage: Usage | undefined;
 }
 
-export interface Use {
+export interface Usage {
   readonly value: number;
   /** How often the value appears: by writes, and as the initial value. */
-  written: number;
+  writeCount: number;
   /** Some call needs the value, or it is the initial one. */
   matters: boolean;
   /** Some completed call needs the value. */
-  isFound: boolean;
+  isNeededByCompleted: boolean;
   /** Some call needs the value to be absent. */
-  isLacked: boolean;
+  isNeededAbsent: boolean;
   /** Number of returns before the invocation of the last completed call that needs the value. */
   neededUntil: number;
   /** Number of completed calls that need the value and change it, and the class of one of them. */
@@ -48,10 +48,10 @@ export interface Use {
 
 export class Uses {
   /** Some call needs a value to be absent. */
-  hasLacks = false;
+  needsAbsence = false;
   readonly #calls: Calls;
   readonly #accesses: Access[] = [];
-  readonly #uses = new Map<number, Use>();
+  readonly #uses = new Map<number, Usage>();
 
   private constructor(calls: Calls) {
     this.#calls = calls;
@@ -60,7 +60,7 @@ export class Uses {
   /**
    * Counts the uses by calls of these classes. Undefined if the model does not describe one of the classes.
    *
-   * @param events in order of time: a call's number for its invocation, and the bitwise complement for its return
+   * @param events see `eventsOf` in timeline.ts
    */
   static count(
     calls: Calls,
@@ -70,9 +70,9 @@ export class Uses {
   ): Uses | undefined {
     const uses = new Uses(calls);
     if (machine.model.cell === undefined || !uses.#describe(machine, classes)) return undefined;
-    const first = uses.of(calls.values.idOf(machine.initialValue as Json));
-    first.written++;
-    first.matters = true;
+    const initial = uses.of(calls.values.idOf(machine.initialValue as Json));
+    initial.writeCount++;
+    initial.matters = true;
     let position = 0;
     events.forEach((event) => {
       if (event < 0) position++;
@@ -87,23 +87,23 @@ export class Uses {
   }
 
   /** The use of a value, created on first access. */
-  of(value: number): Use {
+  of(value: number): Usage {
     return getOrInsert(this.#uses, value, () => ({
       value,
-      written: 0,
+      writeCount: 0,
       matters: false,
-      isFound: false,
-      isLacked: false,
+      isNeededByCompleted: false,
+      isNeededAbsent: false,
       neededUntil: 0,
       changers: 0,
       changerClass: NO_CLASS,
       mayBeChanged: false,
-      settledAt: UNKNOWN,
+      settledAt: NOT_COMPUTED,
     }));
   }
 
   /** The use of a value. Undefined if the value does not occur in the history. */
-  ofJson(value: Json): Use | undefined {
+  ofJson(value: Json): Usage | undefined {
     const { values } = this.#calls;
     // `idOf` would add values that exist only in the search to the history's table of values.
     return values.has(value) ? this.#uses.get(values.idOf(value)) : undefined;
@@ -117,28 +117,28 @@ export class Uses {
       const operation = this.#calls.operation(call);
       const access = guarded(machine.model, 'cell', operation, () => machine.model.cell?.(operation));
       if (access === undefined) return false;
-      this.#accesses[operationClass] = this.#numbered(access);
+      this.#accesses[operationClass] = this.#toAccess(access);
     }
     return true;
   }
 
-  #numbered({ needs, lacks, leaves }: CellAccess): Access {
+  #toAccess({ needs, lacks, leaves }: CellAccess): Access {
     const idOf = (value: Json | undefined): number =>
       value === undefined ? NO_VALUE : this.#calls.values.idOf(value);
     if (lacks !== undefined) {
-      this.of(idOf(lacks)).isLacked = true;
-      this.hasLacks = true;
+      this.of(idOf(lacks)).isNeededAbsent = true;
+      this.needsAbsence = true;
     }
     return {
       needs: idOf(needs),
       leaves: idOf(leaves),
-      left: leaves === undefined ? undefined : this.of(idOf(leaves)),
+      leftUsage: leaves === undefined ? undefined : this.of(idOf(leaves)),
     };
   }
 
   #countCall(call: number, operationClass: number, position: number): void {
-    const { needs, leaves, left } = this.access(operationClass);
-    if (left !== undefined) left.written++;
+    const { needs, leaves, leftUsage } = this.access(operationClass);
+    if (leftUsage !== undefined) leftUsage.writeCount++;
     if (needs === NO_VALUE) return;
     const use = this.of(needs);
     use.matters = true;
@@ -146,7 +146,7 @@ export class Uses {
       use.mayBeChanged = true;
       return;
     }
-    use.isFound = true;
+    use.isNeededByCompleted = true;
     use.neededUntil = position;
     if (leaves === NO_VALUE || leaves === needs) return;
     use.changers++;
@@ -154,25 +154,26 @@ export class Uses {
   }
 
   /** Computes `settledAt` of a value and of every value that it is changed to. */
-  #settle(use: Use): void {
-    const chain: Use[] = [];
-    let next: Use | undefined = use;
-    while (next?.settledAt === UNKNOWN) {
+  #settle(use: Usage): void {
+    const chain: Usage[] = [];
+    let next: Usage | undefined = use;
+    while (next?.settledAt === NOT_COMPUTED) {
       // Marks the value as visited. NEVER stays if the chain of changes leads back to this value.
       next.settledAt = NEVER;
       chain.push(next);
-      next = next.changers === 1 ? this.access(next.changerClass).left : undefined;
+      next = next.changers === 1 ? this.access(next.changerClass).leftUsage : undefined;
     }
+    // Walk the chain backwards: a value is settled once it and all its successors are.
     let settledAt = next?.settledAt ?? 0;
     for (let each = chain.pop(); each !== undefined; each = chain.pop()) {
-      settledAt = Math.max(settledAt, settledAlone(each));
+      settledAt = Math.max(settledAt, lastNeededAt(each));
       each.settledAt = settledAt;
     }
   }
 }
 
 /** The position from which no new call needs the value itself. */
-function settledAlone({ matters, written, mayBeChanged, changers, neededUntil }: Use): number {
+function lastNeededAt({ matters, writeCount, mayBeChanged, changers, neededUntil }: Usage): number {
   if (!matters) return 0;
-  return written === 1 && !mayBeChanged && changers <= 1 ? neededUntil : NEVER;
+  return writeCount === 1 && !mayBeChanged && changers <= 1 ? neededUntil : NEVER;
 }

@@ -23,14 +23,15 @@ import { plural } from '../../../harness/base/words.ts';
 const NO_LEVEL = -1;
 
 /** The history, reduced to adds and the levels of reads. */
-interface Counting {
+interface CounterHistory {
   readonly calls: Calls;
-  readonly adds: Uint8Array;
+  readonly isAdd: Uint8Array;
   readonly levels: Int32Array;
 }
 
-/** The result of the sweep, or why it failed. `slots` has each add's place among the adds, from 1; 0 if left out. */
-type Count =
+/** The result of the sweep, or why it failed. */
+type SweepResult =
+  /** `slots` has each add's place among the adds, counted from 1. It is 0 for an add that is left out. */
   | { readonly slots: Int32Array }
   /** This read counts more adds than had begun. */
   | { readonly tooHigh: number }
@@ -38,7 +39,7 @@ type Count =
   | { readonly read: number; readonly at: number; readonly done: number };
 
 /** For each call, the lowest level among the reads from that call on. */
-function ceilings({ levels }: Counting): Int32Array {
+function findCeilings({ levels }: CounterHistory): Int32Array {
   const lowest = new Int32Array(levels.length + 1).fill(NEVER);
   for (let call = levels.length - 1; call >= 0; call--) {
     const level = levels[call];
@@ -48,11 +49,11 @@ function ceilings({ levels }: Counting): Int32Array {
   return lowest;
 }
 
-function count(counting: Counting): Count {
-  const { calls, adds, levels } = counting;
+function sweep(history: CounterHistory): SweepResult {
+  const { calls, isAdd, levels } = history;
   const { invoked, returned } = calls.columns;
-  const lowest = ceilings(counting);
-  const open = new DeadlineHeap(returned);
+  const ceilings = findCeilings(history);
+  const openAdds = new DeadlineHeap(returned);
   const slots = new Int32Array(calls.length);
   let begun = 0;
   let done = 0;
@@ -60,16 +61,17 @@ function count(counting: Counting): Count {
     const deadline = returned[due];
     if (deadline === NEVER) break;
     for (; begun < calls.length && invoked[begun] < deadline; begun++) {
-      if (adds[begun] === 1) open.push(begun);
+      if (isAdd[begun] === 1) openAdds.push(begun);
     }
-    const isAdd = adds[due] === 1;
-    if (isAdd && slots[due] !== 0) continue;
-    const needed = isAdd ? done + 1 : levels[due];
-    const ceiling = lowest[begun];
+    const isDueAdd = isAdd[due] === 1;
+    // An add that an earlier read needed has taken effect already.
+    if (isDueAdd && slots[due] !== 0) continue;
+    const needed = isDueAdd ? done + 1 : levels[due];
+    const ceiling = ceilings[begun];
     if (needed > ceiling) return { read: levels.indexOf(ceiling, begun), at: due, done: needed };
-    if (isAdd) slots[due] = ++done;
+    if (isDueAdd) slots[due] = ++done;
     while (done < needed) {
-      const next = open.pop();
+      const next = openAdds.pop();
       if (next === undefined) return { tooHigh: due };
       if (slots[next] === 0) slots[next] = ++done;
     }
@@ -78,9 +80,10 @@ function count(counting: Counting): Count {
 }
 
 /** Each read follows the add that brings the counter to the read's level. */
-function order({ levels, adds }: Counting, slots: Int32Array): number[] {
+function buildOrder({ levels, isAdd }: CounterHistory, slots: Int32Array): number[] {
+  // Add number n gets the sort key 2n, and a read of level n gets 2n + 1. Calls that are left out sort last.
   const keys = slots.map((slot, call) => {
-    if (adds[call] === 1) return slot === 0 ? NEVER : 2 * slot;
+    if (isAdd[call] === 1) return slot === 0 ? NEVER : 2 * slot;
     const level = levels[call];
     return level === NO_LEVEL ? NEVER : 2 * level + 1;
   });
@@ -90,80 +93,82 @@ function order({ levels, adds }: Counting, slots: Int32Array): number[] {
 }
 
 /** A conflict with more adds than this is less helpful than the read alone. */
-const ADDITIONS_MAX = 30;
+const CONFLICT_ADDS_MAX = 30;
 
 /**
  * A minimal conflict for a read whose result is too low. Besides the read it has an earlier read of a higher level, or
  * an earlier read of the same level and an add in between, or one more earlier add than the read counts.
  */
-function conflictOf(counting: Counting, { read, at }: { read: number; at: number }): number[] {
-  const { calls, adds, levels } = counting;
-  if (adds[at] === 0) return [at, read].sort((a, b) => a - b);
+function findTooLowConflict(history: CounterHistory, { read, at }: { read: number; at: number }): number[] {
+  const { calls, isAdd, levels } = history;
+  if (isAdd[at] === 0) return [at, read].sort((a, b) => a - b);
   const { invoked, returned } = calls.columns;
-  const begin = invoked[read];
-  const before = [...returned.keys()].filter((call) => returned[call] < begin);
+  const readInvoked = invoked[read];
+  const before = [...returned.keys()].filter((call) => returned[call] < readInvoked);
   before.sort((a, b) => returned[a] - returned[b]);
-  const earlier = before.find((call) => levels[call] === levels[read]);
-  const since = returned[earlier ?? read];
-  const between = before.find((call) => adds[call] === 1 && invoked[call] > since);
-  if (earlier !== undefined && between !== undefined) return [earlier, between, read].sort((a, b) => a - b);
-  const tooMany = levels[read] + 1;
-  if (tooMany > ADDITIONS_MAX) return [read];
-  const last = before.filter((call) => adds[call] === 1).slice(-tooMany);
-  const conflict = [...last, read].sort((a, b) => a - b);
-  return 'slots' in count(pick(counting, conflict)) ? [read] : conflict;
+  const sameLevelRead = before.find((call) => levels[call] === levels[read]);
+  const since = returned[sameLevelRead ?? read];
+  const addBetween = before.find((call) => isAdd[call] === 1 && invoked[call] > since);
+  if (sameLevelRead !== undefined && addBetween !== undefined)
+    return [sameLevelRead, addBetween, read].sort((a, b) => a - b);
+  const addsNeeded = levels[read] + 1;
+  if (addsNeeded > CONFLICT_ADDS_MAX) return [read];
+  const lastAdds = before.filter((call) => isAdd[call] === 1).slice(-addsNeeded);
+  const conflict = [...lastAdds, read].sort((a, b) => a - b);
+  // The adds prove the read wrong only if they fail without the rest of the history.
+  return 'slots' in sweep(pick(history, conflict)) ? [read] : conflict;
 }
 
-function pick({ calls, adds, levels }: Counting, some: readonly number[]): Counting {
+function pick({ calls, isAdd, levels }: CounterHistory, selected: readonly number[]): CounterHistory {
   return {
-    calls: calls.pick(some),
-    adds: Uint8Array.from(some, (call) => adds[call]),
-    levels: Int32Array.from(some, (call) => levels[call]),
+    calls: calls.pick(selected),
+    isAdd: Uint8Array.from(selected, (call) => isAdd[call]),
+    levels: Int32Array.from(selected, (call) => levels[call]),
   };
 }
 
 class CounterCheck {
   readonly #calls: Calls;
   readonly #initial: number;
-  readonly #isAdd: readonly boolean[];
+  readonly #isAddFunction: readonly boolean[];
 
   constructor(calls: Calls, initial: number) {
     this.#calls = calls;
     this.#initial = initial;
-    this.#isAdd = calls.functions.map((name) => name === 'add');
+    this.#isAddFunction = calls.functions.map((name) => name === 'add');
   }
 
   run(): MonitorVerdict {
     const { columns, functions } = this.#calls;
-    const unknown = columns.f.find((f) => !this.#isAdd[f] && functions[f] !== 'read');
+    const unknown = columns.f.find((f) => !this.#isAddFunction[f] && functions[f] !== 'read');
     if (unknown !== undefined) {
       return inapplicable(`${functions[unknown]} is neither an addition nor a read`);
     }
-    const amount = this.#amount();
+    const amount = this.#findAmount();
     if (typeof amount === 'string') return inapplicable(amount);
-    const adds = new Uint8Array(this.#calls.length);
-    const levels = new Int32Array(adds.length).fill(NO_LEVEL);
-    for (let call = 0; call < adds.length; call++) {
-      if (this.#isAdd[columns.f[call]]) adds[call] = 1;
-      if (adds[call] === 1 || this.#calls.hasCrashed(call)) continue;
-      const level = this.#level(call, amount);
-      if (level === undefined) return this.#impossible(call, amount);
+    const isAdd = new Uint8Array(this.#calls.length);
+    const levels = new Int32Array(isAdd.length).fill(NO_LEVEL);
+    for (let call = 0; call < isAdd.length; call++) {
+      if (this.#isAddFunction[columns.f[call]]) isAdd[call] = 1;
+      if (isAdd[call] === 1 || this.#calls.hasCrashed(call)) continue;
+      const level = this.#levelOf(call, amount);
+      if (level === undefined) return this.#unreachableResult(call, amount);
       levels[call] = level;
     }
-    return this.#judge({ calls: this.#calls, adds, levels });
+    return this.#decide({ calls: this.#calls, isAdd, levels });
   }
 
   /** The amount that every add adds, 1 if there are no adds; or why the monitor does not apply. */
-  #amount(): number | string {
+  #findAmount(): number | string {
     const { f, argument } = this.#calls.columns;
-    let first = -1;
+    let amountId: number | undefined;
     for (let call = 0; call < f.length; call++) {
-      if (!this.#isAdd[f[call]]) continue;
-      if (first === -1) first = argument[call];
-      else if (argument[call] !== first) return 'different amounts are added';
+      if (!this.#isAddFunction[f[call]]) continue;
+      amountId ??= argument[call];
+      if (argument[call] !== amountId) return 'different amounts are added';
     }
-    if (first === -1) return 1;
-    const amount = this.#calls.values.at(first);
+    if (amountId === undefined) return 1;
+    const amount = this.#calls.values.at(amountId);
     if (typeof amount !== 'number' || !Number.isInteger(amount) || amount === 0) {
       return 'the amount added is not a non-zero integer';
     }
@@ -172,7 +177,7 @@ class CounterCheck {
   }
 
   /** How many adds precede a read; undefined if no number of adds gives its result. */
-  #level(call: number, amount: number): number | undefined {
+  #levelOf(call: number, amount: number): number | undefined {
     // The model reads nil as 0.
     const result: Json = this.#calls.values.at(this.#calls.columns.result[call]) ?? 0;
     if (typeof result !== 'number' || !Number.isSafeInteger(result)) return undefined;
@@ -181,36 +186,34 @@ class CounterCheck {
     return Number.isInteger(level) && level >= 0 ? Math.min(level, this.#calls.length + 1) : undefined;
   }
 
-  #impossible(call: number, amount: number): MonitorVerdict {
-    const result = this.#result(call);
+  #unreachableResult(call: number, amount: number): MonitorVerdict {
+    const result = this.#showResult(call);
     const reason = `the counter reads ${result}, which additions of ${amount} to ${this.#initial} cannot produce`;
     return { valid: false, conflict: [call], reason };
   }
 
-  #judge(counting: Counting): MonitorVerdict {
-    const counted = count(counting);
-    if ('slots' in counted) return { valid: true, order: () => order(counting, counted.slots) };
-    if ('tooHigh' in counted) {
-      const reason = `the counter reads ${this.#result(counted.tooHigh)} before enough additions had begun`;
-      return { valid: false, conflict: [counted.tooHigh], reason };
+  #decide(history: CounterHistory): MonitorVerdict {
+    const result = sweep(history);
+    if ('slots' in result) return { valid: true, order: () => buildOrder(history, result.slots) };
+    if ('tooHigh' in result) {
+      const reason = `the counter reads ${this.#showResult(result.tooHigh)} before enough additions had begun`;
+      return { valid: false, conflict: [result.tooHigh], reason };
     }
-    const { read, at, done } = counted;
+    const { read, at, done } = result;
     const why =
-      counting.adds[at] === 0
-        ? `after it was read as ${this.#result(at)}`
+      history.isAdd[at] === 0
+        ? `after it was read as ${this.#showResult(at)}`
         : `when at least ${plural(done, 'addition')} had been done`;
-    const reason = `the counter reads ${this.#result(read)} ${why}`;
-    return { valid: false, conflict: conflictOf(counting, counted), reason };
+    const reason = `the counter reads ${this.#showResult(read)} ${why}`;
+    return { valid: false, conflict: findTooLowConflict(history, result), reason };
   }
 
-  #result(call: number): string {
+  #showResult(call: number): string {
     return JSON.stringify(this.#calls.values.at(this.#calls.columns.result[call]));
   }
 }
 
-/**
- * A monitor for counters where every add adds the same whole number. The model's state is the counter's value.
- */
+/** A monitor for counters where every add adds the same whole number. The model's state is the counter's value. */
 export const counterMonitor: Monitor = {
   name: 'counter-windows',
   check(calls, initial) {

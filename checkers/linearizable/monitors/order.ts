@@ -7,9 +7,9 @@ const DIGIT_BITS = 11;
 const DIGITS = 1 << DIGIT_BITS;
 const PASSES = 3;
 /** Below this length insertion sort is faster. */
-const SMALL = 48;
+const SHORT_LENGTH = 48;
 /** It is also faster up to this many moves for each key. The returns of a few clients are that close to sorted. */
-const MOVES_A_KEY = 8;
+const MOVES_PER_KEY = 8;
 
 /** The indices of `keys` by ascending key. Equal keys stay in order of index. Keys must not be negative. */
 export function orderBy(keys: Int32Array): Int32Array {
@@ -22,13 +22,13 @@ export function orderBy(keys: Int32Array): Int32Array {
 
 /** Fills `order`. Gives up and returns false as soon as the keys prove to be far from sorted. */
 function sortByInsertion(keys: Int32Array, order: Int32Array): boolean {
-  let movesLeft = SMALL * SMALL;
+  let movesLeft = SHORT_LENGTH * SHORT_LENGTH;
   for (let index = 0; index < keys.length && movesLeft >= 0; index++) {
     const key = keys[index];
     let place = index;
     for (; place > 0 && keys[order[place - 1]] > key; place--) order[place] = order[place - 1];
     order[place] = index;
-    movesLeft += MOVES_A_KEY - (index - place);
+    movesLeft += MOVES_PER_KEY - (index - place);
   }
   return movesLeft >= 0;
 }

@@ -1,25 +1,24 @@
 /**
- * An array of numbers that supports two operations in logarithmic time: add an amount to a range, and find the leftmost
- * number that is at most a limit. It is a segment tree with lazy additions: each node holds the minimum below it and
- * the amount that was added to its whole subtree. The tree lies in two arrays, with the children of node n at 2n and 2n
- * + 1, so no operation allocates.
+ * An array of numbers with two operations in logarithmic time: add an amount to a range, and find the leftmost number
+ * that is at most a limit. It is a segment tree with lazy additions. The children of node `n` are `2n` and `2n+1`.
  */
 
 export class SegmentTree {
-  readonly #leaves: number;
-  readonly #least: Int32Array;
-  readonly #added: Int32Array;
-
-  constructor(row: Int32Array) {
-    this.#leaves = 2 ** Math.ceil(Math.log2(Math.max(2, row.length)));
-    this.#least = new Int32Array(2 * this.#leaves).fill(SegmentTree.NEVER_SMALL);
-    this.#added = new Int32Array(this.#leaves);
-    this.#least.set(row, this.#leaves);
-    for (let node = this.#leaves - 1; node > 0; node--) this.#update(node);
-  }
-
   /** A number above every limit. It stays above them after additions to it. */
   static readonly NEVER_SMALL = 2 ** 30;
+  readonly #leaves: number;
+  /** For each node, the minimum in its subtree, without the amounts that were added to its ancestors. */
+  readonly #least: Int32Array;
+  /** For each inner node, the amount that was added to its whole subtree. */
+  readonly #added: Int32Array;
+
+  constructor(values: Int32Array) {
+    this.#leaves = 2 ** Math.ceil(Math.log2(Math.max(2, values.length)));
+    this.#least = new Int32Array(2 * this.#leaves).fill(SegmentTree.NEVER_SMALL);
+    this.#added = new Int32Array(this.#leaves);
+    this.#least.set(values, this.#leaves);
+    for (let node = this.#leaves - 1; node > 0; node--) this.#update(node);
+  }
 
   #update(node: number): void {
     const left = this.#least[2 * node];
@@ -65,28 +64,28 @@ export class SegmentTree {
   leftmostFrom(from: number, limit: number): number {
     if (from >= this.#leaves) return -1;
     let node = from + this.#leaves;
-    let above = 0;
-    for (let over = node >> 1; over > 0; over >>= 1) above += this.#added[over];
-    while (this.#least[node] + above > limit) {
+    let addedAbove = 0;
+    for (let ancestor = node >> 1; ancestor > 0; ancestor >>= 1) addedAbove += this.#added[ancestor];
+    while (this.#least[node] + addedAbove > limit) {
       // Moves to the next subtree on the right: climb while the node is a right child, then go to its sibling.
       while ((node & 1) === 1) {
         if (node === 1) return -1;
         node >>= 1;
-        above -= this.#added[node];
+        addedAbove -= this.#added[node];
       }
       node++;
     }
-    return this.#leftmostBelow(node, limit - above);
+    return this.#leftmostBelow(node, limit - addedAbove);
   }
 
   /** The index of the leftmost number that is at most `limit`, in a subtree that has one. */
   #leftmostBelow(root: number, limit: number): number {
     let node = root;
-    let below = limit;
+    let relativeLimit = limit;
     while (node < this.#leaves) {
-      below -= this.#added[node];
+      relativeLimit -= this.#added[node];
       node *= 2;
-      if (this.#least[node] > below) node++;
+      if (this.#least[node] > relativeLimit) node++;
     }
     return node - this.#leaves;
   }

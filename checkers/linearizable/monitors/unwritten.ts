@@ -30,9 +30,9 @@ function decide(
   const steps = calls.operations().map(stepsOf);
   const nameOf = ({ register, value }: RegisterStep): string => `${canonical(register)} ${canonical(value)}`;
   const written = new Set(steps.flat().flatMap((step) => (step.kind === 'write' ? [nameOf(step)] : [])));
-  for (const [call, own] of steps.entries()) {
+  for (const [call, callSteps] of steps.entries()) {
     if (calls.hasCrashed(call)) continue;
-    for (const step of own) {
+    for (const step of callSteps) {
       const { kind, register, value } = step;
       if (kind === 'write' || written.has(nameOf(step))) continue;
       if (canonical(ownField(initial, register) ?? null) === canonical(value)) continue;

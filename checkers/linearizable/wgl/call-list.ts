@@ -64,6 +64,7 @@ export class CallList {
     return this.#label[node];
   }
 
+  /** Takes the call's invocation and return out of the list. */
   lift(call: number): void {
     this.#remove(this.#invocation[call]);
     this.#remove(this.#return[call]);
@@ -79,7 +80,8 @@ export class CallList {
 
   #remove(node: number): void {
     if (node === HEAD) return;
-    const [previous, next] = [this.#previous[node], this.#next[node]];
+    const previous = this.#previous[node];
+    const next = this.#next[node];
     this.#next[previous] = next;
     this.#previous[next] = previous;
   }

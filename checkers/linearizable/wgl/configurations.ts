@@ -18,6 +18,7 @@ const HEADER = 4;
 
 /** The current set of calls, and all pairs of such a set and a state that were added. */
 export class Configurations {
+  readonly #completed: number;
   readonly #bits: Uint32Array;
   /** Number of words for completed calls. The words for crashed calls follow. */
   readonly #completedWords: number;
@@ -37,8 +38,6 @@ export class Configurations {
     this.#bits = new Uint32Array(this.#completedWords + Math.ceil(crashed / 32));
     this.#completed = completed;
   }
-
-  readonly #completed: number;
 
   get size(): number {
     return this.#size;
@@ -65,11 +64,11 @@ export class Configurations {
   /** Adds the current set with this state. False if the pair was known already. */
   add(state: number): boolean {
     const hash = mix(this.#hash ^ Math.imul(state + 1, 0x9e3779b1));
-    const last = this.#slots.length - 1;
-    let slot = hash & last;
+    const mask = this.#slots.length - 1;
+    let slot = hash & mask;
     for (let entry = this.#slots[slot]; entry !== 0; entry = this.#slots[slot]) {
-      if (this.#isAt(entry, hash, state)) return false;
-      slot = (slot + 1) & last;
+      if (this.#matches(entry, hash, state)) return false;
+      slot = (slot + 1) & mask;
     }
     this.#slots[slot] = this.#store(hash, state);
     this.#size++;
@@ -87,8 +86,9 @@ export class Configurations {
     return word;
   }
 
-  #isAt(entry: number, hash: number, state: number): boolean {
-    const [entries, bits] = [this.#entries, this.#bits];
+  #matches(entry: number, hash: number, state: number): boolean {
+    const entries = this.#entries;
+    const bits = this.#bits;
     if (entries[entry] !== hash || entries[entry + 1] !== state) return false;
     if (entries[entry + 2] !== this.#low || entries[entry + 3] !== this.#high) return false;
     let stored = entry + HEADER;
@@ -104,7 +104,8 @@ export class Configurations {
   #store(hash: number, state: number): number {
     const entry = this.#end;
     if (entry + HEADER + this.#bits.length > this.#entries.length) this.#grow();
-    const [entries, bits] = [this.#entries, this.#bits];
+    const entries = this.#entries;
+    const bits = this.#bits;
     entries[entry] = hash;
     entries[entry + 1] = state;
     entries[entry + 2] = this.#low;
@@ -125,11 +126,11 @@ export class Configurations {
   #rehash(): void {
     const old = this.#slots;
     this.#slots = new Uint32Array(2 * old.length);
-    const last = this.#slots.length - 1;
+    const mask = this.#slots.length - 1;
     for (const entry of old) {
       if (entry === 0) continue;
-      let slot = this.#entries[entry] & last;
-      while (this.#slots[slot] !== 0) slot = (slot + 1) & last;
+      let slot = this.#entries[entry] & mask;
+      while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
       this.#slots[slot] = entry;
     }
   }

@@ -52,7 +52,7 @@ class Order {
    * Remembers the current order if it contains more completed calls than any before. Called only before the search
    * backtracks.
    */
-  observe(completed: number): void {
+  keepIfLongest(completed: number): void {
     if (completed <= this.#longestCompleted) return;
     this.#longest.set(this.#calls.subarray(this.#shared, this.#depth), this.#shared);
     this.#shared = this.#longestDepth = this.#depth;
@@ -65,10 +65,11 @@ class Order {
 }
 
 /** Numbers the calls for the bitset: completed calls first, each kind in order of invocation. */
-function numbering(calls: Calls): { readonly numbers: Int32Array; readonly completed: number } {
+function numberCalls(calls: Calls): { readonly numbers: Int32Array; readonly completed: number } {
   const completed = calls.completed;
   const numbers = new Int32Array(calls.length);
-  let [nextCompleted, nextCrashed] = [0, completed];
+  let nextCompleted = 0;
+  let nextCrashed = completed;
   for (let call = 0; call < calls.length; call++) {
     numbers[call] = calls.hasCrashed(call) ? nextCrashed++ : nextCompleted++;
   }
@@ -93,7 +94,7 @@ export class WingGongLowe implements Search {
   #node: number;
 
   constructor(calls: Calls, machine: StateMachine) {
-    const { numbers, completed } = numbering(calls);
+    const { numbers, completed } = numberCalls(calls);
     this.#machine = machine;
     this.#list = new CallList(calls);
     this.#classes = machine.classesOf(calls);
@@ -118,7 +119,7 @@ export class WingGongLowe implements Search {
   }
 
   longest(): readonly number[] {
-    this.#order.observe(this.#placed);
+    this.#order.keepIfLongest(this.#placed);
     return this.#order.longest();
   }
 
@@ -155,7 +156,7 @@ export class WingGongLowe implements Search {
 
   /** Takes back the last placed call. */
   #goBack(): void {
-    this.#order.observe(this.#placed);
+    this.#order.keepIfLongest(this.#placed);
     const last = this.#order.pop();
     const number = this.#numbers[last.call];
     this.#state = last.state;

@@ -14,30 +14,34 @@ import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';
 
 /** A contradiction: the elements and sightings that take part in it. */
-export interface Core {
+export interface Contradiction {
   readonly elements: readonly number[];
   readonly sightings: readonly number[];
   /** The crashed removes that had begun, but are not enough to resolve the contradiction. */
-  readonly takers: readonly number[];
+  readonly crashedRemoves: readonly number[];
   readonly reason: string;
 }
 
 /** Looks for a contradiction; undefined if the contents are linearizable. */
-export type Contradicts = (contents: Contents) => Core | undefined;
+export type Contradicts = (contents: Contents) => Contradiction | undefined;
 
 /** The values of the elements in words: `1, 2 and 3`. */
-export function namesOf({ calls, elements }: Contents, which: readonly number[]): string {
-  return formatList(which.map((element) => show(calls.values.at(elements.value[element]))));
+export function namesOf({ calls, elements }: Contents, selected: readonly number[]): string {
+  return formatList(selected.map((element) => show(calls.values.at(elements.value[element]))));
 }
 
 /** Minimizes the core, and returns the verdict with its calls. */
-export function conflictOf(contents: Contents, core: Core, contradicts: Contradicts): MonitorVerdict {
+export function minimizedVerdict(
+  contents: Contents,
+  core: Contradiction,
+  contradicts: Contradicts,
+): MonitorVerdict {
   const { elements, sightings } = smallestCore(contents, core, contradicts);
-  const { takers, reason } = contradicts(pickContents(contents, elements, sightings)) ?? core;
+  const { crashedRemoves, reason } = contradicts(pickContents(contents, elements, sightings)) ?? core;
   const calls = [
     ...elements.flatMap((element) => [contents.elements.insert[element], contents.elements.remove[element]]),
     ...sightings.map((sighting) => contents.sightings.call[sighting]),
-    ...takers.map((taker) => contents.takers.call[taker]),
+    ...crashedRemoves.map((crashedRemove) => contents.crashedRemoves.call[crashedRemove]),
   ];
   return invalid(calls, reason);
 }
@@ -45,15 +49,15 @@ export function conflictOf(contents: Contents, core: Core, contradicts: Contradi
 /** Leaves out elements and sightings as long as the rest is a contradiction. */
 export function smallestCore(
   contents: Contents,
-  core: Pick<Core, 'elements' | 'sightings'>,
+  core: Pick<Contradiction, 'elements' | 'sightings'>,
   contradicts: Contradicts,
-): Pick<Core, 'elements' | 'sightings'> {
+): Pick<Contradiction, 'elements' | 'sightings'> {
   const fails = (elements: readonly number[], sightings: readonly number[]): boolean =>
     contradicts(pickContents(contents, elements, sightings)) !== undefined;
   const decisive = decisiveSightings(contents, new Set(core.elements));
-  const all = [...new Set([...core.sightings, ...decisive])].sort((a, b) => a - b);
-  const elements = needed([...new Set(core.elements)], (kept) => fails(kept, all));
-  return { elements, sightings: needed(all, (kept) => fails(elements, kept)) };
+  const candidates = [...new Set([...core.sightings, ...decisive])].sort((a, b) => a - b);
+  const elements = minimizeFailing([...new Set(core.elements)], (kept) => fails(kept, candidates));
+  return { elements, sightings: minimizeFailing(candidates, (kept) => fails(elements, kept)) };
 }
 
 /** For each element, the sightings that narrow its windows: the first to end, and the last to begin. */
@@ -72,7 +76,7 @@ function decisiveSightings({ sightings }: Contents, elements: ReadonlySet<number
 }
 
 /** Delta debugging: leaves out ever smaller groups of items while the rest still fails. */
-export function needed(
+export function minimizeFailing(
   items: readonly number[],
   fails: (kept: readonly number[]) => boolean,
   triesMax = Infinity,

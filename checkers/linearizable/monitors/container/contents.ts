@@ -23,7 +23,7 @@ export interface Elements {
   readonly removeLast: Int32Array;
 }
 
-/** Sightings are calls that observe the object and do not change it: peeks, and removes that found it empty. */
+/** One column for each property of a sighting: a peek, or a remove that found the object empty. */
 export interface Sightings {
   readonly length: number;
   readonly call: Int32Array;
@@ -33,8 +33,8 @@ export interface Sightings {
   readonly last: Int32Array;
 }
 
-/** Takers are crashed removes, sorted by time. Each may have removed one element, at `first` or later. */
-export interface Takers {
+/** The crashed removes, sorted by time. Each may have removed one element, at `first` or later. */
+export interface CrashedRemoves {
   readonly length: number;
   readonly call: Int32Array;
   readonly first: Int32Array;
@@ -44,7 +44,7 @@ export interface Contents {
   readonly calls: Calls;
   readonly elements: Elements;
   readonly sightings: Sightings;
-  readonly takers: Takers;
+  readonly crashedRemoves: CrashedRemoves;
   readonly end: number;
 }
 
@@ -80,26 +80,26 @@ export interface Windows {
   readonly insertLast: Int32Array;
   /** The first moment at which the element can leave. */
   readonly removeFirst: Int32Array;
-  /** The last moment at which the element can become the next to leave, because a call saw or removed it there. */
-  readonly nextLast: Int32Array;
+  /** The last moment at which the element can reach the head, where a call saw or removed it. */
+  readonly headLast: Int32Array;
 }
 
 /** Windows of all elements. Sightings do not narrow `insertFirst` and `removeLast`. */
 export function windowsOf({ elements, sightings }: Contents): Windows {
   const insertLast = Int32Array.from(elements.insertLast);
   const removeFirst = Int32Array.from(elements.removeFirst);
-  const nextLast = Int32Array.from(elements.removeLast);
+  const headLast = Int32Array.from(elements.removeLast);
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     const element = sightings.element[sighting];
     if (element === ABSENT) continue;
     removeFirst[element] = Math.max(removeFirst[element], sightings.first[sighting]);
-    nextLast[element] = Math.min(nextLast[element], sightings.last[sighting]);
+    headLast[element] = Math.min(headLast[element], sightings.last[sighting]);
   }
   for (let element = 0; element < elements.length; element++) {
-    insertLast[element] = Math.min(insertLast[element], nextLast[element]);
+    insertLast[element] = Math.min(insertLast[element], headLast[element]);
     removeFirst[element] = Math.max(removeFirst[element], elements.insertFirst[element]);
   }
-  return { insertLast, removeFirst, nextLast };
+  return { insertLast, removeFirst, headLast: headLast };
 }
 
 export function isEmptySighting(sightings: Sightings, sighting: number): boolean {
@@ -116,6 +116,8 @@ export class SightingsByElement {
   constructor({ elements, sightings }: Pick<Contents, 'elements' | 'sightings'>) {
     this.#starts = new Int32Array(sightings.length === 0 ? 0 : elements.length + 2);
     this.#sightings = new Int32Array(sightings.length);
+    // A counting sort. Element e is counted at index e + 2, so that ABSENT (-1) fits. After the prefix sums, index e +
+    // 1 has the start of e. Filling advances it to the end of e, so that index e has the start of e at last.
     for (const element of sightings.element) this.#starts[element + 2]++;
     for (let place = 1; place < this.#starts.length; place++) this.#starts[place] += this.#starts[place - 1];
     for (let sighting = 0; sighting < sightings.length; sighting++) {

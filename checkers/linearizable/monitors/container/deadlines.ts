@@ -7,11 +7,11 @@
  */
 import { ABSENT } from '../../calls.ts';
 import { orderBy } from '../order.ts';
-import { namesOf, type Contradicts, type Core } from './conflict.ts';
+import { namesOf, type Contradicts, type Contradiction } from './conflict.ts';
 import { isEmptySighting, windowsOf, type Contents, type Windows } from './contents.ts';
 import { orderByMoment } from './moments.ts';
-import type { Decision } from './outline.ts';
-import { searchTaken, type Known } from './taken.ts';
+import type { Decision } from './monitor.ts';
+import { searchTaken, type CertainlyTaken } from './taken.ts';
 
 /**
  * Which elements block which. An element X that was inserted before a call began blocks the call from returning Y if
@@ -30,43 +30,44 @@ const LOWEST = 0;
 /** Decides a stack or a priority queue whose linearizability depends on the crashed removes. */
 export function takeByDeadline(
   contents: Contents,
-  withoutTakers: Contradicts,
+  contradicts: Contradicts,
   blockingOf: (contents: Contents, windows: Windows) => Blocking,
 ): Decision {
   const deadlines = new Deadlines(contents, blockingOf);
   const tooMany = deadlines.contradiction();
   if (tooMany !== undefined) return { core: tooMany };
-  return searchTaken(contents, deadlines.known(), withoutTakers);
+  return searchTaken(contents, deadlines.certainlyTaken(), contradicts);
 }
 
-/** The calls that return an element or find none, as columns: first each element's remove, then the sightings. */
-interface Gives {
+/** Observers are the calls that return an element or find none: first each element's remove, then the sightings. */
+interface Observers {
   readonly length: number;
   readonly low: Int32Array;
   readonly first: Int32Array;
   readonly last: Int32Array;
 }
 
-function givesOf({ elements, sightings }: Contents, windows: Windows, { low }: Blocking): Gives {
+function listObservers({ elements, sightings }: Contents, windows: Windows, { low }: Blocking): Observers {
   const length = elements.length + sightings.length;
-  const gives = {
+  const observers = {
     length,
     low: new Int32Array(length),
     first: new Int32Array(length),
     last: new Int32Array(length),
   };
-  gives.low.set(low);
-  gives.first.set(windows.removeFirst);
-  gives.last.set(elements.removeLast);
-  gives.last.set(sightings.last, elements.length);
+  observers.low.set(low);
+  observers.first.set(windows.removeFirst);
+  observers.last.set(elements.removeLast);
+  observers.last.set(sightings.last, elements.length);
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     const element = sightings.element[sighting];
-    const give = elements.length + sighting;
-    const [first, inserted] = [sightings.first[sighting], elements.insertFirst[element]];
-    gives.low[give] = element === ABSENT ? LOWEST : low[element];
-    gives.first[give] = element === ABSENT ? first : Math.max(first, inserted);
+    const observer = elements.length + sighting;
+    const first = sightings.first[sighting];
+    const inserted = elements.insertFirst[element];
+    observers.low[observer] = element === ABSENT ? LOWEST : low[element];
+    observers.first[observer] = element === ABSENT ? first : Math.max(first, inserted);
   }
-  return gives;
+  return observers;
 }
 
 /** Among the calls added so far that begin after a moment, finds the first to return. A Fenwick tree of minima. */
@@ -79,21 +80,22 @@ class EarliestReturn {
     this.#best = new Int32Array(end + 2).fill(ABSENT);
   }
 
-  #isBetter(give: number, other: number): boolean {
-    return other === ABSENT || this.#last[give] < this.#last[other];
+  #returnsEarlier(observer: number, other: number): boolean {
+    return other === ABSENT || this.#last[observer] < this.#last[other];
   }
 
-  add(give: number, first: number): void {
+  add(observer: number, first: number): void {
+    // The tree is indexed by reversed moments, so that a prefix of it stands for all later moments.
     for (let node = this.#best.length - 1 - first; node < this.#best.length; node += node & -node) {
-      if (this.#isBetter(give, this.#best[node])) this.#best[node] = give;
+      if (this.#returnsEarlier(observer, this.#best[node])) this.#best[node] = observer;
     }
   }
 
   after(moment: number): number {
     let best = ABSENT;
     for (let node = this.#best.length - 2 - moment; node > 0; node -= node & -node) {
-      const give = this.#best[node];
-      if (give !== ABSENT && this.#isBetter(give, best)) best = give;
+      const observer = this.#best[node];
+      if (observer !== ABSENT && this.#returnsEarlier(observer, best)) best = observer;
     }
     return best;
   }
@@ -102,37 +104,43 @@ class EarliestReturn {
 /** The deadlines of the elements that no completed call removed. */
 class Deadlines {
   readonly #contents: Contents;
-  /** For each element, the index in `#gives` of the call whose return is its deadline. */
-  readonly #give: Int32Array;
+  /** For each element, the index in `#observers` of the call whose return is its deadline. */
+  readonly #deadlineCall: Int32Array;
   /** The elements that have a deadline, the earliest first. */
   readonly #due: Int32Array;
-  readonly #gives: Gives;
+  readonly #observers: Observers;
 
   constructor(contents: Contents, blockingOf: (contents: Contents, windows: Windows) => Blocking) {
     this.#contents = contents;
     const windows = windowsOf(contents);
     const blocking = blockingOf(contents, windows);
-    this.#gives = givesOf(contents, windows, blocking);
-    this.#give = this.#findAll(windows, blocking);
+    this.#observers = listObservers(contents, windows, blocking);
+    this.#deadlineCall = this.#findDeadlineCalls(windows, blocking);
     const { elements, end } = contents;
-    const deadlines = this.#give.map((give) => (give === ABSENT ? end : this.#gives.last[give]));
+    const deadlines = this.#deadlineCall.map((observer) =>
+      observer === ABSENT ? end : this.#observers.last[observer],
+    );
     this.#due = orderByMoment(deadlines, end).filter(
       (element) => elements.remove[element] === ABSENT && deadlines[element] < end,
     );
   }
 
-  #findAll({ insertLast }: Windows, { high }: Blocking): Int32Array {
+  /**
+   * Sweeps the elements by ascending `high`. The tree then has exactly the observers that the element can block, and
+   * the first of them to return, among those that began after the element's insert, sets its deadline.
+   */
+  #findDeadlineCalls({ insertLast }: Windows, { high }: Blocking): Int32Array {
     const { elements, end } = this.#contents;
-    const { low, first, last } = this.#gives;
+    const { low, first, last } = this.#observers;
     const earliest = new EarliestReturn(last, end);
     const byLow = orderBy(low);
     const found = new Int32Array(elements.length).fill(ABSENT);
     let added = 0;
     for (const element of orderBy(high)) {
       for (; added < byLow.length; added++) {
-        const give = byLow[added];
-        if (low[give] >= high[element]) break;
-        if (last[give] < end) earliest.add(give, first[give]);
+        const observer = byLow[added];
+        if (low[observer] >= high[element]) break;
+        if (last[observer] < end) earliest.add(observer, first[observer]);
       }
       if (elements.remove[element] === ABSENT) found[element] = earliest.after(insertLast[element]);
     }
@@ -140,47 +148,50 @@ class Deadlines {
   }
 
   /** Finds a moment by which more elements must have left than crashed removes had begun. */
-  contradiction(): Core | undefined {
-    const { takers } = this.#contents;
+  contradiction(): Contradiction | undefined {
+    const { crashedRemoves } = this.#contents;
     for (let place = 0; place < this.#due.length; place++) {
-      const give = this.#give[this.#due[place]];
-      if (place === takers.length || takers.first[place] > this.#gives.last[give]) return this.#coreOf(place);
+      const observer = this.#deadlineCall[this.#due[place]];
+      if (place === crashedRemoves.length || crashedRemoves.first[place] > this.#observers.last[observer])
+        return this.#tooFewRemovesAt(place);
     }
     return undefined;
   }
 
-  #coreOf(place: number): Core {
+  #tooFewRemovesAt(place: number): Contradiction {
     const due = this.#due.subarray(0, place + 1);
     return {
       ...this.#involvedIn(due),
-      takers: Array.from({ length: place }, (_, taker) => taker),
+      crashedRemoves: Array.from({ length: place }, (_, crashedRemove) => crashedRemove),
       reason:
         `removals with unknown outcomes cannot have taken ` +
         `all of ${namesOf(this.#contents, [...due])}, which had to be removed first`,
     };
   }
 
-  #involvedIn(due: Int32Array): Pick<Core, 'elements' | 'sightings'> {
+  #involvedIn(due: Int32Array): Pick<Contradiction, 'elements' | 'sightings'> {
     const { elements, sightings } = this.#contents;
-    const gives = Array.from(due, (element) => this.#give[element]);
-    const seen = gives.filter((give) => give >= elements.length).map((give) => give - elements.length);
-    const given = [
-      ...gives.filter((give) => give < elements.length),
+    const observers = Array.from(due, (element) => this.#deadlineCall[element]);
+    const seen = observers
+      .filter((observer) => observer >= elements.length)
+      .map((observer) => observer - elements.length);
+    const returnedElements = [
+      ...observers.filter((observer) => observer < elements.length),
       ...seen
         .filter((sighting) => !isEmptySighting(sightings, sighting))
         .map((sighting) => sightings.element[sighting]),
     ];
-    return { elements: [...due, ...given], sightings: seen };
+    return { elements: [...due, ...returnedElements], sightings: seen };
   }
 
   /** The elements with a deadline, the calls that set it, and the last crashed remove that can have taken each. */
-  known(): Known {
-    const { takers } = this.#contents;
+  certainlyTaken(): CertainlyTaken {
+    const { crashedRemoves } = this.#contents;
     const limits = new Map<number, number>();
     let begun = 0;
     for (const element of this.#due) {
-      const deadline = this.#gives.last[this.#give[element]];
-      while (begun < takers.length && takers.first[begun] <= deadline) begun++;
+      const deadline = this.#observers.last[this.#deadlineCall[element]];
+      while (begun < crashedRemoves.length && crashedRemoves.first[begun] <= deadline) begun++;
       limits.set(element, begun - 1);
     }
     return { ...this.#involvedIn(this.#due), limits };

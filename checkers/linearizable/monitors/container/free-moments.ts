@@ -26,7 +26,7 @@ export class FreeMoments {
   }
 
   /** Removes the moments in `[first, until)`. */
-  take(first: number, until: number): void {
+  remove(first: number, until: number): void {
     for (let moment = this.nextFrom(first); moment < until; moment = this.nextFrom(moment)) {
       this.#next[moment] = moment + 1;
       this.#previous[moment + 1] = moment;

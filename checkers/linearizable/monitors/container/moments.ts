@@ -18,9 +18,7 @@ export interface Moments {
   readonly end: number;
 }
 
-/**
- * `byReturn` sorts with one array slot for each position, unless that takes more than this many slots for each call.
- */
+/** `completedByReturn` sorts with one array slot for each position, up to this many slots for each call. */
 const SPREAD_MAX = 8;
 
 /** The moments of the calls, counted from `start`. Earlier moments belong to the initial state. */
@@ -33,12 +31,13 @@ export function momentsOf(calls: Calls, start: number): Moments {
   let hasReturns = false;
   const openUntil = (position: number): void => {
     while (opened < calls.length && invoked[opened] < position) {
+      // The first invocation after a return starts a new moment.
       if (hasReturns) moment++;
       hasReturns = false;
       first[opened++] = moment;
     }
   };
-  for (const call of byReturn(calls)) {
+  for (const call of completedByReturn(calls)) {
     openUntil(returned[call]);
     hasReturns = true;
     last[call] = moment;
@@ -51,7 +50,7 @@ export function momentsOf(calls: Calls, start: number): Moments {
 }
 
 /** The completed calls in order of return. */
-function byReturn({ columns, length }: Calls): Int32Array {
+function completedByReturn({ columns, length }: Calls): Int32Array {
   const { invoked, returned } = columns;
   const start = invoked.at(0) ?? 0;
   let end = start;
@@ -63,6 +62,7 @@ function byReturn({ columns, length }: Calls): Int32Array {
     if (position > end) end = position;
   }
   if (end - start > SPREAD_MAX * length) return orderBy(returned).subarray(0, count);
+  // Each position has at most one return. The slots store `call + 1`, so that 0 means none.
   const calls = new Int32Array(end - start + 1);
   for (let call = 0; call < length; call++) {
     const position = returned[call];
@@ -87,7 +87,7 @@ export function orderByMoment(moments: ArrayLike<number>, end: number): Int32Arr
 }
 
 /** Sorts calls by the moment at which they take effect. Within one moment they keep the order of `add`. */
-export class Timed {
+export class CallsByMoment {
   readonly #calls: number[] = [];
   readonly #moments: number[] = [];
   readonly #end: number;

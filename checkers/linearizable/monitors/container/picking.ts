@@ -8,14 +8,14 @@ import { newElements, newSightings, type Contents, type Elements, type Sightings
 /** Assigns elements to crashed removes. An element can then leave at any time after its remove was invoked. */
 export function withTaken(
   contents: Contents,
-  taken: Iterable<readonly [element: number, taker: number]>,
+  taken: Iterable<readonly [element: number, crashedRemove: number]>,
 ): Contents {
-  const { elements, takers } = contents;
+  const { elements, crashedRemoves } = contents;
   const remove = Int32Array.from(elements.remove);
   const removeFirst = Int32Array.from(elements.removeFirst);
-  for (const [element, taker] of taken) {
-    remove[element] = takers.call[taker];
-    removeFirst[element] = takers.first[taker];
+  for (const [element, crashedRemove] of taken) {
+    remove[element] = crashedRemoves.call[crashedRemove];
+    removeFirst[element] = crashedRemoves.first[crashedRemove];
   }
   return { ...contents, elements: { ...elements, remove, removeFirst } };
 }
@@ -33,7 +33,7 @@ export function pickContents(
     ...contents,
     elements: pickColumns(contents.elements, newElements(elements.length), elements),
     sightings: pickColumns(contents.sightings, newSightings(seen.length), seen),
-    takers: { ...contents.takers, first: Int32Array.from(contents.takers.first) },
+    crashedRemoves: { ...contents.crashedRemoves, first: Int32Array.from(contents.crashedRemoves.first) },
   };
   for (let place = 0; place < seen.length; place++) {
     picked.sightings.element[place] = places.get(picked.sightings.element[place]) ?? ABSENT;
@@ -55,8 +55,8 @@ function pickColumns<Columns extends Elements | Sightings>(
   return to;
 }
 
-/** Renumbers the moments without those at which nothing begins or ends. Returns the new `end`. */
-function renumber({ elements, sightings, takers, end }: Contents): number {
+/** Renumbers the moments in place, without those at which nothing begins or ends. Returns the new `end`. */
+function renumber({ elements, sightings, crashedRemoves, end }: Contents): number {
   const { insertFirst, insertLast, removeFirst, removeLast } = elements;
   const columns = [
     insertFirst,
@@ -65,27 +65,28 @@ function renumber({ elements, sightings, takers, end }: Contents): number {
     removeLast,
     sightings.first,
     sightings.last,
-    takers.first,
+    crashedRemoves.first,
   ];
-  const all = new Int32Array(1 + columns.reduce((sum, column) => sum + column.length, 0));
-  all[0] = end;
+  // Concatenate `end` and all columns, replace each moment by its rank among the distinct ones, and copy them back.
+  const moments = new Int32Array(1 + columns.reduce((sum, column) => sum + column.length, 0));
+  moments[0] = end;
   let filled = 1;
   for (const column of columns) {
-    all.set(column, filled);
+    moments.set(column, filled);
     filled += column.length;
   }
-  const numbers = new Int32Array(all.length);
-  let number = -1;
+  const newMoments = new Int32Array(moments.length);
+  let newMoment = -1;
   let previous = -1;
-  for (const place of orderBy(all)) {
-    if (all[place] !== previous) number++;
-    previous = all[place];
-    numbers[place] = number;
+  for (const place of orderBy(moments)) {
+    if (moments[place] !== previous) newMoment++;
+    previous = moments[place];
+    newMoments[place] = newMoment;
   }
   filled = 1;
   for (const column of columns) {
-    column.set(numbers.subarray(filled, filled + column.length));
+    column.set(newMoments.subarray(filled, filled + column.length));
     filled += column.length;
   }
-  return numbers[0];
+  return newMoments[0];
 }

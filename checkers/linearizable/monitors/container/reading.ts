@@ -12,7 +12,7 @@ import { show } from '../../../../harness/history/words.ts';
 import { ABSENT, NEVER, type Calls } from '../../calls.ts';
 import { NIL } from '../../../common/values.ts';
 import { inapplicable, invalid, type MonitorVerdict } from '../monitor.ts';
-import { newElements, newSightings, type Contents, type Elements, type Takers } from './contents.ts';
+import { newElements, newSightings, type Contents, type Elements, type CrashedRemoves } from './contents.ts';
 import { momentsOf, type Moments } from './moments.ts';
 
 /** Every container also has `peek`, which returns the element that a remove would return. */
@@ -22,23 +22,25 @@ export interface ContainerNames {
   readonly remove: string;
 }
 
+const UNSUPPORTED = 0;
 const INSERT = 1;
 const REMOVE = 2;
 const PEEK = 3;
 
 /**
- * What `knowledge` holds for a value: UNKNOWN at first, and SEEN if a call returned it. Once its insert is known, it
- * holds the element's number: counted up from FIRST_ELEMENT if a call returned it, otherwise down from -1.
+ * The states of a value in `valueStates`. It is UNKNOWN at first, and SEEN if a call returned it. Once its insert is
+ * known, the state is FIRST_ELEMENT plus the element's number if a call returned it, and otherwise UNSEEN_ELEMENT.
  */
 const UNKNOWN = 0;
 const SEEN = 1;
 const FIRST_ELEMENT = 2;
+const UNSEEN_ELEMENT = -1;
 
 /**
  * What is known about each value, by its id. The array is reused: all parts of a history share one large table of
  * values, and allocating an array for each part would cost more than checking the part.
  */
-let knowledge = new Int32Array(0);
+let valueStates = new Int32Array(0);
 
 /** The contents, or a verdict if the calls already contradict each other or the monitors do not apply. */
 export function readContents(
@@ -48,16 +50,16 @@ export function readContents(
 ): Contents | MonitorVerdict {
   const roles = rolesOf(calls.functions, names);
   if (!Array.isArray(initial)) return inapplicable('the initial state is not a list of elements');
-  const first = initial.map((element: Json) => calls.values.idOf(element));
-  if (knowledge.length < calls.values.size) knowledge = new Int32Array(2 * calls.values.size);
+  const initialValues = initial.map((element: Json) => calls.values.idOf(element));
+  if (valueStates.length < calls.values.size) valueStates = new Int32Array(2 * calls.values.size);
   try {
-    return new Reading(calls, roles, first).read();
+    return new ContentsReader(calls, roles, initialValues).read();
   } finally {
-    for (const value of first) knowledge[value] = UNKNOWN;
+    for (const value of initialValues) valueStates[value] = UNKNOWN;
     for (let call = 0; call < calls.length; call++) {
-      knowledge[calls.columns.argument[call]] = UNKNOWN;
+      valueStates[calls.columns.argument[call]] = UNKNOWN;
       const result = calls.columns.result[call];
-      if (result !== ABSENT) knowledge[result] = UNKNOWN;
+      if (result !== ABSENT) valueStates[result] = UNKNOWN;
     }
   }
 }
@@ -66,75 +68,77 @@ function rolesOf(functions: readonly string[], { insert, remove }: ContainerName
   return Uint8Array.from(functions, (f) => {
     if (f === insert) return INSERT;
     if (f === remove) return REMOVE;
-    return f === 'peek' ? PEEK : UNKNOWN;
+    return f === 'peek' ? PEEK : UNSUPPORTED;
   });
 }
 
-class Reading {
+class ContentsReader {
   readonly #calls: Calls;
   readonly #roles: Uint8Array;
-  readonly #first: readonly number[];
+  readonly #initialValues: readonly number[];
   readonly #moments: Moments;
-  #inserts = 0;
-  #seen = 0;
-  #crashed = 0;
+  #insertCount = 0;
+  #sightingCount = 0;
+  #crashedRemoveCount = 0;
 
-  constructor(calls: Calls, roles: Uint8Array, first: readonly number[]) {
+  constructor(calls: Calls, roles: Uint8Array, initialValues: readonly number[]) {
     this.#calls = calls;
     this.#roles = roles;
-    this.#first = first;
-    this.#moments = momentsOf(calls, first.length);
+    this.#initialValues = initialValues;
+    this.#moments = momentsOf(calls, initialValues.length);
   }
 
   read(): Contents | MonitorVerdict {
-    const refused = this.#look();
+    const refused = this.#countCalls();
     if (refused !== undefined) return refused;
-    const elements = this.#insertAll();
+    const elements = this.#readInserts();
     if ('valid' in elements) return elements;
-    const sightings = newSightings(this.#seen);
-    const takers = this.#takers();
-    const contents = { calls: this.#calls, elements, sightings, takers, end: this.#moments.end };
-    return this.#observeAll(contents) ?? wrongSighting(contents) ?? contents;
+    const sightings = newSightings(this.#sightingCount);
+    const crashedRemoves = this.#listCrashedRemoves();
+    const contents = { calls: this.#calls, elements, sightings, crashedRemoves, end: this.#moments.end };
+    return this.#readResults(contents) ?? findImpossiblePeek(contents) ?? contents;
   }
 
   /** First pass: classifies the calls, and marks the values that calls returned. */
-  #look(): MonitorVerdict | undefined {
+  #countCalls(): MonitorVerdict | undefined {
     const { f, argument, result, returned } = this.#calls.columns;
     for (let call = 0; call < this.#calls.length; call++) {
       const role = this.#roles[f[call]];
-      if (role === UNKNOWN) return inapplicable(`the monitor does not support ${this.#calls.nameOf(call)}`);
+      if (role === UNSUPPORTED)
+        return inapplicable(`the monitor does not support ${this.#calls.nameOf(call)}`);
       if (role === INSERT) {
         if (argument[call] === NIL) return inapplicable('nil is not a valid element');
-        this.#inserts++;
+        this.#insertCount++;
       } else if (returned[call] === NEVER) {
-        if (role === REMOVE) this.#crashed++;
+        if (role === REMOVE) this.#crashedRemoveCount++;
       } else {
-        if (role === PEEK || result[call] === NIL) this.#seen++;
-        knowledge[result[call]] = SEEN;
+        if (role === PEEK || result[call] === NIL) this.#sightingCount++;
+        valueStates[result[call]] = SEEN;
       }
     }
     return undefined;
   }
 
-  #insertAll(): Elements | MonitorVerdict {
+  /** Second pass: creates the elements. The initial ones come first, and have no insert call. */
+  #readInserts(): Elements | MonitorVerdict {
     const { f, argument, returned } = this.#calls.columns;
-    const inserts = new Int32Array(this.#first.length + this.#inserts).fill(ABSENT);
-    let count = this.#first.length;
+    const inserts = new Int32Array(this.#initialValues.length + this.#insertCount).fill(ABSENT);
+    let count = this.#initialValues.length;
     for (let call = 0; call < this.#calls.length; call++) {
       if (this.#roles[f[call]] !== INSERT) continue;
-      const isNeeded = returned[call] !== NEVER || knowledge[argument[call]] > UNKNOWN;
+      const isNeeded = returned[call] !== NEVER || valueStates[argument[call]] > UNKNOWN;
       if (isNeeded) inserts[count++] = call;
     }
     const elements = newElements(count);
     for (let element = 0; element < count; element++) {
       const call = inserts[element];
-      const value = call === ABSENT ? this.#first[element] : argument[call];
+      const value = call === ABSENT ? this.#initialValues[element] : argument[call];
       if (value === NIL) return inapplicable('nil is not a valid element');
-      const known = knowledge[value];
+      const known = valueStates[value];
       if (known !== UNKNOWN && known !== SEEN) {
         return inapplicable(`${show(this.#calls.values.at(value))} is inserted twice`);
       }
-      knowledge[value] = known === SEEN ? FIRST_ELEMENT + element : -1 - element;
+      valueStates[value] = known === SEEN ? FIRST_ELEMENT + element : UNSEEN_ELEMENT;
       this.#insert(elements, element, value, call);
     }
     return elements;
@@ -149,24 +153,24 @@ class Reading {
     elements.removeLast[element] = this.#moments.end;
   }
 
-  #takers(): Takers {
+  #listCrashedRemoves(): CrashedRemoves {
     const { f, returned } = this.#calls.columns;
-    const takers = {
-      length: this.#crashed,
-      call: new Int32Array(this.#crashed),
-      first: new Int32Array(this.#crashed),
+    const crashedRemoves = {
+      length: this.#crashedRemoveCount,
+      call: new Int32Array(this.#crashedRemoveCount),
+      first: new Int32Array(this.#crashedRemoveCount),
     };
-    let taker = 0;
-    for (let call = 0; taker < takers.length && call < this.#calls.length; call++) {
+    let crashedRemove = 0;
+    for (let call = 0; crashedRemove < crashedRemoves.length && call < this.#calls.length; call++) {
       if (returned[call] !== NEVER || this.#roles[f[call]] !== REMOVE) continue;
-      takers.call[taker] = call;
-      takers.first[taker++] = this.#moments.first[call];
+      crashedRemoves.call[crashedRemove] = call;
+      crashedRemoves.first[crashedRemove++] = this.#moments.first[call];
     }
-    return takers;
+    return crashedRemoves;
   }
 
-  /** Matches removes and peeks with the elements that they returned. */
-  #observeAll({ elements, sightings }: Contents): MonitorVerdict | undefined {
+  /** Third pass: matches removes and peeks with the elements that they returned. */
+  #readResults({ elements, sightings }: Contents): MonitorVerdict | undefined {
     const { f, result, returned } = this.#calls.columns;
     const { first, last } = this.#moments;
     let sighting = 0;
@@ -174,8 +178,8 @@ class Reading {
       const role = this.#roles[f[call]];
       if (role === INSERT || returned[call] === NEVER) continue;
       const value = result[call];
-      const element = value === NIL ? ABSENT : knowledge[value] - FIRST_ELEMENT;
-      if (value !== NIL && element < 0) return outOfNowhere(this.#calls, call);
+      const element = value === NIL ? ABSENT : valueStates[value] - FIRST_ELEMENT;
+      if (value !== NIL && element < 0) return neverInserted(this.#calls, call);
       if (role === PEEK || value === NIL) {
         sightings.call[sighting] = call;
         sightings.element[sighting] = element;
@@ -188,7 +192,7 @@ class Reading {
       elements.removeFirst[element] = first[call];
       elements.removeLast[element] = last[call];
       if (last[call] < elements.insertFirst[element]) {
-        return tooEarly(this.#calls, elements, element, call);
+        return returnedBeforeInsert(this.#calls, elements, element, call);
       }
     }
     return undefined;
@@ -199,7 +203,7 @@ function resultOf({ values, columns }: Calls, call: number): string {
   return show(values.at(columns.result[call]));
 }
 
-function outOfNowhere(calls: Calls, call: number): MonitorVerdict {
+function neverInserted(calls: Calls, call: number): MonitorVerdict {
   return invalid([call], `${calls.nameOf(call)} returned ${resultOf(calls, call)}, which was never inserted`);
 }
 
@@ -213,19 +217,24 @@ function removedTwice(
   return invalid(conflict, `${resultOf(calls, call)} was inserted once and removed twice`);
 }
 
-function tooEarly(calls: Calls, { insert }: Elements, element: number, call: number): MonitorVerdict {
+function returnedBeforeInsert(
+  calls: Calls,
+  { insert }: Elements,
+  element: number,
+  call: number,
+): MonitorVerdict {
   const reason = `${calls.nameOf(call)} returned ${resultOf(calls, call)} before it was inserted`;
   return invalid([insert[element], call], reason);
 }
 
 /** A peek that returned an element before its insert began, or after its remove had ended. */
-function wrongSighting({ calls, elements, sightings }: Contents): MonitorVerdict | undefined {
+function findImpossiblePeek({ calls, elements, sightings }: Contents): MonitorVerdict | undefined {
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     const element = sightings.element[sighting];
     if (element === ABSENT) continue;
     const call = sightings.call[sighting];
     if (sightings.last[sighting] < elements.insertFirst[element]) {
-      return tooEarly(calls, elements, element, call);
+      return returnedBeforeInsert(calls, elements, element, call);
     }
     if (sightings.first[sighting] > elements.removeLast[element]) {
       const conflict = [elements.insert[element], elements.remove[element], call];

@@ -12,42 +12,46 @@
  * small ones, so most of the work concerns few elements. If the work exceeds a budget, the monitor does not decide.
  */
 import { ABSENT } from '../../calls.ts';
-import { namesOf, smallestCore, type Contradicts, type Core } from './conflict.ts';
+import { namesOf, smallestCore, type Contradicts, type Contradiction } from './conflict.ts';
 import type { Contents } from './contents.ts';
-import type { Decision } from './outline.ts';
+import type { Decision } from './monitor.ts';
 import { pickContents, withTaken } from './picking.ts';
 
 /** The elements that were certainly taken, each with its limit, and the elements and sightings that prove this. */
-export interface Known extends Pick<Core, 'elements' | 'sightings'> {
+export interface CertainlyTaken extends Pick<Contradiction, 'elements' | 'sightings'> {
   readonly limits: ReadonlyMap<number, number>;
 }
 
 /** Budget of the search: how many elements and sightings it may look at, summed over all its checks. */
 const WORK_MAX = 1_000_000;
 /** Minimum cost of one check, however few elements it looks at. */
-const WORK_LEAST = 100;
+const WORK_PER_CHECK = 100;
 
-export function searchTaken(contents: Contents, known: Known, withoutTakers: Contradicts): Decision {
-  const search = new Search(contents, known.limits, withoutTakers);
-  const fits = search.run();
-  if (fits !== undefined) return { fits };
+export function searchTaken(contents: Contents, known: CertainlyTaken, contradicts: Contradicts): Decision {
+  const search = new AssignmentSearch(contents, known.limits, contradicts);
+  const linearizable = search.run();
+  if (linearizable !== undefined) return { linearizable: linearizable };
   if (search.isExhausted)
     return {
       undecided: 'the verdict depends on which elements were taken by removals with unknown outcomes',
     };
-  return { core: coreOf(contents, known, search.found) };
+  return { core: joinContradictions(contents, known, search.found) };
 }
 
 /** A contradiction under some assignment of elements to crashed removes. */
-interface Contradiction extends Pick<Core, 'elements' | 'sightings'> {
+interface RememberedContradiction extends Pick<Contradiction, 'elements' | 'sightings'> {
   /** The contents, restricted to these elements. */
-  readonly alone: Contents;
+  readonly restricted: Contents;
 }
 
 /** Joins all contradictions of a failed search: elements that no assignment makes linearizable. */
-function coreOf(contents: Contents, known: Known, found: readonly Contradiction[]): Core {
-  const elements = [...new Set([known, ...found].flatMap((some) => some.elements))].sort((a, b) => a - b);
-  const sightings = [...new Set([known, ...found].flatMap((some) => some.sightings))];
+function joinContradictions(
+  contents: Contents,
+  known: CertainlyTaken,
+  found: readonly RememberedContradiction[],
+): Contradiction {
+  const elements = [...new Set([known, ...found].flatMap((part) => part.elements))].sort((a, b) => a - b);
+  const sightings = [...new Set([known, ...found].flatMap((part) => part.sightings))];
   const { remove, removeLast } = contents.elements;
   const removed = elements.filter((element) => remove[element] !== ABSENT);
   const moments = [
@@ -56,32 +60,33 @@ function coreOf(contents: Contents, known: Known, found: readonly Contradiction[
   ];
   const last = moments.reduce((a, b) => Math.max(a, b), 0);
   // Crashed removes that began later cannot have helped.
-  const begun = contents.takers.first.filter((first) => first <= last);
-  const takers = Array.from(begun.keys());
-  const left = elements.filter((element) => remove[element] === ABSENT);
+  const begun = contents.crashedRemoves.first.filter((first) => first <= last);
+  const crashedRemoves = Array.from(begun.keys());
+  const unremoved = elements.filter((element) => remove[element] === ABSENT);
   const reason =
     `whatever the removals with unknown outcomes took, ` +
-    `no order explains the calls on ${namesOf(contents, left)}`;
-  return { elements, sightings, takers, reason };
+    `no order explains the calls on ${namesOf(contents, unremoved)}`;
+  return { elements, sightings, crashedRemoves, reason };
 }
 
-class Search {
+class AssignmentSearch {
   /** All contradictions found so far, minimized. */
-  readonly found: Contradiction[] = [];
+  readonly found: RememberedContradiction[] = [];
   readonly #contents: Contents;
   readonly #contradicts: Contradicts;
   /** For each element that must be taken, the latest crashed remove that may take it. */
   readonly #limits: Map<number, number>;
   /** For each element a moment before which it is not taken, because an earlier branch tried that. */
-  readonly #tried = new Map<number, number>();
+  readonly #notTakenBefore = new Map<number, number>();
   #work = 0;
 
-  constructor(contents: Contents, limits: ReadonlyMap<number, number>, withoutTakers: Contradicts) {
+  constructor(contents: Contents, limits: ReadonlyMap<number, number>, contradicts: Contradicts) {
     this.#contents = contents;
     this.#limits = new Map(limits);
-    this.#contradicts = (some) => {
-      this.#work += WORK_LEAST + some.elements.length + some.sightings.length + some.takers.length;
-      return withoutTakers(some);
+    this.#contradicts = (subset) => {
+      this.#work +=
+        WORK_PER_CHECK + subset.elements.length + subset.sightings.length + subset.crashedRemoves.length;
+      return contradicts(subset);
     };
   }
 
@@ -101,53 +106,57 @@ class Search {
   /** Assigns the elements with the lowest limits to the earliest removes; undefined if the removes do not suffice. */
   #assign(): Map<number, number> | undefined {
     const byLimit = [...this.#limits].sort(([, a], [, b]) => a - b);
-    if (byLimit.some(([, limit], taker) => limit < taker)) return undefined;
-    return new Map(byLimit.map(([element], taker) => [element, taker]));
+    if (byLimit.some(([, limit], crashedRemove) => limit < crashedRemove)) return undefined;
+    return new Map(byLimit.map(([element], crashedRemove) => [element, crashedRemove]));
   }
 
-  #contradictionIn(contents: Contents, taken: ReadonlyMap<number, number>): Contradiction | undefined {
+  #contradictionIn(
+    contents: Contents,
+    taken: ReadonlyMap<number, number>,
+  ): RememberedContradiction | undefined {
     for (const contradiction of this.found) {
-      const { alone, elements } = contradiction;
-      const among = elements.flatMap((element, place): [number, number][] => {
-        const taker = taken.get(element);
-        return taker === undefined ? [] : [[place, taker]];
+      const { restricted, elements } = contradiction;
+      const restrictedTaken = elements.flatMap((element, place): [number, number][] => {
+        const crashedRemove = taken.get(element);
+        return crashedRemove === undefined ? [] : [[place, crashedRemove]];
       });
-      if (this.#contradicts(withTaken(alone, among)) !== undefined) return contradiction;
+      if (this.#contradicts(withTaken(restricted, restrictedTaken)) !== undefined) return contradiction;
     }
     const core = this.#contradicts(contents);
     if (core === undefined) return undefined;
     const { elements, sightings } = smallestCore(contents, core, this.#contradicts);
-    const alone = pickContents(this.#contents, elements, sightings);
-    const contradiction = { elements, sightings, alone };
+    const restricted = pickContents(this.#contents, elements, sightings);
+    const contradiction = { elements, sightings, restricted };
     this.found.push(contradiction);
     return contradiction;
   }
 
   /** Branches over the elements of a contradiction: one of them was taken, or taken earlier. */
-  #resolve({ elements }: Contradiction, taken: ReadonlyMap<number, number>): Contents | undefined {
-    const { takers, end } = this.#contents;
-    const before = new Map(this.#tried);
+  #resolve({ elements }: RememberedContradiction, taken: ReadonlyMap<number, number>): Contents | undefined {
+    const { crashedRemoves, end } = this.#contents;
+    const savedBounds = new Map(this.#notTakenBefore);
     for (const element of elements) {
       if (this.#contents.elements.remove[element] !== ABSENT) continue;
-      const taker = taken.get(element);
-      const moment = taker === undefined ? end : takers.first[taker];
-      const limit = takers.first.findLastIndex((first) => first < moment);
-      if (limit === -1 || takers.first[limit] < (this.#tried.get(element) ?? 0)) continue;
-      const fits = this.#withLimit(element, limit);
-      if (fits !== undefined || this.isExhausted) return fits;
-      this.#tried.set(element, moment);
+      // The element has to go to a crashed remove that began strictly earlier than its present one.
+      const crashedRemove = taken.get(element);
+      const moment = crashedRemove === undefined ? end : crashedRemoves.first[crashedRemove];
+      const limit = crashedRemoves.first.findLastIndex((first) => first < moment);
+      if (limit === -1 || crashedRemoves.first[limit] < (this.#notTakenBefore.get(element) ?? 0)) continue;
+      const linearizable = this.#withLimit(element, limit);
+      if (linearizable !== undefined || this.isExhausted) return linearizable;
+      this.#notTakenBefore.set(element, moment);
     }
-    this.#tried.clear();
-    for (const [element, moment] of before) this.#tried.set(element, moment);
+    this.#notTakenBefore.clear();
+    for (const [element, moment] of savedBounds) this.#notTakenBefore.set(element, moment);
     return undefined;
   }
 
   #withLimit(element: number, limit: number): Contents | undefined {
     const before = this.#limits.get(element);
     this.#limits.set(element, limit);
-    const fits = this.run();
+    const linearizable = this.run();
     if (before === undefined) this.#limits.delete(element);
     else this.#limits.set(element, before);
-    return fits;
+    return linearizable;
   }
 }

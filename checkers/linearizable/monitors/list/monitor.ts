@@ -4,6 +4,8 @@
  * each element that was read to be appended by a single call.
  *
  * Completed appends that no read shows come last. Crashed ones are left out.
+ *
+ * The ranks (ranks.ts) interleave both: a read of n elements has the rank 2n + 1, and the append of the nth element 2n.
  */
 import { equal, type Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
@@ -91,13 +93,14 @@ class ListCheck {
       compared.add(list);
       const place = firstDifference(list, longest.list);
       if (place === undefined) continue;
-      const [here, there] = [list[place], longest.list[place]];
+      const inRead = list[place];
+      const inLongest = longest.list[place];
       const appends = this.#appends.filter((append) =>
-        [here, there].some((item) => equal(item, this.#element(append))),
+        [inRead, inLongest].some((item) => equal(item, this.#element(append))),
       );
       return invalid(
         [call, longest.call, ...appends.slice(0, 2)],
-        `at position ${place} one read has ${show(here)} and another has ${show(there)}`,
+        `at position ${place} one read has ${show(inRead)} and another has ${show(inLongest)}`,
       );
     }
     return undefined;
@@ -137,16 +140,18 @@ class ListCheck {
     for (const [place, element] of elements.entries()) {
       const item = show(list[place]);
       const append = appendOf[element];
-      const initial = place < this.#initial.length;
+      const isInitial = place < this.#initial.length;
       if (repeated[element] === 1) return inapplicable(`${item} is appended more than once`);
-      if (initial ? append !== NONE : append === INITIAL)
-        return inapplicable(`${item} is in the list initially and appears again`);
-      if (!initial && append === NONE) return invalid([call], `${item} was read, but nothing appended it`);
-      if (!initial && placed.has(append))
-        return invalid([append, call], `${item} was read twice, but appended once`);
-      appendOf[element] = initial ? INITIAL : append;
-      this.#appendAt.push(initial ? INITIAL : append);
-      if (initial) continue;
+      const repeatsInitial = isInitial ? append !== NONE : append === INITIAL;
+      if (repeatsInitial) return inapplicable(`${item} is in the list initially and appears again`);
+      if (isInitial) {
+        appendOf[element] = INITIAL;
+        this.#appendAt.push(INITIAL);
+        continue;
+      }
+      if (append === NONE) return invalid([call], `${item} was read, but nothing appended it`);
+      if (placed.has(append)) return invalid([append, call], `${item} was read twice, but appended once`);
+      this.#appendAt.push(append);
       placed.add(append);
       this.#rank[append] = 2 * place + 2;
     }
@@ -154,7 +159,11 @@ class ListCheck {
   }
 
   #decide(): MonitorVerdict {
-    const ranks: Ranks = { calls: this.#calls, rank: this.#rank, ranks: 2 * this.#longest.list.length + 3 };
+    const ranks: Ranks = {
+      calls: this.#calls,
+      rank: this.#rank,
+      rankCount: 2 * this.#longest.list.length + 3,
+    };
     const inversion = findInversion(ranks);
     return inversion === undefined
       ? { valid: true, order: () => orderByRank(ranks) }
@@ -177,11 +186,11 @@ class ListCheck {
     if (this.#isRead(late))
       return invalid([early, late], `the read is missing ${element}, which was appended before it began`);
     // The shortest read that proves the order: it shows `early` after `late`, or shows `late` without `early`.
-    const needed = this.#rank[late] / 2;
-    const full = this.#rank[early] / 2;
-    const shown = full <= this.#longest.list.length ? full : needed;
-    const witness = this.#reads.filter(({ list }) => list.length >= shown);
-    const shortest = witness.reduce((a, b) => (b.list.length < a.list.length ? b : a), this.#longest);
+    const lengthWithLate = this.#rank[late] / 2;
+    const lengthWithBoth = this.#rank[early] / 2;
+    const lengthNeeded = lengthWithBoth <= this.#longest.list.length ? lengthWithBoth : lengthWithLate;
+    const witnesses = this.#reads.filter(({ list }) => list.length >= lengthNeeded);
+    const shortest = witnesses.reduce((a, b) => (b.list.length < a.list.length ? b : a), this.#longest);
     return invalid(
       [early, late, shortest.call],
       `${show(this.#element(late))} was read without ${element} before it, although that element was appended first`,

@@ -21,21 +21,21 @@ export interface Ranks {
   /** The rank of each call, or UNRANKED. For a floating call the minimum rank. */
   readonly rank: Int32Array;
   /** 1 for each floating call. Undefined if there are none. */
-  readonly floats?: Uint8Array;
+  readonly isFloating?: Uint8Array;
   /** Ranks are less than this. */
-  readonly ranks: number;
+  readonly rankCount: number;
 }
 
 /**
  * Finds two calls that contradict their ranks: `early` has the higher rank, but returned before `late` was invoked.
  * Undefined if the calls are linearizable.
  */
-export function findInversion(of: Ranks): { readonly early: number; readonly late: number } | undefined {
-  const { invoked, returned } = of.calls.columns;
-  const firstReturn = firstReturns(of);
-  for (let late = 0; late < of.calls.length; late++) {
-    const rank = of.rank[late];
-    if (rank === UNRANKED || of.floats?.[late] === 1) continue;
+export function findInversion(ranks: Ranks): { readonly early: number; readonly late: number } | undefined {
+  const { invoked, returned } = ranks.calls.columns;
+  const firstReturn = firstReturns(ranks);
+  for (let late = 0; late < ranks.calls.length; late++) {
+    const rank = ranks.rank[late];
+    if (rank === UNRANKED || ranks.isFloating?.[late] === 1) continue;
     const end = firstReturn[rank + 1];
     if (end < invoked[late]) return { early: returned.indexOf(end), late };
   }
@@ -43,20 +43,21 @@ export function findInversion(of: Ranks): { readonly early: number; readonly lat
 }
 
 /** For each rank, the first return among calls of this rank or a higher one. */
-function firstReturns({ calls, rank, ranks }: Ranks): Int32Array {
+function firstReturns({ calls, rank, rankCount }: Ranks): Int32Array {
   const { returned } = calls.columns;
-  const first = new Int32Array(ranks + 1).fill(NEVER);
+  const first = new Int32Array(rankCount + 1).fill(NEVER);
   for (let call = 0; call < calls.length; call++) {
-    const of = rank[call];
-    if (of !== UNRANKED) first[of] = Math.min(first[of], returned[call]);
+    const callRank = rank[call];
+    if (callRank !== UNRANKED) first[callRank] = Math.min(first[callRank], returned[call]);
   }
-  for (let of = ranks - 1; of >= 0; of--) first[of] = Math.min(first[of], first[of + 1]);
+  for (let lower = rankCount - 1; lower >= 0; lower--)
+    first[lower] = Math.min(first[lower], first[lower + 1]);
   return first;
 }
 
 /** A linearization, if there is no inversion: the calls by rank, and then by invocation. */
-export function orderByRank(of: Ranks): number[] {
-  const settled = of.floats === undefined ? of.rank : settle(of);
+export function orderByRank(ranks: Ranks): number[] {
+  const settled = ranks.isFloating === undefined ? ranks.rank : rankFloatingCalls(ranks);
   const ranked = Int32Array.from({ length: settled.length }, (_, call) => call).filter(
     (call) => settled[call] !== UNRANKED,
   );
@@ -64,17 +65,18 @@ export function orderByRank(of: Ranks): number[] {
   return Array.from(order, (place) => ranked[place]);
 }
 
-/** Gives the floating calls their final ranks. */
-function settle({ calls, rank, floats }: Ranks): Int32Array {
+/** Raises the rank of each floating call to the highest rank among the calls that returned before it began. */
+function rankFloatingCalls({ calls, rank, isFloating }: Ranks): Int32Array {
   const { invoked, returned } = calls.columns;
   const settled = rank.slice();
   const byReturn = orderBy(returned);
-  let [ended, highest] = [0, 0];
+  let ended = 0;
+  let highest = 0;
   for (let call = 0; call < calls.length; call++) {
     for (; returned[byReturn[ended]] < invoked[call]; ended++) {
       highest = Math.max(highest, settled[byReturn[ended]]);
     }
-    if (floats?.[call] === 1) settled[call] = Math.max(highest, rank[call]);
+    if (isFloating?.[call] === 1) settled[call] = Math.max(highest, rank[call]);
   }
   return settled;
 }

@@ -8,16 +8,16 @@
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import type { Calls } from '../../calls.ts';
 import { acquiresOf } from './monitor.ts';
-import { contradiction, scheduleLock, type Permits, type LockOperations } from './schedule.ts';
+import { explainStuck, scheduleLock, type Permits, type LockOperations } from './schedule.ts';
 import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 
-interface FirstState {
+interface InitialState {
   readonly permits: Permits;
   readonly token: number;
 }
 
 /** Reads the state of the model `fenced-lock`. */
-function firstState(state: unknown): FirstState | undefined {
+function parseInitialState(state: unknown): InitialState | undefined {
   if (!isJsonObject(state)) return undefined;
   const { held, token = null } = state;
   if (typeof held !== 'boolean' || !(token === null || typeof token === 'number')) return undefined;
@@ -49,10 +49,13 @@ function tokensOf(calls: Calls, acquires: Uint8Array): Tokens | undefined {
 }
 
 /** Finds tokens that are wrong regardless of timing: one that is not above the initial token, or one given twice. */
-function repeated({ byToken, tokens }: Tokens, last: number): MonitorVerdict | undefined {
+function findReusedToken({ byToken, tokens }: Tokens, initialToken: number): MonitorVerdict | undefined {
   const lowest = byToken.at(0);
-  if (lowest !== undefined && tokens[lowest] <= last) {
-    return invalid([lowest], `the token ${tokens[lowest]} is not greater than the previous token, ${last}`);
+  if (lowest !== undefined && tokens[lowest] <= initialToken) {
+    return invalid(
+      [lowest],
+      `the token ${tokens[lowest]} is not greater than the previous token, ${initialToken}`,
+    );
   }
   for (let at = 1; at < byToken.length; at++) {
     const a = byToken[at - 1];
@@ -63,12 +66,12 @@ function repeated({ byToken, tokens }: Tokens, last: number): MonitorVerdict | u
 }
 
 /** The operations for the schedule: completed acquires by token, with their narrower bounds; then all others. */
-interface Bounded extends LockOperations {
+interface BoundedOperations extends LockOperations {
   /** The call that each operation stands for. */
   readonly calls: Int32Array;
 }
 
-function bounded(calls: Calls, acquires: Uint8Array, byToken: Int32Array): Bounded {
+function narrowByTokens(calls: Calls, acquires: Uint8Array, byToken: Int32Array): BoundedOperations {
   const { invoked, returned } = calls.columns;
   const order = new Int32Array(calls.length);
   order.set(byToken);
@@ -85,6 +88,7 @@ function bounded(calls: Calls, acquires: Uint8Array, byToken: Int32Array): Bound
     latest[at] = returned[call];
     kinds[at] = acquires[call];
   }
+  // An acquire cannot precede the invocation of one with a lower token, nor follow the return of one with a higher one.
   for (let at = 1; at < byToken.length; at++) {
     earliest[at] = Math.max(earliest[at], earliest[at - 1]);
   }
@@ -95,39 +99,37 @@ function bounded(calls: Calls, acquires: Uint8Array, byToken: Int32Array): Bound
 }
 
 /** An acquire that began after another one had returned a higher token. */
-function outOfOrder(
+function findTokenOutOfOrder(
   { columns }: Calls,
   { byToken, tokens }: Tokens,
-  { earliest, latest }: Bounded,
+  { earliest, latest }: BoundedOperations,
 ): MonitorVerdict | undefined {
   const late = byToken.findIndex((_, at) => earliest[at] > latest[at]);
   if (late === -1) return undefined;
+  // The narrowed bounds are positions of other acquires, and these two contradict each other.
   const lower = columns.invoked.indexOf(earliest[late]);
   const higher = columns.returned.indexOf(latest[late]);
-  const [low, high] = [tokens[lower], tokens[higher]];
   return invalid(
     [lower, higher],
-    `the token ${low} was granted to an acquire that began after ${high} was granted`,
+    `the token ${tokens[lower]} was granted to an acquire that began after ${tokens[higher]} was granted`,
   );
 }
 
 function check(calls: Calls, initial: unknown): MonitorVerdict {
-  const first = firstState(initial);
-  if (first === undefined) return inapplicable('the initial state is not that of a fenced lock');
+  const start = parseInitialState(initial);
+  if (start === undefined) return inapplicable('the initial state is not that of a fenced lock');
   const acquires = acquiresOf(calls);
   if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock operation`);
   const tokens = tokensOf(calls, acquires);
   if (tokens === undefined) return inapplicable('a token is not a number');
-  const operations = bounded(calls, acquires, tokens.byToken);
-  const misplaced = repeated(tokens, first.token) ?? outOfOrder(calls, tokens, operations);
+  const operations = narrowByTokens(calls, acquires, tokens.byToken);
+  const misplaced = findReusedToken(tokens, start.token) ?? findTokenOutOfOrder(calls, tokens, operations);
   if (misplaced !== undefined) return misplaced;
-  const { done, stuck } = scheduleLock(operations, first.permits);
+  const { done, stuck } = scheduleLock(operations, start.permits);
   const order = (): number[] => done.map((operation) => operations.calls[operation]);
   if (stuck === undefined) return { valid: true, order };
-  return contradiction(calls, acquires, first.permits, order(), operations.calls[stuck]);
+  return explainStuck(calls, acquires, start.permits, order(), operations.calls[stuck]);
 }
 
-/**
- * A monitor for locks whose acquires return fencing tokens. It always applies if the tokens are numbers.
- */
+/** A monitor for locks whose acquires return fencing tokens. It always applies if the tokens are numbers. */
 export const fencedLockMonitor: Monitor = { name: 'fenced-lock-deadlines', check };

@@ -4,13 +4,18 @@
  */
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import type { Calls } from '../../calls.ts';
-import { contradiction, type LockOperations, type Permits, scheduleLock } from './schedule.ts';
+import { explainStuck, type LockOperations, type Permits, scheduleLock } from './schedule.ts';
 import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
+
+const IS_ACQUIRE = new Map([
+  ['acquire', 1],
+  ['release', 0],
+]);
 
 /** 1 for each acquire and 0 for each release; or the name of a function that is neither. */
 export function acquiresOf(calls: Calls): Uint8Array | string {
   const acquires = new Uint8Array(calls.length);
-  const kinds = calls.functions.map((name) => (name === 'acquire' ? 1 : name === 'release' ? 0 : undefined));
+  const kinds = calls.functions.map((name) => IS_ACQUIRE.get(name));
   for (let call = 0; call < calls.length; call++) {
     const f = calls.columns.f[call];
     const kind = kinds[f];
@@ -39,7 +44,7 @@ function check(calls: Calls, initial: unknown): MonitorVerdict {
   const operations: LockOperations = { acquires, earliest: invoked, latest: returned };
   const { done, stuck } = scheduleLock(operations, permits);
   if (stuck === undefined) return { valid: true, order: () => done };
-  return contradiction(calls, acquires, permits, done, stuck);
+  return explainStuck(calls, acquires, permits, done, stuck);
 }
 
 /**

@@ -49,7 +49,7 @@ class ReadWriteLockCheck {
       return inapplicable(`${functions[unknown]} is not a read-write lock operation`);
     }
     const moments = new Int32Array(this.#calls.length);
-    for (let call = 0; call < moments.length; call++) moments[call] = this.#moment(call);
+    for (let call = 0; call < moments.length; call++) moments[call] = this.#effectPosition(call);
     const order: number[] = [];
     let holders = this.#initial;
     for (const call of orderBy(moments)) {
@@ -58,7 +58,7 @@ class ReadWriteLockCheck {
       if (next === undefined) {
         // A crashed release may be left out.
         if (this.#calls.hasCrashed(call)) continue;
-        return this.#refused(call, moments[call]);
+        return this.#explainRefusal(call, moments[call]);
       }
       holders = next;
       order.push(call);
@@ -66,7 +66,7 @@ class ReadWriteLockCheck {
     return { valid: true, order: () => order };
   }
 
-  #moment(call: number): number {
+  #effectPosition(call: number): number {
     const { invoked, returned } = this.#calls.columns;
     return isAcquire(this.#calls.nameOf(call)) ? returned[call] : invoked[call];
   }
@@ -74,21 +74,20 @@ class ReadWriteLockCheck {
   /**
    * The verdict if the lock refuses `call` at `moment`. Inapplicable if a process had released what it did not hold.
    */
-  #refused(call: number, moment: number): MonitorVerdict {
+  #explainRefusal(call: number, moment: number): MonitorVerdict {
     if (this.#initial !== 0) return inapplicable('the lock is held from the start');
     if (!isAcquire(this.#calls.nameOf(call))) {
       return inapplicable('a lock was released while it was not held');
     }
     const wantsWrite = this.#calls.nameOf(call) === 'acquire-write';
     const excludes = (held: number): boolean => wantsWrite || this.#calls.nameOf(held) === 'acquire-write';
-    const holder = this.#holdingAt(moment)?.find(excludes);
+    const holder = this.#holdersAt(moment)?.find(excludes);
     if (holder === undefined) {
       return inapplicable('a process released a lock that it did not hold');
     }
     const { process } = this.#calls.columns;
-    const [wants, holds] = [call, holder].map((of) =>
-      this.#calls.nameOf(of) === 'acquire-write' ? 'write' : 'read',
-    );
+    const wants = wantsWrite ? 'write' : 'read';
+    const holds = this.#calls.nameOf(holder) === 'acquire-write' ? 'write' : 'read';
     const reason =
       `process ${process[call]} got the lock to ${wants} while process ${process[holder]}, holding it to ${holds}, ` +
       'had not begun to release';
@@ -96,20 +95,20 @@ class ReadWriteLockCheck {
   }
 
   /** The acquires that certainly hold the lock at the moment; undefined if a process released what it did not hold. */
-  #holdingAt(moment: number): number[] | undefined {
+  #holdersAt(moment: number): number[] | undefined {
     const { invoked, returned, process } = this.#calls.columns;
     const holding = new Map<number, number[]>();
     for (let call = 0; call < this.#calls.length && invoked[call] < moment; call++) {
       const kind = this.#calls.nameOf(call);
-      const who = process[call];
-      const held = holding.get(who) ?? [];
-      holding.set(who, held);
+      const client = process[call];
+      const held = holding.get(client) ?? [];
+      holding.set(client, held);
       if (isAcquire(kind)) {
         if (returned[call] < moment) held.push(call);
         continue;
       }
-      const own = kind === 'release-read' ? 'acquire-read' : 'acquire-write';
-      const released = held.findLastIndex((acquire) => this.#calls.nameOf(acquire) === own);
+      const matchingAcquire = kind === 'release-read' ? 'acquire-read' : 'acquire-write';
+      const released = held.findLastIndex((acquire) => this.#calls.nameOf(acquire) === matchingAcquire);
       if (released === -1) return undefined;
       held.splice(released, 1);
     }

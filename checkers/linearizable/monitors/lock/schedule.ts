@@ -57,22 +57,22 @@ export function scheduleLock(operations: LockOperations, { held, total }: Permit
   const { acquires, earliest, latest } = operations;
   const isDone = new Uint8Array(acquires.length);
   const open = { acquires: new DeadlineHeap(latest), releases: new DeadlineHeap(latest) };
-  const arriving = isAscending(earliest) ? undefined : orderBy(earliest);
+  const byEarliest = isAscending(earliest) ? undefined : orderBy(earliest);
   const done: number[] = [];
   let arrived = 0;
-  let depth = held;
+  let heldNow = held;
 
   const perform = (operation: number): void => {
     isDone[operation] = 1;
     done.push(operation);
-    depth += acquires[operation] === 1 ? 1 : -1;
+    heldNow += acquires[operation] === 1 ? 1 : -1;
   };
   /** Performs an open operation of one kind; false if there is none. */
-  const help = (heap: DeadlineHeap): boolean => {
-    let helper = heap.pop();
-    while (helper !== undefined && isDone[helper] === 1) helper = heap.pop();
-    if (helper === undefined) return false;
-    perform(helper);
+  const performOpen = (heap: DeadlineHeap): boolean => {
+    let next = heap.pop();
+    while (next !== undefined && isDone[next] === 1) next = heap.pop();
+    if (next === undefined) return false;
+    perform(next);
     return true;
   };
 
@@ -80,33 +80,37 @@ export function scheduleLock(operations: LockOperations, { held, total }: Permit
     const deadline = latest[due];
     if (deadline === NEVER) break;
     for (; arrived < earliest.length; arrived++) {
-      const operation = arriving?.[arrived] ?? arrived;
+      const operation = byEarliest?.[arrived] ?? arrived;
       if (earliest[operation] > deadline) break;
       (acquires[operation] === 1 ? open.acquires : open.releases).push(operation);
     }
     if (isDone[due] === 1) continue;
-    const [bound, helpers] = acquires[due] === 1 ? [total, open.releases] : [0, open.acquires];
-    if (depth === bound && !help(helpers)) return { done, stuck: due };
+    const isAcquire = acquires[due] === 1;
+    const isBlocked = heldNow === (isAcquire ? total : 0);
+    if (isBlocked) {
+      const isUnblocked = performOpen(isAcquire ? open.releases : open.acquires);
+      if (!isUnblocked) return { done, stuck: due };
+    }
     perform(due);
   }
   return { done };
 }
 
 /** Marks the acquires that the same process began to release before `until`, and these releases. */
-function pairs(calls: Calls, acquires: Uint8Array, until: number): Uint8Array {
+function markPairedCalls(calls: Calls, acquires: Uint8Array, until: number): Uint8Array {
   const { invoked, process } = calls.columns;
   const paired = new Uint8Array(calls.length);
   const holding = new Map<number, number>();
   for (let call = 0; call < calls.length && invoked[call] < until; call++) {
-    const who = process[call];
+    const client = process[call];
     if (acquires[call] === 1) {
-      holding.set(who, call);
+      holding.set(client, call);
       continue;
     }
-    const acquired = holding.get(who);
+    const acquired = holding.get(client);
     if (acquired === undefined) continue;
     paired[call] = paired[acquired] = 1;
-    holding.delete(who);
+    holding.delete(client);
   }
   return paired;
 }
@@ -118,7 +122,7 @@ function pairs(calls: Calls, acquires: Uint8Array, until: number): Uint8Array {
  * releases, and any `free permits + 1` of these acquires conflict by themselves. The most helpful ones are those that
  * their own process did not release. For a stuck release the same holds with the roles exchanged.
  */
-export function contradiction(
+export function explainStuck(
   calls: Calls,
   acquires: Uint8Array,
   { held, total }: Permits,
@@ -127,26 +131,27 @@ export function contradiction(
 ): MonitorVerdict {
   const isAcquire = acquires[stuck] === 1;
   const count = isAcquire ? total - held + 1 : held + 1;
-  const paired = pairs(calls, acquires, calls.columns.returned[stuck]);
+  const paired = markPairedCalls(calls, acquires, calls.columns.returned[stuck]);
   const conflict = [stuck];
-  const takeFrom = (wanted: 0 | 1): void => {
+  const takeFrom = (isPaired: boolean): void => {
     for (let at = done.length - 1; at >= 0 && conflict.length < count; at--) {
       const call = done[at];
-      const isSuch = acquires[call] === acquires[stuck] && paired[call] === wanted && !calls.hasCrashed(call);
-      if (isSuch) conflict.push(call);
+      const isCandidate =
+        acquires[call] === acquires[stuck] && (paired[call] === 1) === isPaired && !calls.hasCrashed(call);
+      if (isCandidate) conflict.push(call);
     }
   };
-  takeFrom(0);
-  takeFrom(1);
-  return invalid(conflict, reason(isAcquire, held, total));
+  takeFrom(false);
+  takeFrom(true);
+  return invalid(conflict, describeStuck(isAcquire, held, total));
 }
 
-function reason(isAcquire: boolean, held: number, total: number): string {
-  const first = held === 0 ? '' : `, ${held} from the start`;
-  if (!isAcquire) return `a release succeeded although no lock or permit was held${first}`;
+function describeStuck(isAcquire: boolean, held: number, total: number): string {
+  const initiallyHeld = held === 0 ? '' : `, ${held} from the start`;
+  if (!isAcquire) return `a release succeeded although no lock or permit was held${initiallyHeld}`;
   const permits = total === 1 ? 'the lock' : `all ${total} permits`;
   return (
-    `an acquire succeeded while ${permits} must have been held${first} ` +
+    `an acquire succeeded while ${permits} must have been held${initiallyHeld} ` +
     'and no release had begun that could have freed one'
   );
 }

@@ -14,17 +14,17 @@ import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import { type Calls, NEVER } from '../../calls.ts';
 import { invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { findCycle, type Precedence } from './precedence.ts';
-import { type ListSteps, type ListTouches, touchesOf, Wrong } from './touches.ts';
+import { type ListStep, type ListTouches, touchesOf, EarlyVerdict } from './touches.ts';
 
 /** A monitor for models whose state is an object of lists; `stepsOf` returns the steps of a call. */
-export function multiListMonitor(stepsOf: (calls: Calls, call: number) => readonly ListSteps[]): Monitor {
+export function multiListMonitor(stepsOf: (calls: Calls, call: number) => readonly ListStep[]): Monitor {
   return {
     name: 'multi-list-cycles',
     check(calls, initial) {
       try {
         return decide(calls, initial as Readonly<Record<string, Json>>, stepsOf);
       } catch (error) {
-        if (error instanceof Wrong) return error.verdict;
+        if (error instanceof EarlyVerdict) return error.verdict;
         throw error;
       }
     },
@@ -34,15 +34,16 @@ export function multiListMonitor(stepsOf: (calls: Calls, call: number) => readon
 function decide(
   calls: Calls,
   initial: JsonObject,
-  stepsOf: (calls: Calls, call: number) => readonly ListSteps[],
+  stepsOf: (calls: Calls, call: number) => readonly ListStep[],
 ): MonitorVerdict {
   const steps = Array.from({ length: calls.length }, (_, call) => stepsOf(calls, call));
   const lists = touchesOf(steps, initial);
-  const seen = new Set(
+  const observedCalls = new Set(
     lists.flatMap(({ touches }) => touches.filter(({ observed }) => observed).map(({ call }) => call)),
   );
-  const takesPart = (call: number): boolean => calls.columns.returned[call] !== NEVER || seen.has(call);
-  const precedence: Precedence = lists.flatMap((list) => orderOf(list, takesPart));
+  const takesPart = (call: number): boolean =>
+    calls.columns.returned[call] !== NEVER || observedCalls.has(call);
+  const precedence: Precedence = lists.flatMap((list) => dependenciesOn(list, takesPart));
   const found = findCycle(calls, precedence, takesPart);
   if (found.cycle === undefined) return { valid: true, order: () => found.order };
   const { cycle } = found;
@@ -55,32 +56,38 @@ function decide(
 }
 
 /** The dependencies between transactions on one list. */
-function orderOf({ longest, touches }: ListTouches, takesPart: (call: number) => boolean): Precedence {
+function dependenciesOn({ longest, touches }: ListTouches, takesPart: (call: number) => boolean): Precedence {
   const edges: [number, number][] = [];
-  const own = touches.filter(({ call }) => takesPart(call));
-  const placed = own
+  const participants = touches.filter(({ call }) => takesPart(call));
+  // By position in the list. At one position, the readers come before the writer.
+  const placed = participants
     .filter(({ base }) => base !== undefined)
     .sort((a, b) => (a.base ?? 0) - (b.base ?? 0) || a.elements.length - b.elements.length);
   let writer: { readonly call: number; readonly end: number } | undefined;
-  /** The calls that must precede the next writer. */
-  let last: number[] = [];
+  /** With the writer, these calls must precede the next writer. */
+  let readersSinceWriter: number[] = [];
   for (const { call, base = 0, elements } of placed) {
     if (writer !== undefined && base < writer.end) {
-      throw new Wrong('a transaction took effect in the middle of another', call, writer.call, longest.call);
+      throw new EarlyVerdict(
+        invalid([call, writer.call, longest.call], 'a transaction took effect in the middle of another'),
+      );
     }
     if (elements.length === 0) {
       if (writer !== undefined) edges.push([writer.call, call]);
-      last.push(call);
+      readersSinceWriter.push(call);
       continue;
     }
-    for (const before of last) edges.push([before, call]);
+    for (const before of readersSinceWriter) edges.push([before, call]);
     if (writer !== undefined) edges.push([writer.call, call]);
     writer = { call, end: base + elements.length };
-    last = [];
+    readersSinceWriter = [];
   }
-  if (writer !== undefined) last.push(writer.call);
-  for (const { call } of own.filter(({ base, elements }) => base === undefined && elements.length > 0)) {
-    for (const before of last) edges.push([before, call]);
+  // Appends that no read shows come after everything that is placed.
+  if (writer !== undefined) readersSinceWriter.push(writer.call);
+  for (const { call } of participants.filter(
+    ({ base, elements }) => base === undefined && elements.length > 0,
+  )) {
+    for (const before of readersSinceWriter) edges.push([before, call]);
   }
   return edges;
 }

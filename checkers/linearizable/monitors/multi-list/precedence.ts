@@ -21,45 +21,51 @@ export function findCycle(
   takesPart: (call: number) => boolean,
 ): Ordering {
   const successors = graphOf(calls, precedence, takesPart);
-  const missing = new Int32Array(successors.length);
-  for (const own of successors) for (const next of own) missing[next]++;
-  const ready = [...successors.keys()].filter((node) => missing[node] === 0);
+  const inDegree = new Int32Array(successors.length);
+  for (const targets of successors) for (const next of targets) inDegree[next]++;
+  const ready = [...successors.keys()].filter((node) => inDegree[node] === 0);
   let done = 0;
   const order: number[] = [];
   for (let node = ready.pop(); node !== undefined; node = ready.pop()) {
     done += 1;
     if (node < calls.length && takesPart(node)) order.push(node);
-    for (const next of successors[node]) if (--missing[next] === 0) ready.push(next);
+    for (const next of successors[node]) {
+      inDegree[next]--;
+      if (inDegree[next] === 0) ready.push(next);
+    }
   }
   if (done === successors.length) return { cycle: undefined, order };
-  return { cycle: cycleIn(successors, missing).filter((node) => node < calls.length) };
+  return { cycle: cycleIn(successors, inDegree).filter((node) => node < calls.length) };
 }
 
 /** Successors of each node. The nodes are the calls, followed by the returns in order. */
 function graphOf(calls: Calls, precedence: Precedence, takesPart: (call: number) => boolean): number[][] {
   const { invoked, returned } = calls.columns;
-  const all = Array.from({ length: calls.length }, (_, call) => call).filter(takesPart);
-  const returns = all.filter((call) => returned[call] !== NEVER).sort((a, b) => returned[a] - returned[b]);
+  const participants = Array.from({ length: calls.length }, (_, call) => call).filter(takesPart);
+  const returns = participants
+    .filter((call) => returned[call] !== NEVER)
+    .sort((a, b) => returned[a] - returned[b]);
   const successors: number[][] = Array.from({ length: calls.length + returns.length }, () => []);
   returns.forEach((call, at) => {
     successors[call].push(calls.length + at);
     if (at > 0) successors[calls.length + at - 1].push(calls.length + at);
   });
-  let before = 0;
-  for (const call of all) {
-    while (before < returns.length && returned[returns[before]] < invoked[call]) before += 1;
-    if (before > 0) successors[calls.length + before - 1].push(call);
+  let earlierReturns = 0;
+  for (const call of participants) {
+    while (earlierReturns < returns.length && returned[returns[earlierReturns]] < invoked[call])
+      earlierReturns += 1;
+    if (earlierReturns > 0) successors[calls.length + earlierReturns - 1].push(call);
   }
   for (const [first, second] of precedence) successors[first].push(second);
   return successors;
 }
 
 /** A cycle among the nodes that the sort did not reach. Each of them has a predecessor among them. */
-function cycleIn(successors: readonly (readonly number[])[], missing: Int32Array): number[] {
+function cycleIn(successors: readonly (readonly number[])[], inDegree: Int32Array): number[] {
   const predecessor = new Map<number, number>();
-  successors.forEach((own, node) => {
-    if (missing[node] === 0) return;
-    for (const next of own) if (missing[next] > 0) predecessor.set(next, node);
+  successors.forEach((targets, node) => {
+    if (inDegree[node] === 0) return;
+    for (const next of targets) if (inDegree[next] > 0) predecessor.set(next, node);
   });
   const path: number[] = [];
   const places = new Map<number, number>();

@@ -9,7 +9,7 @@ import { show } from '../../../../harness/history/words.ts';
 import { inapplicable, invalid, type MonitorVerdict } from '../monitor.ts';
 
 /** One step of a transaction. The value is undefined for a read of a crashed transaction. */
-export interface ListSteps {
+export interface ListStep {
   readonly kind: 'r' | 'append';
   readonly list: string;
   readonly value: Json | undefined;
@@ -33,85 +33,89 @@ export interface ListTouches {
   readonly touches: readonly Touch[];
 }
 
-/** Thrown to end the check early, with a contradiction between calls or with a condition that does not hold. */
-export class Wrong extends Error {
+/** Thrown to end the check early with a verdict. */
+export class EarlyVerdict extends Error {
   readonly verdict: MonitorVerdict;
 
-  constructor(reason: string, ...conflict: readonly number[]) {
-    super(reason);
-    this.verdict = conflict.length === 0 ? inapplicable(reason) : invalid(conflict, reason);
+  constructor(verdict: MonitorVerdict) {
+    super('the verdict is known');
+    this.verdict = verdict;
   }
 }
 
 /** The steps of one transaction on one list. */
-interface Visit {
+interface ListAccess {
   readonly call: number;
   readonly elements: Json[];
-  readonly reads: { readonly items: readonly Json[]; readonly after: number }[];
+  readonly reads: { readonly items: readonly Json[]; readonly ownAppendsBefore: number }[];
 }
 
 /** The effects of all transactions, grouped by list. */
 export function touchesOf(
-  transactions: readonly (readonly ListSteps[])[],
+  transactions: readonly (readonly ListStep[])[],
   initial: JsonObject,
 ): ListTouches[] {
-  const visits = new Map<string, Visit[]>();
+  const accessesByList = new Map<string, ListAccess[]>();
   transactions.forEach((steps, call) => {
-    for (const [list, own] of Map.groupBy(steps, (step) => step.list)) {
-      addTo(visits, list, visitOf(call, own));
+    for (const [list, listSteps] of Map.groupBy(steps, (step) => step.list)) {
+      addTo(accessesByList, list, toAccess(call, listSteps));
     }
   });
-  return [...visits].map(([list, own]) =>
-    touchesOfList(own, (ownField(initial, list) ?? []) as readonly Json[]),
+  return [...accessesByList].map(([list, accesses]) =>
+    touchesOfList(accesses, (ownField(initial, list) ?? []) as readonly Json[]),
   );
 }
 
-function visitOf(call: number, steps: readonly ListSteps[]): Visit {
-  const visit: Visit = { call, elements: [], reads: [] };
+function toAccess(call: number, steps: readonly ListStep[]): ListAccess {
+  const access: ListAccess = { call, elements: [], reads: [] };
   for (const { kind, value } of steps) {
-    if (kind === 'append') visit.elements.push(value ?? null);
+    if (kind === 'append') access.elements.push(value ?? null);
     else if (value !== undefined) {
       const items = value ?? [];
-      if (!Array.isArray(items)) throw new Wrong(`the read ${show(items)} is not a list`);
-      visit.reads.push({ items: items as readonly Json[], after: visit.elements.length });
+      if (!Array.isArray(items))
+        throw new EarlyVerdict(inapplicable(`the read ${show(items)} is not a list`));
+      access.reads.push({ items: items as readonly Json[], ownAppendsBefore: access.elements.length });
     }
   }
-  return visit;
+  return access;
 }
 
-function touchesOfList(visits: readonly Visit[], initial: readonly Json[]): ListTouches {
-  const longest = longestOf(visits, initial);
-  const writers = writersOf(visits, initial);
+function touchesOfList(accesses: readonly ListAccess[], initial: readonly Json[]): ListTouches {
+  const longest = findLongestRead(accesses, initial);
+  const appended = collectAppended(accesses, initial);
   const places = new Map<string, number>();
   longest.items.forEach((item, place) => {
     const name = canonical(item);
-    if (places.has(name)) throw new Wrong(`${show(item)} was read twice in one list`, longest.call);
-    if (place >= initial.length && !writers.has(name))
-      throw new Wrong(`${show(item)} was read, but nothing appended it`, longest.call);
+    if (places.has(name))
+      throw new EarlyVerdict(invalid([longest.call], `${show(item)} was read twice in one list`));
+    if (place >= initial.length && !appended.has(name))
+      throw new EarlyVerdict(invalid([longest.call], `${show(item)} was read, but nothing appended it`));
     places.set(name, place);
   });
-  return { longest, touches: visits.map((visit) => touchOf(visit, longest, places)) };
+  return { longest, touches: accesses.map((access) => touchOf(access, longest, places)) };
 }
 
 /** Finds the longest read. Checks that the initial list and all other reads are prefixes of it. */
-function longestOf(visits: readonly Visit[], initial: readonly Json[]): ListTouches['longest'] {
+function findLongestRead(accesses: readonly ListAccess[], initial: readonly Json[]): ListTouches['longest'] {
   let longest: ListTouches['longest'] = { call: -1, items: initial };
-  for (const { call, reads } of visits) {
+  for (const { call, reads } of accesses) {
     for (const { items } of reads) if (items.length > longest.items.length) longest = { call, items };
   }
-  const begins = (items: readonly Json[]): boolean =>
+  const isPrefixOfLongest = (items: readonly Json[]): boolean =>
     items.every((item, place) => equal(item, longest.items[place] ?? null));
-  if (!begins(initial))
-    throw new Wrong('a read does not begin with the initial contents of the list', longest.call);
-  for (const { call, reads } of visits) {
+  if (!isPrefixOfLongest(initial))
+    throw new EarlyVerdict(
+      invalid([longest.call], 'a read does not begin with the initial contents of the list'),
+    );
+  for (const { call, reads } of accesses) {
     for (const { items } of reads) {
       if (items.length < initial.length)
-        throw new Wrong('a read does not begin with the initial contents of the list', call);
-      if (!begins(items))
-        throw new Wrong(
-          'two reads of one list conflict: neither is a prefix of the other',
-          call,
-          longest.call,
+        throw new EarlyVerdict(
+          invalid([call], 'a read does not begin with the initial contents of the list'),
+        );
+      if (!isPrefixOfLongest(items))
+        throw new EarlyVerdict(
+          invalid([call, longest.call], 'two reads of one list conflict: neither is a prefix of the other'),
         );
     }
   }
@@ -119,38 +123,43 @@ function longestOf(visits: readonly Visit[], initial: readonly Json[]): ListTouc
 }
 
 /** The appended elements in canonical form. Checks that each is appended once. */
-function writersOf(visits: readonly Visit[], initial: readonly Json[]): ReadonlySet<string> {
-  const known = new Set(initial.map(canonical));
-  const writers = new Set<string>();
-  for (const { elements } of visits) {
+function collectAppended(accesses: readonly ListAccess[], initial: readonly Json[]): ReadonlySet<string> {
+  const initialNames = new Set(initial.map(canonical));
+  const appended = new Set<string>();
+  for (const { elements } of accesses) {
     for (const element of elements) {
       const name = canonical(element);
-      if (known.has(name) || writers.has(name))
-        throw new Wrong(`${show(element)} is appended more than once`);
-      writers.add(name);
+      if (initialNames.has(name) || appended.has(name))
+        throw new EarlyVerdict(inapplicable(`${show(element)} is appended more than once`));
+      appended.add(name);
     }
   }
-  return writers;
+  return appended;
 }
 
 function touchOf(
-  { call, elements, reads }: Visit,
+  { call, elements, reads }: ListAccess,
   longest: ListTouches['longest'],
   places: ReadonlyMap<string, number>,
 ): Touch {
-  const found = elements.map((element) => places.get(canonical(element)));
+  // Each read of the transaction, and each of its elements that a read shows, implies a base. They must all agree.
+  const positions = elements.map((element) => places.get(canonical(element)));
   const bases = [
-    ...reads.map(({ items, after }) => items.length - after),
-    ...found.flatMap((place, number) => (place === undefined ? [] : [place - number])),
+    ...reads.map(({ items, ownAppendsBefore }) => items.length - ownAppendsBefore),
+    ...positions.flatMap((place, index) => (place === undefined ? [] : [place - index])),
   ];
   const base = bases.at(0);
-  const observed = found.some((place) => place !== undefined);
+  const observed = positions.some((place) => place !== undefined);
   if (base === undefined) return { call, elements, base, observed };
   if (base < 0 || bases.some((other) => other !== base))
-    throw new Wrong('a transaction does not see its own earlier appends to the list', call, longest.call);
-  elements.forEach((element, number) => {
-    if (found[number] === undefined && base + number < longest.items.length)
-      throw new Wrong(`${show(element)} is not where its transaction appended it`, call, longest.call);
+    throw new EarlyVerdict(
+      invalid([call, longest.call], 'a transaction does not see its own earlier appends to the list'),
+    );
+  elements.forEach((element, index) => {
+    if (positions[index] === undefined && base + index < longest.items.length)
+      throw new EarlyVerdict(
+        invalid([call, longest.call], `${show(element)} is not where its transaction appended it`),
+      );
   });
   return { call, elements, base, observed };
 }

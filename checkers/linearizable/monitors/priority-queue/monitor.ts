@@ -8,23 +8,23 @@
  * the queue empty needs a moment that no element covers.
  */
 import { ABSENT } from '../../calls.ts';
-import { namesOf, type Core } from '../container/conflict.ts';
+import { namesOf, type Contradiction } from '../container/conflict.ts';
 import { SightingsByElement, windowsOf, type Contents, type Windows } from '../container/contents.ts';
 import { takeByDeadline, type Blocking } from '../container/deadlines.ts';
-import { Stays, wrongEmptiness } from '../container/stays.ts';
+import { Coverage, findWrongEmptiness } from '../container/coverage.ts';
 import { FreeMoments } from '../container/free-moments.ts';
-import { containerMonitor } from '../container/outline.ts';
+import { containerMonitor } from '../container/monitor.ts';
 import type { Monitor } from '../monitor.ts';
-import { greatestFirst, notANumber, priorityQueueOrder } from './order.ts';
+import { greatestFirst, findNonNumber, priorityQueueOrder } from './order.ts';
 
 /** A monitor for priority queues of numbers. The model's state is the list of the elements. */
 export const priorityQueueMonitor: Monitor = containerMonitor({
   name: 'priority-queue-sweep',
   insert: 'insert',
   remove: 'poll',
-  refuses: notANumber,
+  whyUnsupported: findNonNumber,
   contradicts,
-  withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
+  decideCrashedRemoves: (contents) => takeByDeadline(contents, contradicts, blockingOf),
   order: priorityQueueOrder,
 });
 
@@ -37,7 +37,7 @@ function blockingOf(contents: Contents): Blocking {
   return { low: ranks, high: ranks };
 }
 
-function contradicts(contents: Contents): Core | undefined {
+function contradicts(contents: Contents): Contradiction | undefined {
   const { elements, sightings, end } = contents;
   const windows = windowsOf(contents);
   const free = new FreeMoments(end);
@@ -47,37 +47,42 @@ function contradicts(contents: Contents): Core | undefined {
     const element = order[place];
     const removeFirst = windows.removeFirst[element];
     if (free.nextFrom(removeFirst) > elements.removeLast[element]) {
-      return coreOf(contents, windows, order.subarray(0, place + 1), ABSENT);
+      return explainBlocked(contents, windows, order.subarray(0, place + 1), ABSENT);
     }
     for (const sighting of seen.of(element)) {
       const first = Math.max(sightings.first[sighting], elements.insertFirst[element]);
       if (free.nextFrom(first) <= Math.min(sightings.last[sighting], elements.removeLast[element])) continue;
-      return coreOf(contents, windows, order.subarray(0, place + 1), sighting);
+      return explainBlocked(contents, windows, order.subarray(0, place + 1), sighting);
     }
-    free.take(windows.insertLast[element] + 1, removeFirst);
+    free.remove(windows.insertLast[element] + 1, removeFirst);
   }
-  return wrongEmptiness(contents, windows);
+  return findWrongEmptiness(contents, windows);
 }
 
 /** The contradiction for the last of `elements`: a call returned it, although a greater one was there all the time. */
-function coreOf(contents: Contents, windows: Windows, elements: Int32Array, sighting: number): Core {
+function explainBlocked(
+  contents: Contents,
+  windows: Windows,
+  elements: Int32Array,
+  sighting: number,
+): Contradiction {
   const { sightings, end } = contents;
   const { insertFirst, removeLast, remove } = contents.elements;
   const element = elements[elements.length - 1];
   const greater = new Uint8Array(contents.elements.length);
   for (const other of elements) greater[other] = other === element ? 0 : 1;
-  const stays = new Stays(windows, end, (other) => greater[other] === 1);
-  const isSeen = sighting !== ABSENT;
-  const first = isSeen
+  const coverage = new Coverage(windows, end, (other) => greater[other] === 1);
+  const isPeek = sighting !== ABSENT;
+  const first = isPeek
     ? Math.max(sightings.first[sighting], insertFirst[element])
     : windows.removeFirst[element];
-  const last = Math.min(removeLast[element], isSeen ? sightings.last[sighting] : end);
-  const covering = stays.covering(first, last);
-  const gave = `${contents.calls.nameOf(isSeen ? sightings.call[sighting] : remove[element])} gave`;
+  const last = Math.min(removeLast[element], isPeek ? sightings.last[sighting] : end);
+  const covering = coverage.covering(first, last);
+  const action = `${contents.calls.nameOf(isPeek ? sightings.call[sighting] : remove[element])} gave`;
   return {
     elements: [element, ...covering],
-    sightings: isSeen ? [sighting] : [],
-    takers: [],
-    reason: `${gave} ${namesOf(contents, [element])} while ${namesOf(contents, covering)} must have been there`,
+    sightings: isPeek ? [sighting] : [],
+    crashedRemoves: [],
+    reason: `${action} ${namesOf(contents, [element])} while ${namesOf(contents, covering)} must have been there`,
   };
 }

@@ -17,8 +17,8 @@ import {
   windowsOf,
 } from '../container/contents.ts';
 import { FreeMoments } from '../container/free-moments.ts';
-import { Timed } from '../container/moments.ts';
-import { addComing, type Stay } from '../container/stays.ts';
+import { CallsByMoment } from '../container/moments.ts';
+import { addArrival, type Placement } from '../container/coverage.ts';
 import { orderBy } from '../order.ts';
 
 /** The calls in an order that a priority queue allows. */
@@ -27,40 +27,40 @@ export function priorityQueueOrder(contents: Contents): number[] {
   const windows = windowsOf(contents);
   const free = new FreeMoments(end);
   const seen = new SightingsByElement(contents);
-  const timed = new Timed(end);
-  const staying: Stay[] = [];
+  const schedule = new CallsByMoment(end);
+  const staying: Placement[] = [];
   for (const element of greatestFirst(contents)) {
-    const stay = stayOf(contents, windows, free, element, seen.of(element));
-    if (stay.comes < stay.goes) staying.push(stay);
-    else addComing(timed, contents, stay);
-    addGoing(timed, contents, stay);
-    free.take(windows.insertLast[element] + 1, windows.removeFirst[element]);
+    const placement = placeElement(contents, windows, free, element, seen.of(element));
+    if (placement.arrives < placement.leaves) staying.push(placement);
+    else addArrival(schedule, contents, placement);
+    addDeparture(schedule, contents, placement);
+    free.remove(windows.insertLast[element] + 1, windows.removeFirst[element]);
   }
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     if (!isEmptySighting(sightings, sighting)) continue;
-    timed.add(sightings.call[sighting], free.nextFrom(sightings.first[sighting]));
+    schedule.add(sightings.call[sighting], free.nextFrom(sightings.first[sighting]));
   }
-  for (const stay of staying.reverse()) addComing(timed, contents, stay);
-  return timed.order();
+  for (const placement of staying.reverse()) addArrival(schedule, contents, placement);
+  return schedule.order();
 }
 
 /** The stay of an element; `free` has the moments that no greater element covers. */
-function stayOf(
+function placeElement(
   { elements, sightings }: Contents,
   windows: Windows,
   free: FreeMoments,
   element: number,
   seen: Int32Array,
-): Stay {
+): Placement {
   const insertFirst = elements.insertFirst[element];
   const insertLast = windows.insertLast[element];
-  const goes = free.nextFrom(windows.removeFirst[element]);
-  const greatest = seen.length === 0 ? ABSENT : free.lastUpTo(insertLast);
+  const leaves = free.nextFrom(windows.removeFirst[element]);
+  const lastMomentAsGreatest = seen.length === 0 ? ABSENT : free.lastUpTo(insertLast);
   return {
     element,
-    comes: Math.min(goes, greatest >= insertFirst ? greatest : insertLast),
-    goes,
-    seen: Array.from(seen, (sighting) => [
+    arrives: Math.min(leaves, lastMomentAsGreatest >= insertFirst ? lastMomentAsGreatest : insertLast),
+    leaves,
+    peeks: Array.from(seen, (sighting) => [
       sighting,
       free.nextFrom(Math.max(sightings.first[sighting], insertFirst)),
     ]),
@@ -68,21 +68,22 @@ function stayOf(
 }
 
 /** Adds the later peeks and the remove. */
-function addGoing(
-  timed: Timed,
+function addDeparture(
+  schedule: CallsByMoment,
   { elements, sightings }: Contents,
-  { element, comes, goes, seen }: Stay,
+  { element, arrives, leaves, peeks }: Placement,
 ): void {
-  for (const [sighting, moment] of seen) {
-    if (moment > comes) timed.add(sightings.call[sighting], Math.min(moment, goes));
+  for (const [sighting, moment] of peeks) {
+    if (moment > arrives) schedule.add(sightings.call[sighting], Math.min(moment, leaves));
   }
-  timed.add(elements.remove[element], goes);
+  schedule.add(elements.remove[element], leaves);
 }
 
+/** `orderBy` sorts only integers below this. */
 const SORTABLE_MAX = 2 ** 31;
 
 /** Names an element that is not a number; undefined if all are. */
-export function notANumber({ calls, elements }: Contents): string | undefined {
+export function findNonNumber({ calls, elements }: Contents): string | undefined {
   for (const value of elements.value) {
     const element = calls.values.at(value);
     if (typeof element !== 'number') return `${show(element)} is not a number`;
@@ -91,15 +92,15 @@ export function notANumber({ calls, elements }: Contents): string | undefined {
 }
 
 export function greatestFirst({ calls, elements }: Contents): Int32Array {
-  const sizes = new Float64Array(elements.length);
+  const priorities = new Float64Array(elements.length);
   let areSortable = true;
-  for (let element = 0; element < sizes.length; element++) {
-    const size = Number(calls.values.at(elements.value[element]));
-    sizes[element] = size;
-    areSortable &&= Number.isInteger(size) && size >= 0 && size < SORTABLE_MAX;
+  for (let element = 0; element < priorities.length; element++) {
+    const priority = Number(calls.values.at(elements.value[element]));
+    priorities[element] = priority;
+    areSortable &&= Number.isInteger(priority) && priority >= 0 && priority < SORTABLE_MAX;
   }
-  if (areSortable) return orderBy(new Int32Array(sizes)).reverse();
-  const order = new Int32Array(sizes.length);
-  for (let element = 0; element < sizes.length; element++) order[element] = element;
-  return order.sort((a, b) => sizes[b] - sizes[a]);
+  if (areSortable) return orderBy(new Int32Array(priorities)).reverse();
+  const order = new Int32Array(priorities.length);
+  for (let element = 0; element < priorities.length; element++) order[element] = element;
+  return order.sort((a, b) => priorities[b] - priorities[a]);
 }

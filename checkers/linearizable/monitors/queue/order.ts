@@ -6,8 +6,8 @@
 import { ABSENT } from '../../calls.ts';
 import { isEmptySighting, SightingsByElement, windowsOf, type Contents } from '../container/contents.ts';
 import { orderByMoment } from '../container/moments.ts';
-import { Stays } from '../container/stays.ts';
-import { Firsts } from './firsts.ts';
+import { Coverage } from '../container/coverage.ts';
+import { HeadIntervals } from './head-intervals.ts';
 
 /** The elements, followed by the calls that found the queue empty. */
 interface Items {
@@ -16,7 +16,7 @@ interface Items {
   readonly insertFirst: Int32Array;
   readonly insertLast: Int32Array;
   readonly removeFirst: Int32Array;
-  readonly nextLast: Int32Array;
+  readonly headLast: Int32Array;
   /** The sighting that each item after the elements stands for. */
   readonly empty: readonly number[];
 }
@@ -24,19 +24,20 @@ interface Items {
 /** The calls in an order that a queue allows. */
 export function queueOrder(contents: Contents): number[] {
   const items = itemsOf(contents);
-  return callsInOrder(contents, items, new Places(items).order());
+  return callsInOrder(contents, items, new ItemSorter(items).order());
 }
 
 function itemsOf(contents: Contents): Items {
   const { elements, sightings, end } = contents;
   const windows = windowsOf(contents);
-  new Firsts(contents, windows);
-  const stays = new Stays(windows, end, () => true);
+  // The constructor narrows the windows in place.
+  new HeadIntervals(contents, windows);
+  const coverage = new Coverage(windows, end, () => true);
   const empty: number[] = [];
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     if (isEmptySighting(sightings, sighting)) empty.push(sighting);
   }
-  const moments = empty.map((sighting) => stays.uncoveredFrom(sightings.first[sighting]));
+  const moments = empty.map((sighting) => coverage.uncoveredFrom(sightings.first[sighting]));
   const withEmpty = (column: Int32Array): Int32Array => {
     const all = new Int32Array(column.length + moments.length);
     all.set(column);
@@ -49,29 +50,33 @@ function itemsOf(contents: Contents): Items {
     insertFirst: withEmpty(elements.insertFirst),
     insertLast: withEmpty(windows.insertLast),
     removeFirst: withEmpty(windows.removeFirst),
-    nextLast: withEmpty(windows.nextLast),
+    headLast: withEmpty(windows.headLast),
     empty,
   };
 }
 
+const INSERT_CLEARED = 1;
+const REMOVE_CLEARED = 2;
+const READY = INSERT_CLEARED | REMOVE_CLEARED;
+
 /** Sorts the items topologically. An item is ready when no remaining one must precede it, by inserts or by removes. */
-class Places {
+class ItemSorter {
   readonly #items: Items;
   readonly #isPlaced: Uint8Array;
   /**
-   * The items sorted by insertFirst and by removeFirst. An item before `#insertMark` is cleared for inserts: no
-   * remaining insert must precede its own. `#removeMark` does the same for removes.
+   * The items sorted by insertFirst and by removeFirst. An item before `#insertsCleared` is cleared for inserts: no
+   * remaining insert must precede its own. `#removesCleared` does the same for removes.
    */
   readonly #byInsertFirst: Int32Array;
   readonly #byRemoveFirst: Int32Array;
-  #insertMark = 0;
-  #removeMark = 0;
+  #insertsCleared = 0;
+  #removesCleared = 0;
   readonly #byInsertLast: Int32Array;
-  #insertLastMark = 0;
-  /** The remaining items by nextLast, as a linked list. The index `length` is both its start and its end. */
+  #firstUnplaced = 0;
+  /** The remaining items by headLast, as a linked list. The index `length` is both its start and its end. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** Bits for each item: 1 if cleared for inserts, 2 if cleared for removes. */
+  /** INSERT_CLEARED and REMOVE_CLEARED, as bits for each item. */
   readonly #cleared: Uint8Array;
   readonly #ready: number[] = [];
 
@@ -86,7 +91,7 @@ class Places {
     this.#next = new Int32Array(length + 1);
     this.#previous = new Int32Array(length + 1);
     let before = length;
-    for (const item of orderByMoment(items.nextLast, end)) {
+    for (const item of orderByMoment(items.headLast, end)) {
       this.#link(before, item);
       before = item;
     }
@@ -118,36 +123,37 @@ class Places {
   /** Clears the items whose insert no remaining item's insert must precede. */
   #clearInserts(): void {
     const { insertFirst, insertLast, length } = this.#items;
-    while (this.#isPlaced[this.#byInsertLast[this.#insertLastMark]] === 1) this.#insertLastMark++;
-    const limit = insertLast[this.#byInsertLast[this.#insertLastMark]];
-    while (this.#insertMark < length) {
-      const item = this.#byInsertFirst[this.#insertMark];
+    while (this.#isPlaced[this.#byInsertLast[this.#firstUnplaced]] === 1) this.#firstUnplaced++;
+    const limit = insertLast[this.#byInsertLast[this.#firstUnplaced]];
+    while (this.#insertsCleared < length) {
+      const item = this.#byInsertFirst[this.#insertsCleared];
       if (insertFirst[item] > limit) break;
-      this.#clear(item, 1);
-      this.#insertMark++;
+      this.#clear(item, INSERT_CLEARED);
+      this.#insertsCleared++;
     }
   }
 
   /** Clears the items that no remaining item must precede at the head. An item does not block itself. */
   #clearRemoves(): void {
-    const { removeFirst, nextLast, length } = this.#items;
+    const { removeFirst, headLast, length } = this.#items;
     const first = this.#next[length];
-    const limit = nextLast[first];
-    while (this.#removeMark < length) {
-      const item = this.#byRemoveFirst[this.#removeMark];
+    const limit = headLast[first];
+    while (this.#removesCleared < length) {
+      const item = this.#byRemoveFirst[this.#removesCleared];
       if (removeFirst[item] > limit) break;
-      this.#clear(item, 2);
-      this.#removeMark++;
+      this.#clear(item, REMOVE_CLEARED);
+      this.#removesCleared++;
     }
+    // The first item sets the limit itself, so it is compared with the second.
     const second = this.#next[first];
-    if (second === length || removeFirst[first] <= nextLast[second]) this.#clear(first, 2);
+    if (second === length || removeFirst[first] <= headLast[second]) this.#clear(first, REMOVE_CLEARED);
   }
 
-  #clear(item: number, way: number): void {
+  #clear(item: number, flag: number): void {
     const before = this.#cleared[item];
-    if ((before & way) !== 0) return;
-    this.#cleared[item] = before | way;
-    if ((before | way) === 3) this.#ready.push(item);
+    if ((before & flag) !== 0) return;
+    this.#cleared[item] = before | flag;
+    if ((before | flag) === READY) this.#ready.push(item);
   }
 }
 
@@ -169,29 +175,29 @@ function callsInOrder(contents: Contents, items: Items, order: Int32Array): numb
   const arrivals = new Sequence();
   const departures = new Sequence();
   const peeks = new SightingsByElement(contents);
-  let come = 0;
-  let gone = 0;
+  let arrivalMoment = 0;
+  let departureMoment = 0;
   for (let place = 0; place < order.length; place++) {
     const item = order[place];
-    come = Math.max(come, items.insertFirst[item]);
-    gone = Math.max(gone, come);
+    arrivalMoment = Math.max(arrivalMoment, items.insertFirst[item]);
+    departureMoment = Math.max(departureMoment, arrivalMoment);
     if (item >= elements.length) {
-      arrivals.add(sightings.call[items.empty[item - elements.length]], come, place);
-      gone = Math.max(gone, items.removeFirst[item]);
+      arrivals.add(sightings.call[items.empty[item - elements.length]], arrivalMoment, place);
+      departureMoment = Math.max(departureMoment, items.removeFirst[item]);
       continue;
     }
-    arrivals.add(elements.insert[item], come, place);
+    arrivals.add(elements.insert[item], arrivalMoment, place);
     for (const peek of peeks.of(item)) {
-      departures.add(sightings.call[peek], Math.max(gone, sightings.first[peek]), place);
+      departures.add(sightings.call[peek], Math.max(departureMoment, sightings.first[peek]), place);
     }
-    gone = Math.max(gone, items.removeFirst[item]);
-    departures.add(elements.remove[item], gone, place);
+    departureMoment = Math.max(departureMoment, items.removeFirst[item]);
+    departures.add(elements.remove[item], departureMoment, place);
   }
-  return merged(arrivals, departures);
+  return mergeByMoment(arrivals, departures);
 }
 
 /** Merges both sequences by moment. Within one moment elements leave as soon as they have arrived. */
-function merged(arrivals: Sequence, departures: Sequence): number[] {
+function mergeByMoment(arrivals: Sequence, departures: Sequence): number[] {
   const calls: number[] = [];
   let arrived = 0;
   let departed = 0;

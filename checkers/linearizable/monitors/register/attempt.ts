@@ -1,52 +1,55 @@
 /**
  * One quick attempt to find an order for a register whose values recur. It is the search of Wing and Gong in one small
- * loop, which is compiled within milliseconds. On a long and easy history, it ends before the general searches have
- * built their tables.
+ * loop, so on a long and easy history it ends before the general searches have built their tables.
  *
- * A failed attempt proves nothing. So it may give up early, and it remembers configurations only by their hashes. But
- * it shows where to look: the call that it never got past is often a stale read, which a linear pass can prove.
+ * A failed attempt proves nothing, so it may give up early and remember configurations only by their hashes. But the
+ * call that it never got past is often a stale read, which a linear pass can prove.
  */
 import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
 import { inapplicable, type MonitorVerdict } from '../monitor.ts';
 import { MISS, NOTHING, OBSERVE, SET, SWAP, type Steps } from './steps.ts';
 
-/** The attempt may look at this many calls. Each longer order earns it some more, up to that number. */
+/** The attempt may look at CREDIT_MAX calls without progress. Each new longest order earns some of them back. */
 const CREDIT_MAX = 20_000;
-const CREDIT_A_CALL = 200;
+const CREDIT_PER_CALL = 200;
 const HASH_BITS = 14;
 const REFUSED = -1;
 const NONE = -1;
 
 export function attemptRegister(steps: Steps): MonitorVerdict {
   const attempt = new Attempt(steps);
-  while (attempt.missing > 0) {
+  while (attempt.unplaced > 0) {
     if (attempt.move()) continue;
     const stuck = steps.calls.columns.returned.indexOf(attempt.furthest);
-    return refuteStale(steps, stuck) ?? inapplicable('the quick search found no valid operation order');
+    return proveStaleRead(steps, stuck) ?? inapplicable('the quick search found no valid operation order');
   }
   return { valid: true, order: () => [...attempt.order] };
 }
 
 /** A contradiction, if the register held another value after all writes of the one that this call found. */
-function refuteStale(steps: Steps, stuck: number): MonitorVerdict | undefined {
+function proveStaleRead(steps: Steps, stuck: number): MonitorVerdict | undefined {
   const { role, value, next } = steps;
   if (stuck === NONE || (role[stuck] !== OBSERVE && role[stuck] !== SWAP)) return undefined;
   const { invoked, returned } = steps.calls.columns;
   const found = value[stuck];
   const leftBy = (call: number): number => (role[call] === SWAP ? next[call] : value[call]);
-  let [writer, later] = [NONE, NONE];
+  // Among the writes of the found value, the last to return; and the last call with another value before `stuck`.
+  let writer = NONE;
+  let later = NONE;
   for (let call = 0; call < role.length && invoked[call] < returned[stuck]; call++) {
     if (role[call] === MISS || role[call] === NOTHING) continue;
     if (leftBy(call) !== found) {
       if (returned[call] < invoked[stuck]) later = call;
-    } else if (role[call] !== OBSERVE && (writer === NONE || returned[call] > returned[writer]))
-      writer = call;
+    } else if (role[call] !== OBSERVE) {
+      if (writer === NONE || returned[call] > returned[writer]) writer = call;
+    }
   }
   if (writer === NONE || later === NONE || invoked[later] < returned[writer]) return undefined;
-  const [old, other] = [found, leftBy(later)].map((each) => show(steps.valueAt(each)));
+  const old = show(steps.valueAt(found));
+  const other = show(steps.valueAt(leftBy(later)));
   const reason = `the value ${old} reappeared after ${other}, and no call had written it again`;
-  // The writer may lie far back. With it, the explanation would search all calls in between.
+  // The writer is left out, because it may lie far back, and the explanation would search all calls in between.
   return { valid: false, conflict: [later, stuck], reason };
 }
 
@@ -57,7 +60,7 @@ function hashOf(number: number): number {
 
 class Attempt {
   /** The number of completed calls that the order lacks. */
-  missing = 0;
+  unplaced = 0;
   /** The position of the latest return at which an order had to turn back. */
   furthest = NONE;
   readonly #steps: Steps;
@@ -77,7 +80,7 @@ class Attempt {
 
   constructor(steps: Steps) {
     const { length, completed } = steps.calls;
-    this.missing = completed;
+    this.unplaced = completed;
     this.#steps = steps;
     this.#next = new Int32Array(length + 1);
     for (let call = 0; call < length; call++) this.#next[call] = call + 1;
@@ -98,23 +101,27 @@ class Attempt {
     for (let before = head; ; before = this.#next[before]) {
       const call = this.#next[before];
       if (call === head || invoked[call] > firstReturn) break;
-      if (--this.#credit < 0) return false;
+      this.#credit--;
+      if (this.#credit < 0) return false;
       if (call > this.#tried && this.#place(call, before)) return true;
       if (returned[call] < firstReturn) firstReturn = returned[call];
     }
     if (firstReturn > this.furthest) this.furthest = firstReturn;
     if (this.#depth === 0) return false;
-    const last = (this.#tried = this.#calls[--this.#depth]);
+    // No call can come next, so take back the last one and go on with the calls after it.
+    const last = this.#calls[--this.#depth];
+    this.#tried = last;
     this.#next[this.#before[this.#depth]] = last;
     this.#hash ^= hashOf(last);
-    if (returned[last] !== NEVER) this.missing++;
+    if (returned[last] !== NEVER) this.unplaced++;
     return true;
   }
 
   #place(call: number, before: number): boolean {
-    const value = this.#after(call, this.#values[this.#depth]);
+    const value = this.#valueAfter(call, this.#values[this.#depth]);
     if (value === REFUSED) return false;
     const hash = this.#hash ^ hashOf(call);
+    // Values are hashed as negative numbers, so that they differ from calls.
     const configuration = hash ^ hashOf(-2 - value);
     const slot = configuration >>> (32 - HASH_BITS);
     if (this.#seen[slot] === configuration) return false;
@@ -125,18 +132,21 @@ class Attempt {
     this.#calls[this.#depth] = call;
     this.#before[this.#depth] = before;
     this.#values[++this.#depth] = value;
-    if (this.#steps.calls.columns.returned[call] !== NEVER) this.missing--;
+    if (this.#steps.calls.columns.returned[call] !== NEVER) this.unplaced--;
     if (this.#depth > this.#deepest) {
       this.#deepest = this.#depth;
-      this.#credit = Math.min(CREDIT_MAX, this.#credit + CREDIT_A_CALL);
+      this.#credit = Math.min(CREDIT_MAX, this.#credit + CREDIT_PER_CALL);
     }
     return true;
   }
 
-  #after(call: number, held: number): number {
+  #valueAfter(call: number, current: number): number {
     const { role, value, next } = this.#steps;
     if (role[call] === SET) return value[call];
-    if (role[call] === NOTHING || (value[call] === held) === (role[call] === MISS)) return REFUSED;
-    return role[call] === SWAP ? next[call] : held;
+    if (role[call] === NOTHING) return REFUSED;
+    const matches = value[call] === current;
+    if (role[call] === MISS) return matches ? REFUSED : current;
+    if (!matches) return REFUSED;
+    return role[call] === SWAP ? next[call] : current;
   }
 }

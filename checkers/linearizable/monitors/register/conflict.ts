@@ -1,10 +1,9 @@
 /**
  * Explains why calls on a register contradict each other, with a few calls and a sentence.
  *
- * The chosen calls must be a contradiction by themselves. So besides the conflicting calls they include the calls
- * that produced the values and the swaps between them. If a producer crashed, they include a call that found its
- * value, which proves that it took effect. A long chain of swaps that leads up to the values is cut off at its
- * beginning: the remaining swaps depend on it, and it is not in doubt.
+ * The chosen calls must be a contradiction by themselves. So they include the calls that produced the values, and the
+ * swaps between them. If a producer crashed, they include a call that found its value, which proves that it took
+ * effect. Of a long chain of swaps that leads up to the values, only the end is included.
  */
 import { assert } from '../../../common/assert.ts';
 import { show } from '../../../../harness/history/words.ts';
@@ -14,27 +13,27 @@ import { type Blocks, NONE } from './periods.ts';
 import { OBSERVE, SWAP } from './steps.ts';
 
 /** A chain of up to this many swaps before the conflicting calls is shown completely. */
-const LONGEST_LEAD = 4;
+const EARLIER_SWAPS_MAX = 4;
 
 /** A call found a value that no call produced. */
-export function contradictUnwritten(blocks: Blocks, value: number): MonitorVerdict {
+export function explainUnwrittenValue(blocks: Blocks, value: number): MonitorVerdict {
   const { steps, periods } = blocks;
   const evidence = new Evidence(blocks);
   const reader = readerIn(blocks, value);
   if (reader !== NONE) {
     evidence.add(reader);
   } else {
-    const finds = (_: number, call: number): boolean =>
+    const isSwapFromValue = (_: number, call: number): boolean =>
       steps.role[call] === SWAP && periods.periodOf[call] !== NONE && steps.value[call] === value;
-    const swap = periods.periodOf.findIndex(finds);
+    const swap = periods.periodOf.findIndex(isSwapFromValue);
     evidence.add(swap);
-    evidence.addHappened(periods.periodOf[swap]);
+    evidence.addProofOfEffect(periods.periodOf[swap]);
   }
   return evidence.verdict(`the value ${evidence.show(value)} was read, but no operation had written it`);
 }
 
 /** Two swaps found the same value, though it was produced once: `second` and an earlier one. */
-export function contradictTwice(blocks: Blocks, second: number): MonitorVerdict {
+export function explainTwoSwaps(blocks: Blocks, second: number): MonitorVerdict {
   const { steps, periods, following } = blocks;
   assert(following !== undefined, 'a compare-and-set history must have chains of values');
   const value = steps.value[second];
@@ -42,7 +41,7 @@ export function contradictTwice(blocks: Blocks, second: number): MonitorVerdict 
   evidence.addChain(chainUpTo(blocks, value), value, value);
   for (const period of [following[value], periods.periodOf[second]]) {
     evidence.addProducer(period);
-    evidence.addHappened(period);
+    evidence.addProofOfEffect(period);
   }
   return evidence.verdict(
     `two calls of ${steps.swapName} found the value ${evidence.show(value)}, which was written only once`,
@@ -50,7 +49,7 @@ export function contradictTwice(blocks: Blocks, second: number): MonitorVerdict 
 }
 
 /** The swap belongs to a ring of swaps, in which each found the value that the one before it left. */
-export function contradictRing(blocks: Blocks, swap: number): MonitorVerdict {
+export function explainSwapCycle(blocks: Blocks, swap: number): MonitorVerdict {
   const { steps, periods, following } = blocks;
   const start = periods.periodOf[swap];
   const evidence = new Evidence(blocks);
@@ -59,7 +58,7 @@ export function contradictRing(blocks: Blocks, swap: number): MonitorVerdict {
     evidence.addProducer(period);
     period = following?.[period] ?? start;
   } while (period !== start);
-  evidence.addHappened(start);
+  evidence.addProofOfEffect(start);
   return evidence.verdict(
     `calls of ${steps.swapName} depend on each other's values in a cycle, ${evidence.show(start)} among them`,
   );
@@ -69,58 +68,61 @@ export function contradictRing(blocks: Blocks, swap: number): MonitorVerdict {
  * A call in the period `later` of a chain returned before the invocation of a call in the period `earlier`. If both
  * are the same period, it returned before the invocation of the period's producer.
  */
-export function contradictEarly(
+export function explainEarlyReturn(
   blocks: Blocks,
   chain: readonly number[],
   earlier: number,
   later: number,
 ): MonitorVerdict {
   const { periods } = blocks;
-  const [from, to] = [chain[earlier], chain[later]];
+  const from = chain[earlier];
+  const to = chain[later];
   const evidence = new Evidence(blocks);
   evidence.addChain(chain, from, to);
-  evidence.addReturn(periods.first[to]);
+  evidence.addReturn(periods.firstReturn[to]);
   if (from === to) {
     return evidence.verdict(
       `the value ${evidence.showAt(to)} was read before the operation that wrote it began`,
     );
   }
-  evidence.addInvocation(periods.last[from]);
+  evidence.addInvocation(periods.lastInvocation[from]);
   return evidence.verdict(
     `the value ${evidence.showAt(from)} reappeared after ${evidence.showAt(to)}, which had replaced it`,
   );
 }
 
 /** Each of the two blocks must precede the other. */
-export function contradictBlocks(blocks: Blocks, one: number, other: number): MonitorVerdict {
-  const { first, last } = blocks;
-  const outer = first[one] < first[other] ? one : other;
-  const inner = outer === one ? other : one;
+export function explainOverlappingBlocks(blocks: Blocks, blockA: number, blockB: number): MonitorVerdict {
+  const { firstReturn, lastInvocation } = blocks;
+  // The outer block's values are seen before and after a value of the inner block.
+  const outer = firstReturn[blockA] < firstReturn[blockB] ? blockA : blockB;
+  const inner = outer === blockA ? blockB : blockA;
   const evidence = new Evidence(blocks);
-  const again = nearest(blocks, outer, last[inner], first[inner]);
-  const between = nearest(blocks, inner, again.invoked, again.returned);
-  for (const span of [again, between]) {
+  const outerSpan = findShortestSpan(blocks, outer, lastInvocation[inner], firstReturn[inner]);
+  const innerSpan = findShortestSpan(blocks, inner, outerSpan.invoked, outerSpan.returned);
+  for (const span of [outerSpan, innerSpan]) {
     evidence.addReturn(span.returned);
     evidence.addInvocation(span.invoked);
     evidence.addChain(span.chain, span.from, span.to);
   }
-  const [from, seen] = [evidence.showAt(again.first), evidence.showAt(again.last)];
-  const overwriting = evidence.showAt(between.first);
+  const from = evidence.showAt(outerSpan.first);
+  const seen = evidence.showAt(outerSpan.last);
+  const overwriting = evidence.showAt(innerSpan.first);
   return evidence.verdict(
-    again.first === again.last
+    outerSpan.first === outerSpan.last
       ? `the value ${seen} was seen both before and after ${overwriting}, though it was written only once`
       : `the value ${seen} directly replaced ${from}, but ${overwriting} was the value in between`,
   );
 }
 
 /** A compare-and-set did not match, although the register held the expected value all the time. */
-export function contradictMiss(blocks: Blocks, miss: number): MonitorVerdict {
+export function explainWrongMiss(blocks: Blocks, miss: number): MonitorVerdict {
   const { steps, periods, following } = blocks;
   const value = steps.value[miss];
   const evidence = new Evidence(blocks);
   evidence.add(miss);
-  evidence.addReturn(periods.first[value]);
-  const stillHeld = periods.last[value];
+  evidence.addReturn(periods.firstReturn[value]);
+  const stillHeld = periods.lastInvocation[value];
   const next = following?.[value] ?? NONE;
   if (stillHeld > steps.calls.columns.returned[miss]) {
     evidence.addInvocation(stillHeld);
@@ -165,14 +167,14 @@ class Evidence {
 
   /**
    * Adds the producers of the periods `from` to `to` of the chain, and a proof that they took effect. Adds the earlier
-   * producers too, if there are at most LONGEST_LEAD.
+   * producers too, if there are at most EARLIER_SWAPS_MAX.
    */
   addChain(chain: readonly number[], from: number, to: number): void {
     const start = chain.indexOf(from);
     const end = chain.indexOf(to, start);
-    const lead = start <= LONGEST_LEAD ? 0 : start;
-    for (let at = lead; at <= end; at++) this.addProducer(chain[at]);
-    this.addHappened(to);
+    const firstShown = start <= EARLIER_SWAPS_MAX ? 0 : start;
+    for (let at = firstShown; at <= end; at++) this.addProducer(chain[at]);
+    this.addProofOfEffect(to);
   }
 
   /**
@@ -180,19 +182,20 @@ class Evidence {
    * shortest path over crashed swaps to a period with a proof. The search is breadth first, because in a contradiction
    * a period can have several successors, or succeed itself.
    */
-  addHappened(period: number): void {
+  addProofOfEffect(period: number): void {
     const { steps, periods } = this.#blocks;
     const cameFrom = new Map([[period, NONE]]);
-    for (const at of cameFrom.keys()) {
-      const reader = this.#readerIn(at);
-      if (reader !== NONE || !this.#needsProof(periods.producer[at])) {
-        for (let on = at; on !== period; on = cameFrom.get(on) ?? period) this.addProducer(on);
-        if (reader !== NONE && this.#needsProof(periods.producer[at])) this.#calls.add(reader);
+    // Iterating over a Map also visits the keys that are added meanwhile, so `cameFrom` is the queue too.
+    for (const reached of cameFrom.keys()) {
+      const reader = this.#readerIn(reached);
+      if (reader !== NONE || !this.#needsProof(periods.producer[reached])) {
+        for (let step = reached; step !== period; step = cameFrom.get(step) ?? period) this.addProducer(step);
+        if (reader !== NONE && this.#needsProof(periods.producer[reached])) this.#calls.add(reader);
         return;
       }
       periods.periodOf.forEach((next, call) => {
-        if (next === NONE || steps.role[call] !== SWAP || steps.value[call] !== at) return;
-        if (!cameFrom.has(next)) cameFrom.set(next, at);
+        if (next === NONE || steps.role[call] !== SWAP || steps.value[call] !== reached) return;
+        if (!cameFrom.has(next)) cameFrom.set(next, reached);
       });
     }
   }
@@ -226,7 +229,9 @@ class Evidence {
 
 /** A completed call that found the period's value; NONE if there is none. */
 function readerIn({ steps, periods }: Blocks, period: number): number {
-  return periods.periodOf.findIndex((of, call) => of === period && steps.role[call] === OBSERVE);
+  return periods.periodOf.findIndex(
+    (callPeriod, call) => callPeriod === period && steps.role[call] === OBSERVE,
+  );
 }
 
 /**
@@ -265,21 +270,35 @@ interface Span {
  * The shortest part of a block that contains both a call that returned before `before` and a call that was invoked
  * after `after`. The block as a whole contains both.
  */
-function nearest({ periods, following }: Blocks, block: number, before: number, after: number): Span {
+function findShortestSpan(
+  { periods, following }: Blocks,
+  block: number,
+  before: number,
+  after: number,
+): Span {
   const chain: number[] = [];
-  let [early, late] = [NONE, NONE];
-  let best: readonly [number, number] | undefined;
+  // The latest places in the chain with such a return, and with such an invocation.
+  let early = NONE;
+  let late = NONE;
+  let best: { readonly early: number; readonly late: number } | undefined;
   for (let period = block; period !== NONE; period = following?.[period] ?? NONE) {
     const place = chain.push(period) - 1;
-    if (periods.first[period] < before) early = place;
-    if (periods.last[period] > after) late = place;
+    if (periods.firstReturn[period] < before) early = place;
+    if (periods.lastInvocation[period] > after) late = place;
     if (early === NONE || late === NONE) continue;
-    if (best === undefined || Math.abs(early - late) < Math.abs(best[0] - best[1])) best = [early, late];
+    if (best === undefined || Math.abs(early - late) < Math.abs(best.early - best.late))
+      best = { early, late };
   }
   assert(best !== undefined, 'the block has a call that returned before, and one that was invoked after');
-  const [e, l] = best;
-  const [first, last] = [chain[e], chain[l]];
-  const [from, to] = e < l ? [first, last] : [last, first];
-  const [returned, invoked] = [periods.first[first], periods.last[last]];
-  return { chain, from, to, first, last, returned, invoked };
+  const first = chain[best.early];
+  const last = chain[best.late];
+  return {
+    chain,
+    from: chain[Math.min(best.early, best.late)],
+    to: chain[Math.max(best.early, best.late)],
+    first,
+    last,
+    returned: periods.firstReturn[first],
+    invoked: periods.lastInvocation[last],
+  };
 }

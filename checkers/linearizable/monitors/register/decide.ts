@@ -5,7 +5,7 @@
  */
 import { show } from '../../../../harness/history/words.ts';
 import { inapplicable, type MonitorVerdict } from '../monitor.ts';
-import { contradictBlocks } from './conflict.ts';
+import { explainOverlappingBlocks } from './conflict.ts';
 import { findBlocks } from './linking.ts';
 import { placeMisses, refuteMisses } from './misses.ts';
 import { type Blocks, findPeriods, NONE } from './periods.ts';
@@ -35,6 +35,7 @@ export function decideRegister(steps: Steps): MonitorVerdict {
 /** The calls by block and period: first the period's producer, then the others by invocation. Without misses. */
 function orderCalls({ steps, periods, following }: Blocks, blocks: Int32Array): Int32Array {
   const { periodOf, producer } = periods;
+  // A counting sort: `next` first has the size of each period, and then the place for its next call.
   const next = countCalls(periodOf, periods.count);
   let total = 0;
   for (const block of blocks) {
@@ -47,9 +48,9 @@ function orderCalls({ steps, periods, following }: Blocks, blocks: Int32Array): 
   const order = new Int32Array(total);
   for (const block of blocks) {
     for (let period = block; period !== NONE; period = following?.[period] ?? NONE) {
-      const by = producer[period];
-      if (by < 0 || periodOf[by] !== period) continue;
-      order[next[period]++] = by;
+      const producerCall = producer[period];
+      if (producerCall < 0 || periodOf[producerCall] !== period) continue;
+      order[next[period]++] = producerCall;
     }
   }
   for (let call = 0; call < steps.calls.length; call++) {
@@ -79,7 +80,7 @@ function countCalls(periodOf: Int32Array, periods: number): Int32Array {
  * again, because the next zone begins later. So the whole sort is linear.
  */
 function orderBlocks(blocks: Blocks): Int32Array | MonitorVerdict {
-  const { steps, periods, blockOf, first, last } = blocks;
+  const { steps, periods, blockOf, firstReturn, lastInvocation } = blocks;
   const { periodOf } = periods;
   const { invoked } = steps.calls.columns;
   const order = new Int32Array(Math.min(periods.count, steps.calls.length));
@@ -90,17 +91,19 @@ function orderBlocks(blocks: Blocks): Int32Array | MonitorVerdict {
     const period = periodOf[call];
     if (period === NONE) continue;
     const block = blockOf === undefined ? period : blockOf[period];
-    const end = last[block];
+    const end = lastInvocation[block];
+    // Each block is handled once, at its last invocation.
     if (end !== invoked[call]) continue;
-    const start = first[block];
+    const start = firstReturn[block];
     let place = count;
     if (start < end) {
-      if (holder !== NONE && start < last[holder]) return contradictBlocks(blocks, holder, block);
+      if (holder !== NONE && start < lastInvocation[holder])
+        return explainOverlappingBlocks(blocks, holder, block);
       holder = block;
       for (; place > 0; place--) {
         const before = order[place - 1];
-        if (last[before] < start) break;
-        if (first[before] < end) return contradictBlocks(blocks, before, block);
+        if (lastInvocation[before] < start) break;
+        if (firstReturn[before] < end) return explainOverlappingBlocks(blocks, before, block);
         order[place] = before;
       }
     }

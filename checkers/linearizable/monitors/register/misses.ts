@@ -6,7 +6,7 @@
  * monitor does not decide.
  */
 import { lowerBound } from '../../../../harness/base/searching.ts';
-import { contradictMiss } from './conflict.ts';
+import { explainWrongMiss } from './conflict.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 import { orderBy } from '../order.ts';
 import { begunAt, type Blocks, NONE } from './periods.ts';
@@ -17,11 +17,11 @@ export function refuteMisses(blocks: Blocks): MonitorVerdict | undefined {
   const { invoked, returned } = steps.calls.columns;
   for (const miss of steps.misses) {
     const value = steps.value[miss];
-    if (periods.first[value] > invoked[miss]) continue;
+    if (periods.firstReturn[value] > invoked[miss]) continue;
     const next = following?.[value] ?? NONE;
     // The swap that ended the period found the value still there.
-    const until = Math.max(periods.last[value], next === NONE ? NONE : begunAt(blocks, next));
-    if (until > returned[miss]) return contradictMiss(blocks, miss);
+    const until = Math.max(periods.lastInvocation[value], next === NONE ? NONE : begunAt(blocks, next));
+    if (until > returned[miss]) return explainWrongMiss(blocks, miss);
   }
   return undefined;
 }
@@ -43,23 +43,25 @@ function findGaps(blocks: Blocks, order: Int32Array): Int32Array | undefined {
   const { invoked, returned } = calls.columns;
   const { valueAt, next } = valuesInGaps(blocks, order);
   /** For each call in the order, and each placed miss, the first gap after it. */
-  const after = new Int32Array(calls.length);
-  order.forEach((call, place) => (after[call] = place + 1));
+  const gapAfter = new Int32Array(calls.length);
+  order.forEach((call, place) => (gapAfter[call] = place + 1));
   const latest = latestGaps(calls.length, order);
   const byReturn = orderBy(returned);
   const gaps = new Int32Array(misses.length);
   let ended = 0;
-  let gap = 0;
+  let earliestGap = 0;
   for (let at = 0; at < misses.length; at++) {
     const miss = misses[at];
     for (; returned[byReturn[ended]] < invoked[miss]; ended++) {
-      gap = Math.max(gap, after[byReturn[ended]]);
+      earliestGap = Math.max(earliestGap, gapAfter[byReturn[ended]]);
     }
-    let place = gap;
+    let place = earliestGap;
+    // Skip the gaps in which the register holds the value that the miss did not find.
     while (place <= order.length && valueAt[place] === value[miss]) place = next[place];
+    // The miss must precede every call that began after it returned.
     if (place > latest[lowerBound(invoked, returned[miss])]) return undefined;
     gaps[at] = place;
-    after[miss] = place;
+    gapAfter[miss] = place;
   }
   return gaps;
 }
@@ -70,8 +72,8 @@ function valuesInGaps({ periods }: Blocks, order: Int32Array): { valueAt: Int32A
   order.forEach((call, place) => (valueAt[place + 1] = periods.valueOf(periods.periodOf[call])));
   const next = new Int32Array(order.length + 1);
   for (let gap = order.length; gap >= 0; gap--) {
-    const last = gap === order.length || valueAt[gap + 1] !== valueAt[gap];
-    next[gap] = last ? gap + 1 : next[gap + 1];
+    const endsRun = gap === order.length || valueAt[gap + 1] !== valueAt[gap];
+    next[gap] = endsRun ? gap + 1 : next[gap + 1];
   }
   return { valueAt, next };
 }
@@ -88,12 +90,12 @@ function latestGaps(calls: number, order: Int32Array): Int32Array {
 
 /** The order with each miss in its gap. Misses in the same gap stay in order of invocation. */
 function insert(order: Int32Array, misses: readonly number[], gaps: Int32Array): Int32Array {
-  const whole = new Int32Array(order.length + misses.length);
+  const merged = new Int32Array(order.length + misses.length);
   let placed = 0;
   const byGap = orderBy(gaps);
   for (let gap = 0, at = 0; gap <= order.length; gap++) {
-    for (; at < byGap.length && gaps[byGap[at]] === gap; at++) whole[placed++] = misses[byGap[at]];
-    if (gap < order.length) whole[placed++] = order[gap];
+    for (; at < byGap.length && gaps[byGap[at]] === gap; at++) merged[placed++] = misses[byGap[at]];
+    if (gap < order.length) merged[placed++] = order[gap];
   }
-  return whole;
+  return merged;
 }

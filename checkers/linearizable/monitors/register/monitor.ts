@@ -24,15 +24,15 @@ const UNKNOWN = 0;
 
 /** A monitor for models whose state is the register's value. */
 export function registerMonitor(names: RegisterFunctions): Monitor {
-  return { name: 'register-zones', check: checkOfSteps(names, decideRegister) };
+  return { name: 'register-zones', check: checkViaSteps(names, decideRegister) };
 }
 
 /** The general searches decide shorter histories at once. */
-const ATTEMPTED_MIN = 2000;
+const ATTEMPT_CALLS_MIN = 2000;
 
 /** For values that recur: decides a long history if an order or a stale read is easy to find. */
-export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_MIN): Monitor {
-  const check = checkOfSteps(names, attemptRegister);
+export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPT_CALLS_MIN): Monitor {
+  const check = checkViaSteps(names, attemptRegister);
   return {
     name: 'register-attempt',
     check: (calls, initial) =>
@@ -42,7 +42,7 @@ export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_
   };
 }
 
-function checkOfSteps(names: RegisterFunctions, decide: (steps: Steps) => MonitorVerdict): Monitor['check'] {
+function checkViaSteps(names: RegisterFunctions, decide: (steps: Steps) => MonitorVerdict): Monitor['check'] {
   return (calls, initial) => {
     if (!isJson(initial)) return inapplicable('the state is not a JSON value');
     const steps = new RegisterReader(calls, names).read(initial);
@@ -65,17 +65,19 @@ class RegisterReader {
   readonly #value: Int32Array;
   readonly #next: Int32Array;
   readonly #misses: number[] = [];
-  /** The number of the value false: the result of a compare-and-set that did not match. */
-  readonly #no: number;
+  /** The id of the value false: the result of a compare-and-set that did not match. */
+  readonly #falseId: number;
 
   constructor(calls: Calls, { read, write, cas = [] }: RegisterFunctions) {
     this.#calls = calls;
-    const kinds = calls.functions.map((f) =>
-      read.includes(f) ? READ : write.includes(f) ? WRITE : cas.includes(f) ? CAS : UNKNOWN,
-    );
+    const kinds = calls.functions.map((f) => {
+      if (read.includes(f)) return READ;
+      if (write.includes(f)) return WRITE;
+      return cas.includes(f) ? CAS : UNKNOWN;
+    });
     this.#functions = Uint8Array.from(kinds);
     this.#hasCas = kinds.includes(CAS);
-    this.#no = this.#hasCas ? calls.values.idOf(false) : ABSENT;
+    this.#falseId = this.#hasCas ? calls.values.idOf(false) : ABSENT;
     this.#numbers = new SmallNumbers(calls.values, 1 + calls.length);
     this.#role = new Uint8Array(calls.length);
     this.#value = new Int32Array(calls.length);
@@ -85,9 +87,10 @@ class RegisterReader {
   /** The steps; or a verdict if a call is not a register's. */
   read(initial: Json): Steps | MonitorVerdict {
     try {
+      // The initial value must get the number 0.
       this.#numbers.ofValue(initial);
-      const wrong = this.#readCalls();
-      if (wrong !== undefined) return inapplicable(wrong);
+      const unsupported = this.#readCalls();
+      if (unsupported !== undefined) return inapplicable(unsupported);
     } finally {
       this.#numbers.release();
     }
@@ -97,7 +100,7 @@ class RegisterReader {
       role: this.#role,
       value: this.#value,
       next: this.#next,
-      values: numbers.count,
+      valueCount: numbers.count,
       hasSwaps: this.#role.includes(SWAP),
       misses: this.#misses,
       swapName: 'compare-and-set',
@@ -135,12 +138,13 @@ class RegisterReader {
     const next = this.#numbers.ofValue(pair[1] as Json);
     this.#value[call] = expected;
     this.#next[call] = next;
-    if (result[call] === this.#no) {
+    if (result[call] === this.#falseId) {
       this.#role[call] = MISS;
       this.#misses.push(call);
     } else if (expected !== next) {
       this.#role[call] = SWAP;
     } else {
+      // A swap of a value for itself only observes it.
       this.#role[call] = returned[call] === NEVER ? NOTHING : OBSERVE;
     }
     return true;

@@ -29,9 +29,9 @@ export interface Periods {
   /** Whether a call that took effect found the value. */
   readonly found: Uint8Array;
   /** Position of the first return among the period's calls. The period began before that. */
-  readonly first: Int32Array;
+  readonly firstReturn: Int32Array;
   /** Position of the last invocation among the period's calls. The period ended after that. */
-  readonly last: Int32Array;
+  readonly lastInvocation: Int32Array;
   /** The period of each call; for a swap the one that it begins. NONE for misses and calls that are left out. */
   readonly periodOf: Int32Array;
   valueOf(period: number): number;
@@ -40,23 +40,23 @@ export interface Periods {
 /** The periods. Returns `ambiguous` instead if a call found a value that several calls may have produced. */
 export function findPeriods(steps: Steps): Periods | { readonly ambiguous: number } {
   const producers = findProducers(steps);
-  const found = findFound(steps, producers.producer);
+  const found = markFoundValues(steps, producers.producer);
   for (const value of producers.repeated) if (found[value] === 1) return { ambiguous: value };
   return new PeriodBuilder(steps, producers.producer, producers.repeated.length, found).build();
 }
 
 /** The first producer of each value. `repeated` lists a value once for each further call that produced it. */
-function findProducers({ calls, role, value, next, values }: Steps): {
+function findProducers({ calls, role, value, next, valueCount }: Steps): {
   producer: Int32Array;
   repeated: readonly number[];
 } {
-  const producer = new Int32Array(values).fill(NONE);
+  const producer = new Int32Array(valueCount).fill(NONE);
   producer[0] = INITIAL;
   const repeated: number[] = [];
   for (let call = 0; call < calls.length; call++) {
-    const does = role[call];
-    if (does !== SET && does !== SWAP) continue;
-    const produced = does === SET ? value[call] : next[call];
+    const callRole = role[call];
+    if (callRole !== SET && callRole !== SWAP) continue;
+    const produced = callRole === SET ? value[call] : next[call];
     if (producer[produced] === NONE) producer[produced] = call;
     else repeated.push(produced);
   }
@@ -64,14 +64,14 @@ function findProducers({ calls, role, value, next, values }: Steps): {
 }
 
 /** For each value, whether a call that took effect found it. */
-function findFound({ calls, role, value, next, hasSwaps }: Steps, producer: Int32Array): Uint8Array {
+function markFoundValues({ calls, role, value, next, hasSwaps }: Steps, producer: Int32Array): Uint8Array {
   const { returned } = calls.columns;
   const found = new Uint8Array(producer.length);
   const crashedSwaps: number[] = [];
   for (let call = 0; call < calls.length; call++) {
-    const does = role[call];
-    if (does === OBSERVE) found[value[call]] = 1;
-    if (!hasSwaps || does !== SWAP) continue;
+    const callRole = role[call];
+    if (callRole === OBSERVE) found[value[call]] = 1;
+    if (!hasSwaps || callRole !== SWAP) continue;
     if (returned[call] === NEVER) crashedSwaps.push(call);
     else found[value[call]] = 1;
   }
@@ -93,23 +93,23 @@ class PeriodBuilder {
   readonly #steps: Steps;
   readonly #producer: Int32Array;
   readonly #found: Uint8Array;
-  readonly #first: Int32Array;
-  readonly #last: Int32Array;
+  readonly #firstReturn: Int32Array;
+  readonly #lastInvocation: Int32Array;
   /** The value of each extra period, which a value gets when it is produced again. */
-  readonly #further: number[] = [];
+  readonly #extraValues: number[] = [];
 
-  constructor(steps: Steps, producer: Int32Array, further: number, found: Uint8Array) {
+  constructor(steps: Steps, producer: Int32Array, extraPeriods: number, found: Uint8Array) {
     this.#steps = steps;
     this.#found = found;
-    const most = steps.values + further;
-    this.#producer = further > 0 ? grown(producer, most) : producer;
-    this.#first = new Int32Array(most).fill(NEVER);
-    this.#last = new Int32Array(most).fill(BEFORE_ALL);
-    this.#first[0] = BEFORE_ALL;
+    const capacity = steps.valueCount + extraPeriods;
+    this.#producer = extraPeriods > 0 ? grown(producer, capacity) : producer;
+    this.#firstReturn = new Int32Array(capacity).fill(NEVER);
+    this.#lastInvocation = new Int32Array(capacity).fill(BEFORE_ALL);
+    this.#firstReturn[0] = BEFORE_ALL;
   }
 
   build(): Periods {
-    const { calls, values } = this.#steps;
+    const { calls, valueCount } = this.#steps;
     const { invoked, returned } = calls.columns;
     const periodOf = new Int32Array(calls.length);
     for (let call = 0; call < calls.length; call++) {
@@ -117,32 +117,34 @@ class PeriodBuilder {
       periodOf[call] = period;
       if (period === NONE) continue;
       const end = returned[call];
-      if (end < this.#first[period]) this.#first[period] = end;
+      if (end < this.#firstReturn[period]) this.#firstReturn[period] = end;
       // Calls are in order of invocation, so this keeps the last one.
-      this.#last[period] = invoked[call];
+      this.#lastInvocation[period] = invoked[call];
     }
-    const further = this.#further;
+    const extraValues = this.#extraValues;
     return {
-      count: values + further.length,
+      count: valueCount + extraValues.length,
       producer: this.#producer,
       found: this.#found,
-      first: this.#first,
-      last: this.#last,
+      firstReturn: this.#firstReturn,
+      lastInvocation: this.#lastInvocation,
       periodOf,
-      valueOf: (period) => (period < values ? period : further[period - values]),
+      valueOf: (period) => (period < valueCount ? period : extraValues[period - valueCount]),
     };
   }
 
   #periodOf(call: number): number {
-    const { role, value, next, calls, values } = this.#steps;
-    const does = role[call];
-    if (does === OBSERVE) return value[call];
-    if (does === NOTHING || does === MISS) return NONE;
-    const produced = does === SET ? value[call] : next[call];
+    const { role, value, next, calls, valueCount } = this.#steps;
+    const callRole = role[call];
+    if (callRole === OBSERVE) return value[call];
+    if (callRole === NOTHING || callRole === MISS) return NONE;
+    const produced = callRole === SET ? value[call] : next[call];
+    // A value that was found has one producer. Otherwise a crashed producer is left out, and each further completed one
+    // gets an extra period.
     if (this.#found[produced] === 1) return produced;
     if (calls.columns.returned[call] === NEVER) return NONE;
     if (this.#producer[produced] === call) return produced;
-    const period = values + this.#further.push(produced) - 1;
+    const period = valueCount + this.#extraValues.push(produced) - 1;
     this.#producer[period] = call;
     return period;
   }
@@ -161,9 +163,9 @@ export interface Blocks {
   /** The block of each period. Undefined if there are no swaps. */
   readonly blockOf: Int32Array | undefined;
   /** Position of the first return of the block's calls. */
-  readonly first: Int32Array;
+  readonly firstReturn: Int32Array;
   /** Position of the last invocation of the block's calls. */
-  readonly last: Int32Array;
+  readonly lastInvocation: Int32Array;
 }
 
 /** Position of the invocation that began the period. */

@@ -24,8 +24,7 @@ export interface Steps {
   readonly value: Int32Array;
   /** For swaps only. Empty if there are none. */
   readonly next: Int32Array;
-  /** How many values there are. Their numbers are less than this. */
-  readonly values: number;
+  readonly valueCount: number;
   readonly hasSwaps: boolean;
   /** The misses in order of invocation. */
   readonly misses: readonly number[];

@@ -14,11 +14,11 @@ import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../mon
 import { decideRegister } from './decide.ts';
 import { OBSERVE, SET, type Steps, SWAP } from './steps.ts';
 
-/** A text as a linked list of its pieces: the last piece follows the text `after`. */
-interface Node {
+/** A text as a linked list of its pieces: the last piece follows the text `prefix`. */
+interface TextNode {
   readonly value: number;
   readonly text: Json;
-  readonly after: Node | undefined;
+  readonly prefix: TextNode | undefined;
 }
 
 /** The text that one call puts or appends. */
@@ -29,7 +29,7 @@ interface Piece {
   /** Whether another call puts, or appends, the same text. */
   repeated: boolean;
   /** Where a read shows this piece: the text up to and including the piece, and that read. */
-  shown: { readonly node: Node; readonly read: number } | undefined;
+  shown: { readonly node: TextNode; readonly read: number } | undefined;
 }
 
 /** Limit on the number of distinct lengths of pieces, because `TextReader` tries each length at every offset. */
@@ -50,19 +50,19 @@ export const textMonitor: Monitor = {
 /** Translates calls to the steps of a register. */
 class TextReader {
   readonly #calls: Calls;
-  readonly #root: Node;
+  readonly #root: TextNode;
   /** The text of each value. */
   readonly #texts: Json[] = [];
   readonly #puts = new Map<string, Piece>();
   readonly #appends = new Map<string, Piece>();
   /** The pieces of all puts and appends. */
-  readonly #changes: Piece[] = [];
+  readonly #pieces: Piece[] = [];
   readonly #reads: number[] = [];
   /** The result of each read, in order of `#reads`. */
-  readonly #found: Node[] = [];
+  readonly #found: TextNode[] = [];
   #lengths: readonly number[] = [];
   /** The text that was split last. Most reads continue it. */
-  #latest: Node | undefined;
+  #latest: TextNode | undefined;
 
   constructor(calls: Calls, initial: string | null) {
     this.#calls = calls;
@@ -73,15 +73,15 @@ class TextReader {
   read(): Steps | MonitorVerdict {
     const why = this.#collect();
     if (why !== undefined) return inapplicable(why);
-    const nodes = new Map<number, Node>();
+    const nodes = new Map<number, TextNode>();
     for (const read of this.#reads) {
       const result = this.#calls.columns.result[read];
-      const node = nodes.get(result) ?? this.#nodeOf(this.#calls.values.at(result), read);
+      const node = nodes.get(result) ?? this.#splitText(this.#calls.values.at(result), read);
       if ('valid' in node) return node;
       nodes.set(result, node);
       this.#found.push(node);
     }
-    return this.#steps();
+    return this.#toSteps();
   }
 
   /** Separates pieces and reads. Returns a reason if there are other calls. */
@@ -111,24 +111,25 @@ class TextReader {
     const same = pieces.get(piece.text);
     if (same === undefined) pieces.set(piece.text, piece);
     else same.repeated = true;
-    this.#changes.push(piece);
+    this.#pieces.push(piece);
   }
 
-  #newNode(text: Json, after: Node | undefined): Node {
-    return { value: this.#texts.push(text) - 1, text, after };
+  #newNode(text: Json, prefix: TextNode | undefined): TextNode {
+    return { value: this.#texts.push(text) - 1, text, prefix };
   }
 
   /** Splits the text into pieces, and records the place of each. */
-  #nodeOf(text: Json, read: number): Node | MonitorVerdict {
+  #splitText(text: Json, read: number): TextNode | MonitorVerdict {
     if (typeof text !== 'string' || text === '')
-      return text === this.#root.text ? this.#root : fromNowhere(text, read);
+      return text === this.#root.text ? this.#root : unproducedText(text, read);
+    // Start from the longest prefix that is split already.
     let node = this.#latest;
-    while (node !== undefined && !text.startsWith(textOf(node))) node = node.after;
+    while (node !== undefined && !text.startsWith(textOf(node))) node = node.prefix;
     for (let at = textOf(node).length; at < text.length; at = textOf(node).length) {
       const next =
         at === 0
-          ? this.#begin(text, read)
-          : this.#placeOnly(this.#fitting(this.#appends, text, at), node, text, read);
+          ? this.#firstPiece(text, read)
+          : this.#placeIfUnique(this.#piecesAt(this.#appends, text, at), node, text, read);
       if ('valid' in next) return next;
       node = next;
     }
@@ -137,27 +138,29 @@ class TextReader {
   }
 
   /** The first piece of the text: a put, an append to an empty text, or the initial text. */
-  #begin(text: string, read: number): Node | MonitorVerdict {
+  #firstPiece(text: string, read: number): TextNode | MonitorVerdict {
     const initial = this.#root.text;
-    const fits = this.#fitting(this.#puts, text, 0);
+    const puts = this.#piecesAt(this.#puts, text, 0);
+    // A text that starts with a non-empty initial text continues it, unless a put matches too.
     if (initial !== null && initial !== '') {
-      if (!text.startsWith(textOf(this.#root))) return this.#placeOnly(fits, undefined, text, read);
-      return fits.length === 0 ? this.#root : ambiguous(text);
+      if (!text.startsWith(textOf(this.#root))) return this.#placeIfUnique(puts, undefined, text, read);
+      return puts.length === 0 ? this.#root : ambiguous(text);
     }
-    const appended = this.#fitting(this.#appends, text, 0);
-    if (fits.length === 0) return this.#placeOnly(appended, this.#root, text, read);
-    const first = appended.some(({ call }) => this.#mayBeFirst(call));
-    return first ? ambiguous(text) : this.#placeOnly(fits, undefined, text, read);
+    // The initial text is empty, so an append may come first, unless another call certainly changed the text before.
+    const appends = this.#piecesAt(this.#appends, text, 0);
+    if (puts.length === 0) return this.#placeIfUnique(appends, this.#root, text, read);
+    const mayBeAppend = appends.some(({ call }) => this.#mayBeFirst(call));
+    return mayBeAppend ? ambiguous(text) : this.#placeIfUnique(puts, undefined, text, read);
   }
 
   /** Whether no put or append certainly precedes the append. A text never becomes empty again. */
   #mayBeFirst(append: number): boolean {
     const { invoked, returned } = this.#calls.columns;
-    return this.#changes.every(({ call }) => returned[call] > invoked[append]);
+    return this.#pieces.every(({ call }) => returned[call] > invoked[append]);
   }
 
   /** The pieces that match the text at this offset. */
-  #fitting(pieces: ReadonlyMap<string, Piece>, text: string, at: number): Piece[] {
+  #piecesAt(pieces: ReadonlyMap<string, Piece>, text: string, at: number): Piece[] {
     const fits: Piece[] = [];
     for (const length of this.#lengths) {
       const piece = pieces.get(text.slice(at, at + length));
@@ -167,31 +170,31 @@ class TextReader {
   }
 
   /** Records the place of the piece, if exactly one matches. */
-  #placeOnly(
+  #placeIfUnique(
     [piece, other]: readonly (Piece | undefined)[],
-    after: Node | undefined,
+    prefix: TextNode | undefined,
     text: string,
     read: number,
-  ): Node | MonitorVerdict {
-    if (piece === undefined) return fromNowhere(text, read);
-    return other === undefined ? this.#place(piece, after, read) : ambiguous(text);
+  ): TextNode | MonitorVerdict {
+    if (piece === undefined) return unproducedText(text, read);
+    return other === undefined ? this.#place(piece, prefix, read) : ambiguous(text);
   }
 
-  /** A read shows the piece after the text `after`. It is a contradiction if another read shows it elsewhere. */
-  #place(piece: Piece, after: Node | undefined, read: number): Node | MonitorVerdict {
+  /** A read shows the piece after the text `prefix`. It is a contradiction if another read shows it elsewhere. */
+  #place(piece: Piece, prefix: TextNode | undefined, read: number): TextNode | MonitorVerdict {
     const { text, call, repeated, shown } = piece;
     if (repeated) return inapplicable(`the substring ${show(text)} comes from more than one call`);
     if (shown === undefined) {
-      piece.shown = { node: this.#newNode(textOf(after) + text, after), read };
+      piece.shown = { node: this.#newNode(textOf(prefix) + text, prefix), read };
       return piece.shown.node;
     }
-    if (shown.node.after === after) return shown.node;
-    const did = piece.appended ? 'appended' : 'put';
-    const reason = `the substring ${show(text)} was ${did} once, but reads show it in two places`;
+    if (shown.node.prefix === prefix) return shown.node;
+    const verb = piece.appended ? 'appended' : 'put';
+    const reason = `the substring ${show(text)} was ${verb} once, but reads show it in two places`;
     return invalid([call, shown.read, read], reason);
   }
 
-  #steps(): Steps {
+  #toSteps(): Steps {
     const role = new Uint8Array(this.#calls.length);
     const value = new Int32Array(this.#calls.length);
     const next = new Int32Array(this.#calls.length);
@@ -199,11 +202,11 @@ class TextReader {
       role[read] = OBSERVE;
       value[read] = this.#found[place].value;
     });
-    for (const { call, text, shown } of this.#changes) {
+    for (const { call, text, shown } of this.#pieces) {
       const node = shown?.node ?? this.#newNode(text, undefined);
-      const { after } = node;
-      role[call] = after === undefined ? SET : SWAP;
-      value[call] = (after ?? node).value;
+      const { prefix } = node;
+      role[call] = prefix === undefined ? SET : SWAP;
+      value[call] = (prefix ?? node).value;
       next[call] = node.value;
     }
     return {
@@ -211,7 +214,7 @@ class TextReader {
       role,
       value,
       next,
-      values: this.#texts.length,
+      valueCount: this.#texts.length,
       hasSwaps: role.includes(SWAP),
       misses: [],
       swapName: 'append',
@@ -222,11 +225,11 @@ class TextReader {
 }
 
 /** The text of a node. Nil and a missing node count as empty. */
-function textOf(node: Node | undefined): string {
+function textOf(node: TextNode | undefined): string {
   return typeof node?.text === 'string' ? node.text : '';
 }
 
-function fromNowhere(text: Json, read: number): MonitorVerdict {
+function unproducedText(text: Json, read: number): MonitorVerdict {
   return invalid([read], `${show(text)} was read, which no operations can have produced`);
 }
 

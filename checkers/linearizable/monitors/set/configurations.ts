@@ -24,13 +24,13 @@ import { orderBy } from '../order.ts';
 /** The calls on one element, as columns. The values are 1 for "in the set" and 0 for "out of it". */
 export interface ElementCalls {
   /** The initial value. */
-  readonly first: number;
+  readonly initial: number;
   /** The value that an add or a remove sets, or that a `contains` found. */
   readonly values: Uint8Array;
   /** 1 for an add or a remove. */
-  readonly writes: Uint8Array;
+  readonly isWrite: Uint8Array;
   /** 1 for a call that must take effect. The others may be left out. */
-  readonly required: Uint8Array;
+  readonly isRequired: Uint8Array;
   readonly invoked: Int32Array;
   readonly returned: Int32Array;
 }
@@ -52,29 +52,30 @@ export interface Flip {
 export type Flips = { readonly flips: () => Flip[] } | { readonly at: number; readonly exhaustive: boolean };
 
 /** The flips as a linked list, the last one first. Configurations share its tail. */
-interface Chain {
+interface FlipList {
   readonly flip: Flip;
-  readonly before: Chain | undefined;
+  readonly before: FlipList | undefined;
 }
 
 interface Configuration {
+  /** 1 if the element is in the set. `since` is the position of the last flip. */
   readonly value: number;
   readonly since: number;
-  /** Bit sets of used calls, by slot. */
-  low: number;
-  high: number;
+  /** The used adds and removes, as a 64-bit set of slots in two words. */
+  usedLow: number;
+  usedHigh: number;
   /** How many of the crashed removes and of the crashed adds were used. */
-  readonly crashed: readonly [number, number];
-  readonly chain: Chain | undefined;
+  readonly crashedUsed: readonly [number, number];
+  readonly chain: FlipList | undefined;
 }
 
 /** The open calls that set or need one value, 0 or 1. */
-class Side {
+class OpenCallsOfValue {
   /** Completed adds or removes, by return. */
   readonly writes: number[] = [];
   readonly crashed: number[] = [];
-  /** Calls that need the value, in order of invocation. `lastWanting` pops those that have returned. */
-  readonly #wanting: number[] = [];
+  /** Calls that need the value, in order of invocation. `lastInvocationNeeding` pops those that have returned. */
+  readonly #needing: number[] = [];
   readonly #element: ElementCalls;
 
   constructor(element: ElementCalls) {
@@ -82,9 +83,9 @@ class Side {
   }
 
   admit(call: number): void {
-    const { writes, required, returned } = this.#element;
-    if (required[call] === 1) this.#wanting.push(call);
-    if (writes[call] === 0) return;
+    const { isWrite, isRequired, returned } = this.#element;
+    if (isRequired[call] === 1) this.#needing.push(call);
+    if (isWrite[call] === 0) return;
     const deadline = returned[call];
     if (deadline === NEVER) {
       this.crashed.push(call);
@@ -96,11 +97,11 @@ class Side {
   }
 
   /** The latest invocation of a call that needs the value and is still open after `position`. */
-  lastWanting(position: number): number {
+  lastInvocationNeeding(position: number): number {
     const { invoked, returned } = this.#element;
-    for (let call = this.#wanting.at(-1); call !== undefined; call = this.#wanting.at(-1)) {
+    for (let call = this.#needing.at(-1); call !== undefined; call = this.#needing.at(-1)) {
       if (returned[call] > position) return invoked[call];
-      this.#wanting.pop();
+      this.#needing.pop();
     }
     return START;
   }
@@ -108,10 +109,10 @@ class Side {
 
 class Sweep {
   readonly #element: ElementCalls;
-  readonly #sides: readonly [Side, Side];
+  readonly #openByValue: readonly [OpenCallsOfValue, OpenCallsOfValue];
   readonly #slots: Int8Array;
   readonly #freeSlots: number[] = [];
-  #slotsMade = 0;
+  #slotCount = 0;
   #frontier: Configuration[];
   #next: Configuration[] = [];
   #exhaustive = true;
@@ -119,59 +120,69 @@ class Sweep {
 
   constructor(element: ElementCalls) {
     this.#element = element;
-    this.#sides = [new Side(element), new Side(element)];
+    this.#openByValue = [new OpenCallsOfValue(element), new OpenCallsOfValue(element)];
     this.#slots = new Int8Array(element.values.length);
     this.#frontier = [
-      { value: element.first, since: START, low: 0, high: 0, crashed: [0, 0], chain: undefined },
+      {
+        value: element.initial,
+        since: START,
+        usedLow: 0,
+        usedHigh: 0,
+        crashedUsed: [0, 0],
+        chain: undefined,
+      },
     ];
   }
 
   run(): Flips {
-    const { invoked, returned, writes, required } = this.#element;
+    const { invoked, returned, isWrite, isRequired } = this.#element;
     let arrived = 0;
     for (const due of orderBy(returned)) {
       const deadline = returned[due];
       if (deadline === NEVER) break;
       for (; arrived < invoked.length && invoked[arrived] < deadline; arrived++) this.#admit(arrived);
       if (this.#overflow) return { at: deadline, exhaustive: false };
-      if (writes[due] === 0 && required[due] === 0) continue;
+      if (isWrite[due] === 0 && isRequired[due] === 0) continue;
       this.#next = [];
       for (const configuration of this.#frontier) this.#expand(configuration, due, deadline);
-      if (writes[due] === 1) this.#close(due);
-      if (writes[due] === 1 || this.#next.length > this.#frontier.length) this.#prune(deadline);
+      if (isWrite[due] === 1) this.#close(due);
+      // Configurations can come to dominate each other only if a slot was freed or new ones were added.
+      if (isWrite[due] === 1 || this.#next.length > this.#frontier.length) this.#prune(deadline);
       else this.#frontier = this.#next;
       if (this.#frontier.length === 0) return { at: deadline, exhaustive: this.#exhaustive };
     }
-    return { flips: () => listed(this.#frontier[0].chain) };
+    return { flips: () => toArray(this.#frontier[0].chain) };
   }
 
-  #side(value: number): Side {
-    return this.#sides[value === 1 ? 1 : 0];
+  #openWith(value: number): OpenCallsOfValue {
+    return this.#openByValue[value === 1 ? 1 : 0];
   }
 
   #admit(call: number): void {
-    const { writes, returned, values } = this.#element;
-    this.#side(values[call]).admit(call);
-    if (writes[call] === 0 || returned[call] === NEVER) return;
-    const slot = this.#freeSlots.pop() ?? this.#slotsMade++;
+    const { isWrite, returned, values } = this.#element;
+    this.#openWith(values[call]).admit(call);
+    if (isWrite[call] === 0 || returned[call] === NEVER) return;
+    const slot = this.#freeSlots.pop() ?? this.#slotCount++;
     if (slot < MAX_OPEN) this.#slots[call] = slot;
     else this.#overflow = true;
   }
 
   /** Adds the configurations that this one can become just before `due` returns. */
   #expand(configuration: Configuration, due: number, deadline: number): void {
-    const { values, writes, required, invoked } = this.#element;
+    const { values, isWrite, isRequired, invoked } = this.#element;
     const value = values[due];
     const other = 1 - value;
-    const isAway = configuration.value !== value;
-    const isUnmet = isAway && required[due] === 1 && configuration.since < invoked[due];
-    if (!isUnmet) this.#next.push(configuration);
-    if (!isUnmet && (writes[due] === 0 || this.#isUsed(configuration, due))) return;
-    if (isAway) {
+    const hasOtherValue = configuration.value !== value;
+    // The call has not met its value if the element has had the other one since before the call began.
+    const mustFlip = hasOtherValue && isRequired[due] === 1 && configuration.since < invoked[due];
+    if (!mustFlip) this.#next.push(configuration);
+    const isUnusedWrite = isWrite[due] !== 0 && !this.#isUsed(configuration, due);
+    if (!mustFlip && !isUnusedWrite) return;
+    if (hasOtherValue) {
       this.#add(this.#flip(configuration, value, deadline));
-    } else if (this.#side(other).lastWanting(deadline) > configuration.since) {
-      const away = this.#flip(configuration, other, deadline);
-      if (away !== undefined) this.#add(this.#flip(away, value, deadline));
+    } else if (this.#openWith(other).lastInvocationNeeding(deadline) > configuration.since) {
+      const flippedAway = this.#flip(configuration, other, deadline);
+      if (flippedAway !== undefined) this.#add(this.#flip(flippedAway, value, deadline));
     }
   }
 
@@ -179,41 +190,42 @@ class Sweep {
     if (configuration !== undefined) this.#next.push(configuration);
   }
 
-  #isUsed({ low, high }: Configuration, call: number): boolean {
+  #isUsed({ usedLow, usedHigh }: Configuration, call: number): boolean {
     const slot = this.#slots[call];
-    return (((slot < WORD_BITS ? low : high) >>> (slot % WORD_BITS)) & 1) === 1;
+    return (((slot < WORD_BITS ? usedLow : usedHigh) >>> (slot % WORD_BITS)) & 1) === 1;
   }
 
   /** The configuration after a flip to the value; undefined if no unused call can make it. */
   #flip(from: Configuration, value: number, at: number): Configuration | undefined {
-    const side = this.#side(value);
+    const side = this.#openWith(value);
     const call = side.writes.find((open) => !this.#isUsed(from, open));
     if (call !== undefined) {
       const slot = this.#slots[call];
       const bit = 1 << (slot % WORD_BITS);
       const chain = { flip: { call, at }, before: from.chain };
-      const low = slot < WORD_BITS ? from.low | bit : from.low;
-      const high = slot < WORD_BITS ? from.high : from.high | bit;
-      return { value, since: at, low, high, crashed: from.crashed, chain };
+      const usedLow = slot < WORD_BITS ? from.usedLow | bit : from.usedLow;
+      const usedHigh = slot < WORD_BITS ? from.usedHigh : from.usedHigh | bit;
+      return { value, since: at, usedLow, usedHigh, crashedUsed: from.crashedUsed, chain };
     }
-    const [outs, ins] = from.crashed;
-    const crashed = side.crashed.at(value === 1 ? ins : outs);
+    const [removesUsed, addsUsed] = from.crashedUsed;
+    const crashed = side.crashed.at(value === 1 ? addsUsed : removesUsed);
     if (crashed === undefined) return undefined;
     const chain = { flip: { call: crashed, at }, before: from.chain };
-    const used = value === 1 ? ([outs, ins + 1] as const) : ([outs + 1, ins] as const);
-    return { value, since: at, low: from.low, high: from.high, crashed: used, chain };
+    const used =
+      value === 1 ? ([removesUsed, addsUsed + 1] as const) : ([removesUsed + 1, addsUsed] as const);
+    return { value, since: at, usedLow: from.usedLow, usedHigh: from.usedHigh, crashedUsed: used, chain };
   }
 
   /** An add or a remove has returned, so it no longer matters which configurations used it. */
   #close(call: number): void {
-    const { writes } = this.#side(this.#element.values[call]);
+    const { writes } = this.#openWith(this.#element.values[call]);
     writes.splice(writes.indexOf(call), 1);
     const slot = this.#slots[call];
     this.#freeSlots.push(slot);
     const keep = ~(1 << (slot % WORD_BITS));
     for (const configuration of this.#next) {
-      if (slot < WORD_BITS) configuration.low &= keep;
-      else configuration.high &= keep;
+      if (slot < WORD_BITS) configuration.usedLow &= keep;
+      else configuration.usedHigh &= keep;
     }
   }
 
@@ -223,19 +235,20 @@ class Sweep {
       this.#frontier = this.#next;
       return;
     }
-    const wanting = this.#sides.map((side) => side.lastWanting(deadline));
-    const covers = (a: Configuration, b: Configuration): boolean =>
+    const lastNeeding = this.#openByValue.map((side) => side.lastInvocationNeeding(deadline));
+    // An earlier flip is as good as a later one if every open call of the other value began before it.
+    const dominates = (a: Configuration, b: Configuration): boolean =>
       a.value === b.value &&
-      (a.since >= b.since || a.since > wanting[1 - a.value]) &&
-      (a.low & ~b.low) === 0 &&
-      (a.high & ~b.high) === 0 &&
-      a.crashed[0] <= b.crashed[0] &&
-      a.crashed[1] <= b.crashed[1];
+      (a.since >= b.since || a.since > lastNeeding[1 - a.value]) &&
+      (a.usedLow & ~b.usedLow) === 0 &&
+      (a.usedHigh & ~b.usedHigh) === 0 &&
+      a.crashedUsed[0] <= b.crashedUsed[0] &&
+      a.crashedUsed[1] <= b.crashedUsed[1];
     const kept: Configuration[] = [];
     for (const candidate of this.#next) {
-      if (kept.some((other) => covers(other, candidate))) continue;
+      if (kept.some((other) => dominates(other, candidate))) continue;
       let count = 0;
-      for (const other of kept) if (!covers(candidate, other)) kept[count++] = other;
+      for (const other of kept) if (!dominates(candidate, other)) kept[count++] = other;
       kept.length = count;
       kept.push(candidate);
     }
@@ -247,7 +260,7 @@ class Sweep {
   }
 }
 
-function listed(chain: Chain | undefined): Flip[] {
+function toArray(chain: FlipList | undefined): Flip[] {
   const flips: Flip[] = [];
   for (let link = chain; link !== undefined; link = link.before) flips.push(link.flip);
   return flips.reverse();

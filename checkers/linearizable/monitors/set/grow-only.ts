@@ -8,6 +8,8 @@
  * on it. The others float (list/ranks.ts).
  *
  * Elements that no read contains were added after all reads. A crashed add of such an element is left out.
+ *
+ * The ranks interleave both: the first adds of level n have the rank 2n, and the reads of level n have 2n + 1.
  */
 import type { Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
@@ -36,8 +38,8 @@ function isTexts(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
-/** A reading is a distinct result, which one or more reads returned. */
-interface Reading {
+/** A distinct result, which one or more reads returned. */
+interface ReadResult {
   /** One of these reads. */
   readonly call: number;
   /** Small numbers of the elements. A typed array, because all reads together can have millions. */
@@ -54,11 +56,11 @@ class SetCheck {
   /** For each element, its level: 0 if the initial set contains it, NONE if no read does. */
   #levelOf = new Int32Array(0);
   /** How many elements have a level. */
-  #levelled = 0;
-  /** A reading of each level. Level 0, the initial set, may have none. */
-  readonly #readings: (Reading | undefined)[] = [undefined];
+  #levelledCount = 0;
+  /** A result of each level. Level 0, the initial set, may have none. */
+  readonly #resultOfLevel: (ReadResult | undefined)[] = [undefined];
   /** The level of each result of a read, by its number. */
-  readonly #levelRead = new Map<number, number>();
+  readonly #levelOfResult = new Map<number, number>();
   readonly #rank: Int32Array;
   readonly #floats: Uint8Array;
 
@@ -72,15 +74,15 @@ class SetCheck {
   check(initial: readonly string[]): MonitorVerdict {
     const why = this.#collect();
     if (why !== undefined) return inapplicable(why);
-    const started = initial.map((text) => this.#numbers.ofValue(JSON.parse(text) as Json));
-    const wrong = this.#findLevels(started, this.#numberReadings());
+    const initialElements = initial.map((text) => this.#numbers.ofValue(JSON.parse(text) as Json));
+    const wrong = this.#findLevels(initialElements, this.#distinctResults());
     if (wrong !== undefined) return wrong;
     this.#rankCalls();
     const ranks: Ranks = {
       calls: this.#calls,
       rank: this.#rank,
-      floats: this.#floats,
-      ranks: 2 * this.#readings.length + 1,
+      isFloating: this.#floats,
+      rankCount: 2 * this.#resultOfLevel.length + 1,
     };
     const inversion = findInversion(ranks);
     if (inversion !== undefined) return this.#explain(inversion.early, inversion.late);
@@ -109,47 +111,51 @@ class SetCheck {
   }
 
   /** The distinct results of reads. */
-  #numberReadings(): Reading[] {
+  #distinctResults(): ReadResult[] {
     const { values, columns } = this.#calls;
-    const readings = new Map<number, Reading>();
+    const results = new Map<number, ReadResult>();
     for (const call of this.#reads) {
       const id = columns.result[call];
-      if (readings.has(id)) continue;
+      if (results.has(id)) continue;
       const list = values.at(id) as readonly Json[];
       const elements = new Int32Array(list.length);
       list.forEach((item, at) => (elements[at] = this.#numbers.ofValue(item)));
-      readings.set(id, { call, elements });
+      results.set(id, { call, elements });
     }
-    return [...readings.values()];
+    return [...results.values()];
   }
 
-  /** Assigns levels. Fails if a reading does not include a smaller one, or if an element was never added. */
-  #findLevels(started: readonly number[], readings: readonly Reading[]): MonitorVerdict | undefined {
+  /** Assigns levels. Fails if a result does not include a smaller one, or if an element was never added. */
+  #findLevels(
+    initialElements: readonly number[],
+    results: readonly ReadResult[],
+  ): MonitorVerdict | undefined {
     this.#firstAdd = this.#findFirstAdds();
     this.#levelOf = new Int32Array(this.#numbers.count).fill(NONE);
-    for (const element of started) this.#levelOf[element] = 0;
-    this.#levelled = started.length;
-    for (const reading of bySize(readings, this.#numbers.count)) {
-      const fresh = this.#freshIn(reading);
-      if (reading.elements.length - fresh.length < this.#levelled)
-        return this.#explainMissing(reading, fresh);
-      if (fresh.length > 0) this.#readings.push(reading);
-      else this.#readings[this.#readings.length - 1] ??= reading;
-      const level = this.#readings.length - 1;
+    for (const element of initialElements) this.#levelOf[element] = 0;
+    this.#levelledCount = initialElements.length;
+    for (const readResult of distinctBySize(results, this.#numbers.count)) {
+      const fresh = this.#newElementsIn(readResult);
+      // The result must contain all elements that have a level already.
+      if (readResult.elements.length - fresh.length < this.#levelledCount)
+        return this.#explainMissing(readResult, fresh);
+      if (fresh.length > 0) this.#resultOfLevel.push(readResult);
+      else this.#resultOfLevel[this.#resultOfLevel.length - 1] ??= readResult;
+      const level = this.#resultOfLevel.length - 1;
       for (const element of fresh) {
         if (this.#firstAdd[element] === NONE) {
-          return invalid([reading.call], `${this.#show(element)} was read, but nothing added it`);
+          return invalid([readResult.call], `${this.#show(element)} was read, but nothing added it`);
         }
         this.#levelOf[element] = level;
       }
-      this.#levelled += fresh.length;
-      this.#levelRead.set(this.#calls.columns.result[reading.call], level);
+      this.#levelledCount += fresh.length;
+      this.#levelOfResult.set(this.#calls.columns.result[readResult.call], level);
     }
     return undefined;
   }
 
-  /** The elements that no smaller reading contains. */
-  #freshIn({ elements }: Reading): number[] {
+  /** The elements that no smaller result contains. */
+  #newElementsIn({ elements }: ReadResult): number[] {
     const fresh: number[] = [];
     for (const element of elements) if (this.#levelOf[element] === NONE) fresh.push(element);
     return fresh;
@@ -165,18 +171,21 @@ class SetCheck {
     return first;
   }
 
-  /** The reading lacks an element of a smaller reading or of the initial set. */
-  #explainMissing(reading: Reading, fresh: readonly number[]): MonitorVerdict {
-    const has = new Set(reading.elements);
+  /** The result lacks an element of a smaller result or of the initial set. */
+  #explainMissing(readResult: ReadResult, fresh: readonly number[]): MonitorVerdict {
+    const has = new Set(readResult.elements);
     const lost = [...this.#levelOf.keys()].findIndex(
       (element) => this.#levelOf[element] !== NONE && !has.has(element),
     );
     if (this.#levelOf[lost] === 0)
-      return invalid([reading.call], `a read is missing ${this.#show(lost)}, which was there from the start`);
-    const smaller = this.#readings.at(-1);
+      return invalid(
+        [readResult.call],
+        `a read is missing ${this.#show(lost)}, which was there from the start`,
+      );
+    const smaller = this.#resultOfLevel.at(-1);
     const gained = fresh[0];
     return invalid(
-      [reading.call, smaller?.call ?? NONE, this.#firstAdd[lost], this.#firstAdd[gained]],
+      [readResult.call, smaller?.call ?? NONE, this.#firstAdd[lost], this.#firstAdd[gained]],
       `one read has ${this.#show(lost)} without ${this.#show(gained)}, another has it the other way round`,
     );
   }
@@ -184,13 +193,14 @@ class SetCheck {
   /** Adds of a level take effect after the reads of the level below, and before the reads of their own. */
   #rankCalls(): void {
     const { argument, result, returned } = this.#calls.columns;
-    for (const read of this.#reads) this.#rank[read] = 2 * (this.#levelRead.get(result[read]) ?? 0) + 1;
+    for (const read of this.#reads) this.#rank[read] = 2 * (this.#levelOfResult.get(result[read]) ?? 0) + 1;
     for (const add of this.#adds) {
       const element = this.#numbers.of(argument[add]);
       const level = this.#levelOf[element];
       const isFirst = this.#firstAdd[element] === add && level !== 0;
+      // A crashed add is needed only as the first add of an element that was read.
       if (returned[add] === NEVER && (level === NONE || !isFirst)) continue;
-      this.#rank[add] = 2 * (level === NONE ? this.#readings.length : level);
+      this.#rank[add] = 2 * (level === NONE ? this.#resultOfLevel.length : level);
       if (!isFirst) this.#floats[add] = 1;
     }
   }
@@ -204,7 +214,8 @@ class SetCheck {
           `the read is missing ${this.#element(early)}, which was added before it began`,
         );
       }
-      const [seen, lacking] = [this.#readings[this.#level(early)], this.#readings[this.#level(late)]];
+      const seen = this.#resultOfLevel[this.#level(early)];
+      const lacking = this.#resultOfLevel[this.#level(late)];
       const has = new Set(lacking?.elements);
       const lost = seen?.elements.find((element) => !has.has(element)) ?? NONE;
       const add = this.#firstAdd[lost];
@@ -217,7 +228,7 @@ class SetCheck {
       return invalid([early, late], `${this.#element(late)} was read before its addition began`);
     }
     return invalid(
-      [early, late, this.#readings[this.#level(late)]?.call ?? NONE],
+      [early, late, this.#resultOfLevel[this.#level(late)]?.call ?? NONE],
       `${this.#element(late)} was read without ${this.#element(early)}, which was added first`,
     );
   }
@@ -239,14 +250,14 @@ class SetCheck {
   }
 }
 
-/** Removes duplicate elements from the readings, and sorts these by size. Numbers of elements are less than `count`. */
-function bySize(readings: readonly Reading[], count: number): Reading[] {
+/** Removes duplicate elements from the results, and sorts these by size. Numbers of elements are less than `count`. */
+function distinctBySize(results: readonly ReadResult[], count: number): ReadResult[] {
   const seenIn = new Int32Array(count).fill(NONE);
-  const distinct = readings.map(({ call, elements }, reading) => {
+  const distinct = results.map(({ call, elements }, readResult) => {
     let kept = 0;
     for (const element of elements) {
-      if (seenIn[element] === reading) continue;
-      seenIn[element] = reading;
+      if (seenIn[element] === readResult) continue;
+      seenIn[element] = readResult;
       elements[kept++] = element;
     }
     return { call, elements: elements.subarray(0, kept) };

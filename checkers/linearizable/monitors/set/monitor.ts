@@ -27,9 +27,9 @@ class SetCheck {
   run(initial: readonly unknown[]): MonitorVerdict {
     const { length, values, columns } = this.#calls;
     const { argument, f, result, invoked, returned } = columns;
-    const values01 = new Uint8Array(length);
-    const writes = new Uint8Array(length);
-    const required = new Uint8Array(length);
+    const membership = new Uint8Array(length);
+    const isWrite = new Uint8Array(length);
+    const isRequired = new Uint8Array(length);
     for (let call = 0; call < length; call++) {
       const kind = this.#kinds[f[call]];
       if (kind === undefined) {
@@ -37,22 +37,29 @@ class SetCheck {
       }
       if (argument[call] !== argument[0])
         return inapplicable('the operations involve more than one set element');
-      required[call] = this.#calls.hasCrashed(call) ? 0 : 1;
+      isRequired[call] = this.#calls.hasCrashed(call) ? 0 : 1;
       if (kind !== 'contains') {
-        writes[call] = 1;
-        values01[call] = kind === 'add' ? 1 : 0;
-      } else if (required[call] === 1) {
+        isWrite[call] = 1;
+        membership[call] = kind === 'add' ? 1 : 0;
+      } else if (isRequired[call] === 1) {
         const found = values.at(result[call]);
         if (typeof found !== 'boolean')
           return invalid([call], `${this.#calls.nameOf(call)} returned neither true nor false`);
-        values01[call] = found ? 1 : 0;
+        membership[call] = found ? 1 : 0;
       }
     }
     const isIn = length > 0 && initial.length > 0 && initial.includes(canonical(values.at(argument[0])));
-    return this.#judge({ first: isIn ? 1 : 0, values: values01, writes, required, invoked, returned });
+    return this.#decide({
+      initial: isIn ? 1 : 0,
+      values: membership,
+      isWrite,
+      isRequired,
+      invoked,
+      returned,
+    });
   }
 
-  #judge(element: ElementCalls): MonitorVerdict {
+  #decide(element: ElementCalls): MonitorVerdict {
     const decided = decidePhases(element);
     if (decided.valid !== false) return decided;
     const conflict = smallestConflict(element, decided.at);
@@ -61,7 +68,8 @@ class SetCheck {
 
   #reason({ values }: ElementCalls, conflict: readonly number[]): string {
     const last = conflict[conflict.length - 1];
-    const [is, not, by] = values[last] === 1 ? ['in', 'out', 'addition'] : ['out', 'in', 'removal'];
+    const { is, not, by } =
+      values[last] === 1 ? { is: 'in', not: 'out', by: 'addition' } : { is: 'out', not: 'in', by: 'removal' };
     const element = JSON.stringify(this.#calls.values.at(this.#calls.columns.argument[last]));
     return (
       `the element ${element} must be ${is} at some moment of the last ${this.#calls.nameOf(last)}, ` +

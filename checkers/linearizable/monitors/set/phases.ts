@@ -26,38 +26,43 @@ export function decidePhases(element: ElementCalls): Phases {
   if (fitsAsInvoked(element)) {
     return {
       valid: true,
-      order: () => [...element.required.keys()].filter((call) => element.required[call] === 1),
+      order: () => [...element.isRequired.keys()].filter((call) => element.isRequired[call] === 1),
     };
   }
   const found = findFlips(element);
-  if ('flips' in found) return { valid: true, order: () => place(element, found.flips()) };
+  if ('flips' in found) return { valid: true, order: () => buildOrder(element, found.flips()) };
   if (found.exhaustive) return { valid: false, at: found.at };
-  const at = reusableFlips(element);
+  const at = refuteWithReusableFlips(element);
   if (at !== undefined) return { valid: false, at };
   return { valid: 'inapplicable', why: 'too many additions and removals of one element overlap' };
 }
 
 /** Whether the required calls fit in order of invocation. They usually do, because calls on one element rarely meet. */
-function fitsAsInvoked({ first, values, writes, required }: ElementCalls): boolean {
-  let value = first;
+function fitsAsInvoked({ initial, values, isWrite, isRequired }: ElementCalls): boolean {
+  let value = initial;
   for (let call = 0; call < values.length; call++) {
-    if (required[call] === 0) continue;
-    if (writes[call] === 1) value = values[call];
+    if (isRequired[call] === 0) continue;
+    if (isWrite[call] === 1) value = values[call];
     else if (values[call] !== value) return false;
   }
   return true;
 }
 
 /** A linearization: the flips in order, and every other call in the first phase of its value that it meets. */
-function place({ first, values, required, invoked }: ElementCalls, flips: readonly Flip[]): number[] {
+function buildOrder(
+  { initial, values, isRequired, invoked }: ElementCalls,
+  flips: readonly Flip[],
+): number[] {
+  // The flip into phase n gets the sort key 2n, and the other calls of phase n get 2n + 1. Phase 0 is the initial one.
   const keys = new Int32Array(values.length).fill(NEVER);
   flips.forEach(({ call }, index) => (keys[call] = 2 * index + 2));
   let phase = 0;
   for (let call = 0; call < values.length; call++) {
     while ((flips.at(phase)?.at ?? NEVER) < invoked[call]) phase++;
-    if (required[call] === 0 || keys[call] !== NEVER) continue;
-    const meets = (first + phase) % 2 === values[call] ? phase : phase + 1;
-    keys[call] = 2 * meets + 1;
+    if (isRequired[call] === 0 || keys[call] !== NEVER) continue;
+    // Phases alternate, so the call's value holds in the phase of its invocation or in the next.
+    const matchingPhase = (initial + phase) % 2 === values[call] ? phase : phase + 1;
+    keys[call] = 2 * matchingPhase + 1;
   }
   const ordered = orderBy(keys);
   const end = ordered.findIndex((call) => keys[call] === NEVER);
@@ -76,26 +81,29 @@ const START = -1;
  * For each value it suffices to know the last possible flip to it. Flips are possible in each gap between two returns
  * in which an add or a remove is open.
  */
-function reusableFlips(element: ElementCalls): number | undefined {
-  const { first, values, writes, required, invoked, returned } = element;
-  const since: [number, number] = first === 1 ? [IMPOSSIBLE, START] : [START, IMPOSSIBLE];
+function refuteWithReusableFlips(element: ElementCalls): number | undefined {
+  const { initial, values, isWrite, isRequired, invoked, returned } = element;
+  // Both are indexed by value. `since` has the last possible flip to the value, and `open` counts its open writes.
+  const since: [number, number] = initial === 1 ? [IMPOSSIBLE, START] : [START, IMPOSSIBLE];
   const open: [number, number] = [0, 0];
   let arrived = 0;
   for (const due of orderBy(returned)) {
     const deadline = returned[due];
     if (deadline === NEVER) return undefined;
     for (; arrived < invoked.length && invoked[arrived] < deadline; arrived++) {
-      if (writes[arrived] === 1) open[values[arrived] === 1 ? 1 : 0]++;
+      if (isWrite[arrived] === 1) open[values[arrived] === 1 ? 1 : 0]++;
     }
-    const [out, in_] = since;
-    const both = open[0] > 0 && open[1] > 0;
-    if (open[1] > 0 && (both || out !== IMPOSSIBLE)) since[1] = deadline;
-    if (open[0] > 0 && (both || in_ !== IMPOSSIBLE)) since[0] = deadline;
+    const mayBeOut = since[0] !== IMPOSSIBLE;
+    const mayBeIn = since[1] !== IMPOSSIBLE;
+    const mayFlipBothWays = open[0] > 0 && open[1] > 0;
+    if (open[1] > 0 && (mayFlipBothWays || mayBeOut)) since[1] = deadline;
+    if (open[0] > 0 && (mayFlipBothWays || mayBeIn)) since[0] = deadline;
     const value = values[due] === 1 ? 1 : 0;
     const other = value === 1 ? 0 : 1;
-    if (required[due] === 1 && since[other] < invoked[due]) since[other] = IMPOSSIBLE;
+    // If the other value has held since before the call began, the call cannot have met its own.
+    if (isRequired[due] === 1 && since[other] < invoked[due]) since[other] = IMPOSSIBLE;
     if (since[0] === IMPOSSIBLE && since[1] === IMPOSSIBLE) return deadline;
-    if (writes[due] === 1) open[value]--;
+    if (isWrite[due] === 1) open[value]--;
   }
   return undefined;
 }

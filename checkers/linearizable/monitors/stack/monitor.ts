@@ -5,11 +5,11 @@
  * changed so that the stack is empty: the elements on it leave earlier or arrive later.
  */
 import { ABSENT } from '../../calls.ts';
-import { type Core, namesOf } from '../container/conflict.ts';
+import { type Contradiction, namesOf } from '../container/conflict.ts';
 import { type Contents, type Windows, windowsOf } from '../container/contents.ts';
 import { takeByDeadline, type Blocking } from '../container/deadlines.ts';
-import { containerMonitor } from '../container/outline.ts';
-import { Stays, wrongEmptiness } from '../container/stays.ts';
+import { containerMonitor } from '../container/monitor.ts';
+import { Coverage, findWrongEmptiness } from '../container/coverage.ts';
 import type { Monitor } from '../monitor.ts';
 import { stackOrder } from './order.ts';
 import { Peeling } from './peeling.ts';
@@ -20,7 +20,7 @@ export const stackMonitor: Monitor = containerMonitor({
   insert: 'push',
   remove: 'pop',
   contradicts,
-  withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
+  decideCrashedRemoves: (contents) => takeByDeadline(contents, contradicts, blockingOf),
   order: stackOrder,
 });
 
@@ -30,16 +30,16 @@ function blockingOf({ elements }: Contents, { insertLast }: Windows): Blocking {
   return { low: insertLast.map((last) => last + 1), high: elements.insertFirst.map((first) => first + 1) };
 }
 
-function contradicts(contents: Contents): Core | undefined {
+function contradicts(contents: Contents): Contradiction | undefined {
   const windows = windowsOf(contents);
-  const wrong = wrongEmptiness(contents, windows);
+  const wrong = findWrongEmptiness(contents, windows);
   if (wrong !== undefined) return wrong;
   const peeling = new Peeling(contents, windows);
   const stuck = peeling.stuck();
   if (stuck.length === 0) return undefined;
-  const core = stuckCore(contents, windows, peeling, stuck);
+  const core = explainStuck(contents, windows, peeling, stuck);
   const reason = `no order of the calls on ${namesOf(contents, core.elements)} is last in, first out`;
-  return { ...core, takers: [], reason };
+  return { ...core, crashedRemoves: [], reason };
 }
 
 /**
@@ -47,16 +47,16 @@ function contradicts(contents: Contents): Core | undefined {
  * cover one of its open tasks, then those that cover an open task of these, and so on. The resulting elements block
  * each other, so they are stuck by themselves.
  */
-function stuckCore(
+function explainStuck(
   contents: Contents,
   windows: Windows,
   peeling: Peeling,
   stuck: readonly number[],
-): Pick<Core, 'elements' | 'sightings'> {
+): Pick<Contradiction, 'elements' | 'sightings'> {
   const { tasks } = peeling;
   const isStuck = new Uint8Array(contents.elements.length);
   for (const element of stuck) isStuck[element] = 1;
-  const stays = new Stays(windows, contents.end, (element) => isStuck[element] === 1);
+  const coverage = new Coverage(windows, contents.end, (element) => isStuck[element] === 1);
   const elements = new Set(stuck.slice(0, 1));
   const sightings: number[] = [];
   for (const element of elements) {
@@ -65,7 +65,7 @@ function stuckCore(
     if (sighting !== ABSENT) sightings.push(sighting);
     const last = tasks.last[task];
     for (let moment = tasks.first[task]; moment <= last;) {
-      let other = stays.longestAt(moment - 1);
+      let other = coverage.longestAt(moment - 1);
       if (other === element) other = longestOther(windows, stuck, element, moment);
       elements.add(other);
       moment = windows.removeFirst[other];

@@ -19,8 +19,8 @@ import {
   type Windows,
 } from '../container/contents.ts';
 import { FreeMoments } from '../container/free-moments.ts';
-import { orderByMoment, Timed } from '../container/moments.ts';
-import { Stays, addComing, type Stay } from '../container/stays.ts';
+import { orderByMoment, CallsByMoment } from '../container/moments.ts';
+import { Coverage, addArrival, type Placement } from '../container/coverage.ts';
 import { Peeling } from './peeling.ts';
 
 /** The calls in an order that a stack allows. */
@@ -28,33 +28,34 @@ export function stackOrder(contents: Contents): number[] {
   const windows = windowsOf(contents);
   const peeling = new Peeling(contents, windows);
   assert(peeling.stuck().length === 0, 'all elements of a linearizable stack can be peeled');
-  const timed = new Timed(contents.end);
-  const stays = staysOf(contents, windows, peeling);
-  for (const stay of stays) addGoing(timed, contents, stay);
-  addBetween(timed, contents, windows, stays);
-  for (const stay of stays.reverse()) addComing(timed, contents, stay);
-  addMomentary(timed, contents, windows);
-  return timed.order();
+  const schedule = new CallsByMoment(contents.end);
+  const placements = placeElements(contents, windows, peeling);
+  for (const placement of placements) addDeparture(schedule, contents, placement);
+  addBetween(schedule, contents, windows, placements);
+  for (const placement of placements.reverse()) addArrival(schedule, contents, placement);
+  addMomentary(schedule, contents, windows);
+  return schedule.order();
 }
 
 /** The stays of the peeled elements, the last peeled first. */
-function staysOf({ end }: Contents, windows: Windows, peeling: Peeling): Stay[] {
+function placeElements({ end }: Contents, windows: Windows, peeling: Peeling): Placement[] {
   const { peeled, emptySince } = peeling;
-  const stays: Stay[] = [];
+  const placements: Placement[] = [];
   const free = new FreeMoments(end);
   const byEmptySince = orderByMoment(emptySince, peeled.length);
-  let left = byEmptySince.length;
+  let unmarked = byEmptySince.length;
   for (let place = peeled.length - 1; place >= 0; place--) {
     const element = peeled[place];
-    while (left > 0 && emptySince[byEmptySince[left - 1]] > place) {
-      const moment = byEmptySince[--left];
-      free.take(moment, moment + 1);
+    // Going back in the order of peeling, remove the moments that became free only after this element was peeled.
+    while (unmarked > 0 && emptySince[byEmptySince[unmarked - 1]] > place) {
+      const moment = byEmptySince[--unmarked];
+      free.remove(moment, moment + 1);
     }
-    const comes = free.lastUpTo(windows.insertLast[element]);
-    const goes = free.nextFrom(windows.removeFirst[element]);
-    stays.push({ element, comes, goes, seen: [...peeksOf(peeling, element)] });
+    const arrives = free.lastUpTo(windows.insertLast[element]);
+    const leaves = free.nextFrom(windows.removeFirst[element]);
+    placements.push({ element, arrives, leaves, peeks: [...peeksOf(peeling, element)] });
   }
-  return stays;
+  return placements;
 }
 
 /** The peeks at an element, with their moments. */
@@ -68,37 +69,50 @@ function* peeksOf(
   }
 }
 
-function addGoing(timed: Timed, { elements, sightings }: Contents, { element, goes, seen }: Stay): void {
-  for (const [sighting, moment] of seen) {
-    if (moment >= goes) timed.add(sightings.call[sighting], goes);
+function addDeparture(
+  schedule: CallsByMoment,
+  { elements, sightings }: Contents,
+  { element, leaves, peeks }: Placement,
+): void {
+  for (const [sighting, moment] of peeks) {
+    if (moment >= leaves) schedule.add(sightings.call[sighting], leaves);
   }
-  timed.add(elements.remove[element], goes);
+  schedule.add(elements.remove[element], leaves);
 }
 
 /** Adds peeks at elements that stay throughout the moment, and calls that found the stack empty. */
-function addBetween(timed: Timed, contents: Contents, windows: Windows, elementStays: readonly Stay[]): void {
+function addBetween(
+  schedule: CallsByMoment,
+  contents: Contents,
+  windows: Windows,
+  placements: readonly Placement[],
+): void {
   const { sightings, end } = contents;
-  for (const { comes, goes, seen } of elementStays) {
-    for (const [sighting, moment] of seen) {
-      if (comes < moment && moment < goes) timed.add(sightings.call[sighting], moment);
+  for (const { arrives, leaves, peeks } of placements) {
+    for (const [sighting, moment] of peeks) {
+      if (arrives < moment && moment < leaves) schedule.add(sightings.call[sighting], moment);
     }
   }
-  const stays = new Stays(windows, end, () => true);
+  const coverage = new Coverage(windows, end, () => true);
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     if (!isEmptySighting(sightings, sighting)) continue;
-    timed.add(sightings.call[sighting], stays.uncoveredFrom(sightings.first[sighting]));
+    schedule.add(sightings.call[sighting], coverage.uncoveredFrom(sightings.first[sighting]));
   }
 }
 
 /** Adds the elements that arrive, are peeked at and leave at one moment. */
-function addMomentary(timed: Timed, contents: Contents, { insertLast, removeFirst }: Windows): void {
+function addMomentary(
+  schedule: CallsByMoment,
+  contents: Contents,
+  { insertLast, removeFirst }: Windows,
+): void {
   const { elements, sightings } = contents;
   const seen = new SightingsByElement(contents);
   for (let element = 0; element < elements.length; element++) {
     const moment = removeFirst[element];
     if (insertLast[element] < moment) continue;
-    timed.add(elements.insert[element], moment);
-    for (const sighting of seen.of(element)) timed.add(sightings.call[sighting], moment);
-    timed.add(elements.remove[element], moment);
+    schedule.add(elements.insert[element], moment);
+    for (const sighting of seen.of(element)) schedule.add(sightings.call[sighting], moment);
+    schedule.add(elements.remove[element], moment);
   }
 }

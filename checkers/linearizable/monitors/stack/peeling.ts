@@ -30,7 +30,8 @@ export class Peeling {
    * For each moment, the sum of `element + 1` over the elements that cover it. If only one does, this identifies it.
    */
   readonly #owners: Fenwick | undefined;
-  readonly #isLone: Uint8Array;
+  /** 1 once the moment was handled with one covering element. When it comes up again, no element covers it. */
+  readonly #hadOneOwner: Uint8Array;
   readonly #ready: number[] = [];
 
   constructor(contents: Contents, windows: Windows) {
@@ -38,9 +39,9 @@ export class Peeling {
     this.#windows = windows;
     this.tasks = new StackTasks(contents, windows);
     this.emptySince = new Int32Array(end + 1).fill(ABSENT);
-    this.#isLone = new Uint8Array(end + 1);
-    this.#owners = this.tasks.havePeeks ? new Fenwick(end + 1) : undefined;
-    this.#covers = new SegmentTree(this.#count(contents.elements.length, end));
+    this.#hadOneOwner = new Uint8Array(end + 1);
+    this.#owners = this.tasks.hasPeeks ? new Fenwick(end + 1) : undefined;
+    this.#covers = new SegmentTree(this.#countCovers(contents.elements.length, end));
     this.#peel();
   }
 
@@ -53,10 +54,10 @@ export class Peeling {
     return stuck;
   }
 
-  #count(elements: number, end: number): Int32Array {
+  #countCovers(elements: number, end: number): Int32Array {
     const counts = new Int32Array(end + 2);
     for (let element = 0; element < elements; element++) {
-      const [first, last] = this.#cover(element);
+      const [first, last] = this.#coveredRange(element);
       if (first > last) continue;
       counts[first]++;
       counts[last + 1]--;
@@ -66,7 +67,7 @@ export class Peeling {
     return counts.subarray(0, end + 1);
   }
 
-  #cover(element: number): readonly [first: number, last: number] {
+  #coveredRange(element: number): readonly [first: number, last: number] {
     return [this.#windows.insertLast[element] + 1, this.#windows.removeFirst[element] - 1];
   }
 
@@ -75,28 +76,29 @@ export class Peeling {
     const limit = this.#owners === undefined ? 0 : 1;
     for (;;) {
       for (let moment = this.#covers.leftmost(limit); moment !== -1; moment = this.#covers.leftmost(limit)) {
-        this.#visit(moment, onFinished);
+        this.#assignMoment(moment, onFinished);
       }
       const element = this.#ready.pop();
       if (element === undefined) return;
       this.peeled.push(element);
-      const [first, last] = this.#cover(element);
+      const [first, last] = this.#coveredRange(element);
       this.#covers.add(first, last, -1);
       if (first <= last) this.#owners?.add(first, last, -1 - element);
     }
   }
 
   /** Gives a moment to the tasks that can use it: all tasks if no element covers it, else the covering one's peeks. */
-  #visit(moment: number, onFinished: (element: number) => void): void {
-    const owner = this.#isLone[moment] === 1 ? 0 : (this.#owners?.at(moment) ?? 0);
+  #assignMoment(moment: number, onFinished: (element: number) => void): void {
+    // `owner` is the one covering element plus 1, or 0 if no element covers the moment.
+    const owner = this.#hadOneOwner[moment] === 1 ? 0 : (this.#owners?.at(moment) ?? 0);
     if (owner > 0) {
-      this.#isLone[moment] = 1;
+      this.#hadOneOwner[moment] = 1;
       this.#covers.add(moment, moment, 1);
-      this.tasks.doPeeks(owner - 1, moment, onFinished);
+      this.tasks.assignToPeeks(owner - 1, moment, onFinished);
       return;
     }
     this.#covers.remove(moment);
     this.emptySince[moment] = this.peeled.length;
-    this.tasks.doAll(moment, onFinished);
+    this.tasks.assignToAll(moment, onFinished);
   }
 }

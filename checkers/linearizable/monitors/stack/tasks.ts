@@ -31,7 +31,7 @@ export class StackTasks {
   readonly #byFirst: Int32Array;
   readonly #lasts: SegmentTree;
   /** Like `#lasts`, but for peeks only and in order of element. Undefined if there are no peeks. */
-  readonly #ownLasts: SegmentTree | undefined;
+  readonly #peekLastsByElement: SegmentTree | undefined;
 
   constructor({ elements, sightings, end }: Contents, { insertLast, removeFirst }: Windows) {
     const capacity = 2 * elements.length + sightings.length;
@@ -52,13 +52,14 @@ export class StackTasks {
     };
     for (let element = 0; element < elements.length; element++) {
       this.#starts[element] = length;
-      const [comes, goes] = [elements.insertFirst[element], elements.removeLast[element]];
+      const arrives = elements.insertFirst[element];
+      const leaves = elements.removeLast[element];
       if (insertLast[element] >= removeFirst[element]) continue;
-      add(element, comes, insertLast[element], ABSENT);
-      add(element, removeFirst[element], goes, ABSENT);
+      add(element, arrives, insertLast[element], ABSENT);
+      add(element, removeFirst[element], leaves, ABSENT);
       for (const sighting of seen.of(element)) {
-        const first = Math.max(comes, sightings.first[sighting]);
-        add(element, first, Math.min(goes, sightings.last[sighting]), sighting);
+        const first = Math.max(arrives, sightings.first[sighting]);
+        add(element, first, Math.min(leaves, sightings.last[sighting]), sighting);
       }
       this.open[element] = length - this.#starts[element];
     }
@@ -66,7 +67,9 @@ export class StackTasks {
     this.length = length;
     this.#byFirst = orderByMoment(this.first.subarray(0, length), end);
     this.#lasts = new SegmentTree(this.#byFirst.map((task) => -this.last[task]));
-    this.#ownLasts = this.sighting.some((sighting) => sighting !== ABSENT) ? this.#peekLasts() : undefined;
+    this.#peekLastsByElement = this.sighting.some((sighting) => sighting !== ABSENT)
+      ? this.#peekLasts()
+      : undefined;
   }
 
   #peekLasts(): SegmentTree {
@@ -76,8 +79,8 @@ export class StackTasks {
     return new SegmentTree(lasts);
   }
 
-  get havePeeks(): boolean {
-    return this.#ownLasts !== undefined;
+  get hasPeeks(): boolean {
+    return this.#peekLastsByElement !== undefined;
   }
 
   /** The tasks of the element are those from `startOf(element)` up to `startOf(element + 1)`. */
@@ -86,7 +89,7 @@ export class StackTasks {
   }
 
   /** Assigns a moment that no element covers to the open tasks. Reports each element whose last open task is done. */
-  doAll(moment: number, onFinished: (element: number) => void): void {
+  assignToAll(moment: number, onFinished: (element: number) => void): void {
     for (;;) {
       const place = this.#lasts.leftmost(-moment);
       if (place === -1) return;
@@ -98,11 +101,11 @@ export class StackTasks {
   }
 
   /** Gives the moment, which only this element covers, to the element's open peeks that can use it. */
-  doPeeks(element: number, moment: number, onFinished: (element: number) => void): void {
+  assignToPeeks(element: number, moment: number, onFinished: (element: number) => void): void {
     while (this.open[element] > 0) {
-      const task = this.#ownLasts?.leftmostFrom(this.startOf(element), -moment) ?? -1;
+      const task = this.#peekLastsByElement?.leftmostFrom(this.startOf(element), -moment) ?? -1;
       if (task === -1 || task >= this.startOf(element + 1) || this.first[task] > moment) return;
-      this.#ownLasts?.remove(task);
+      this.#peekLastsByElement?.remove(task);
       this.#finish(task, moment, onFinished);
     }
   }
@@ -111,6 +114,7 @@ export class StackTasks {
     if (this.moment[task] !== ABSENT) return;
     this.moment[task] = moment;
     const element = this.element[task];
-    if (--this.open[element] === 0) onFinished(element);
+    this.open[element]--;
+    if (this.open[element] === 0) onFinished(element);
   }
 }

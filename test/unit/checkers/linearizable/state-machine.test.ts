@@ -114,10 +114,10 @@ describe('StateMachine', () => {
     const classes = machine.classesOf(all);
     assert.deepEqual([...classes], [classes[0], classes[1], classes[0]]);
     const picked = all.pick([2, 1]);
-    machine.share(all, picked, (call) => [2, 1][call] ?? 0);
+    machine.shareClasses(all, picked, (call) => [2, 1][call] ?? 0);
     assert.deepEqual([...machine.classesOf(picked)], [classes[2], classes[1]]);
     const prefix = all.before(3);
-    machine.share(all, prefix, (call) => call);
+    machine.shareClasses(all, prefix, (call) => call);
     const [written, crashed = -1] = machine.classesOf(prefix);
     assert.equal(written, classes[0]);
     assert.notEqual(crashed, classes[1]);

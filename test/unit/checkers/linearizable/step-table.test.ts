@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { StepTable, UNASKED } from '../../../../checkers/linearizable/step-table.ts';
+import { StepTable, NOT_STORED } from '../../../../checkers/linearizable/step-table.ts';
 
 describe('StepTable', () => {
   const entry = fc.record({ state: fc.nat(500), of: fc.nat(500), next: fc.integer({ min: -1, max: 99 }) });
@@ -14,7 +14,7 @@ describe('StepTable', () => {
         const table = new StepTable();
         const map = new Map<string, number>();
         for (const { state, of, next } of entries) {
-          assert.equal(table.get(state, of), map.get(`${state} ${of}`) ?? UNASKED);
+          assert.equal(table.get(state, of), map.get(`${state} ${of}`) ?? NOT_STORED);
           table.set(state, of, next);
           map.set(`${state} ${of}`, next);
         }
@@ -32,7 +32,7 @@ describe('StepTable', () => {
     const { bytes } = table;
     assert.equal(table.get(999, 7), 1000);
     table.clear();
-    assert.equal(table.get(999, 7), UNASKED);
+    assert.equal(table.get(999, 7), NOT_STORED);
     for (let state = 0; state < 1000; state++) table.set(state, 8, state + 2);
     assert.deepEqual([table.get(999, 8), table.bytes], [1001, bytes]);
   });

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import {
   ExactAccounts,
   NONE_USED,
-  NOT_LEFT,
+  USED_UP,
   RelaxedAccounts,
   type CrashAccounts,
 } from '../../../../../checkers/linearizable/frontier/crashes.ts';
@@ -25,9 +25,9 @@ describe('ExactAccounts', () => {
   it('should not use more calls of a class than were invoked', () => {
     const accounts = new ExactAccounts();
     const two = after(accounts, [1, 1], 2);
-    assert.equal(accounts.use(two, 1, 2), NOT_LEFT);
-    assert.notEqual(accounts.use(two, 1, 3), NOT_LEFT);
-    assert.notEqual(accounts.use(two, 0, 2), NOT_LEFT);
+    assert.equal(accounts.use(two, 1, 2), USED_UP);
+    assert.notEqual(accounts.use(two, 1, 3), USED_UP);
+    assert.notEqual(accounts.use(two, 0, 2), USED_UP);
     assert.deepEqual(accounts.overdrawn(), []);
   });
 

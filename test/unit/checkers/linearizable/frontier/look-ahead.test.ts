@@ -93,12 +93,12 @@ describe('LookAhead', () => {
   it('should treat a value as spent after its last reader is invoked, unless a call may still change it', () => {
     const reads = [...alone(0, 'write', 1), ...alone(1, 'read', null, 1), ...alone(0, 'write', 2)];
     const { look, state } = ahead([...reads, ...alone(1, 'read', null, 2)]);
-    assert.equal(look.normal(state(1), 0), state(1));
-    assert.notEqual(look.normal(state(1), 1), state(1));
+    assert.equal(look.normalize(state(1), 0), state(1));
+    assert.notEqual(look.normalize(state(1), 1), state(1));
     const changed = ahead([...crashed(5, 'cas', [1, 3]), ...reads, ...alone(1, 'read', null, 2)]);
-    assert.equal(changed.look.normal(changed.state(1), 1), changed.state(1));
+    assert.equal(changed.look.normalize(changed.state(1), 1), changed.state(1));
     const lacked = ahead([...reads, ...alone(1, 'cas', [1, 3], false)]);
-    assert.equal(lacked.look.normal(lacked.state(1), 1), lacked.state(1));
+    assert.equal(lacked.look.normalize(lacked.state(1), 1), lacked.state(1));
   });
 
   it('should count the write of a value as a loss if a crashed call may still change it', () => {
@@ -201,7 +201,7 @@ describe('LookAhead', () => {
     const { ahead: look } = new Timeline(calls, machine, { ...OPTIONS, lookAhead: true });
     const [enqueue = -1] = look.classes;
     assert.deepEqual([look.isOnce(enqueue), look.barrier], [false, Infinity]);
-    assert.equal(look.normal(machine.initial, 0), machine.initial);
+    assert.equal(look.normalize(machine.initial, 0), machine.initial);
     assert.equal(look.admits(machine.initial, enqueue, 0), true);
   });
 

@@ -3,7 +3,7 @@
  * force, on random histories of every model.
  */
 import assert from 'node:assert/strict';
-import { Decider, FOR_OPTIONAL } from '../../../../../checkers/linearizable/decide.ts';
+import { Decider, UNSOUND_WITH_OPTIONAL_CALLS } from '../../../../../checkers/linearizable/decide.ts';
 import { BreadthFirst } from '../../../../../checkers/linearizable/frontier/breadth-first.ts';
 import { DepthFirst } from '../../../../../checkers/linearizable/frontier/depth-first.ts';
 import { recordCalls } from '../../../../../checkers/linearizable/record.ts';
@@ -28,13 +28,13 @@ describe('a search with optional calls', () => {
         const all = recordCalls(history);
         const every = Array.from({ length: all.length }, (_, call) => call);
         const required = new Set(every.filter(() => random.chance(REQUIRED)));
-        const calls = all.pickBeside(every, required);
+        const calls = all.pickWithOptional(every, required);
         const indices = new Set([...required].map((call) => all.columns.invoked[call] ?? 0));
         const isPossible = isPossibleBeside(history, product, init, indices);
         counts[isPossible ? 'possible' : 'impossible']++;
         const machine = new StateMachine(product, init);
         for (const Kind of [DepthFirst, BreadthFirst]) {
-          const search = new Kind(calls, machine, { relaxed: false, without: FOR_OPTIONAL });
+          const search = new Kind(calls, machine, { relaxed: false, without: UNSOUND_WITH_OPTIONAL_CALLS });
           const decision = search.advance(() => false);
           const told = `${search.name}, history ${number}, required ${[...indices].join(', ')}`;
           assert.equal(decision, isPossible ? 'linearizable' : 'not-linearizable', told);

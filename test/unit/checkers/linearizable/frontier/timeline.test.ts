@@ -16,9 +16,9 @@ const OPTIONS = { eager: true, hiding: true, crashCounts: true, lookAhead: true 
 
 /** The open calls at the timeline's position, without the unused parts of slots and arrays. */
 function openNow(timeline: Timeline, calls: Calls): unknown {
-  const { open, response, slot, position } = timeline;
+  const { open, returning, slot, position } = timeline;
   const { invoked, returned } = calls.columns;
-  const now = response === NO_CALL ? Infinity : (returned[response] ?? 0);
+  const now = returning === NO_CALL ? Infinity : (returned[returning] ?? 0);
   const inSlots: unknown[] = [];
   for (let call = 0; call < calls.length; call++) {
     const isOpen = (invoked[call] ?? 0) < now && returned[call] !== NEVER && (returned[call] ?? 0) >= now;
@@ -29,19 +29,19 @@ function openNow(timeline: Timeline, calls: Calls): unknown {
       call,
       at,
       open.classAt[at],
-      ...[open.pure, open.blind, open.once].map((mask) => hasBit(mask, at)),
+      ...[open.pure, open.blind, open.writtenOnce].map((mask) => hasBit(mask, at)),
     ]);
   }
   return {
     inSlots,
-    masks: [open.pure, open.blind, open.once].map((mask) => [...mask]),
+    masks: [open.pure, open.blind, open.writtenOnce].map((mask) => [...mask]),
     byReturn: [...open.byReturn.subarray(0, open.count)],
-    crashed: Array.from({ length: open.crashKinds }, (_, index) => [
+    crashed: Array.from({ length: open.crashClassCount }, (_, index) => [
       open.crashClasses[index],
-      open.crashed[index],
+      open.crashCounts[index],
     ]),
-    response,
-    slot: response === NO_CALL ? 0 : slot,
+    returning,
+    slot: returning === NO_CALL ? 0 : slot,
     positions: [position, open.position],
   };
 }
@@ -61,7 +61,7 @@ describe('Timeline', () => {
         const { calls, machine } = recorded(name, clients);
         const forward = new Timeline(calls, machine, OPTIONS);
         const expected = [openNow(forward, calls)];
-        while (forward.response !== NO_CALL) {
+        while (forward.returning !== NO_CALL) {
           forward.forward();
           expected.push(openNow(forward, calls));
         }
@@ -88,7 +88,7 @@ describe('Timeline', () => {
     let entered = 0;
     for (;;) {
       entered += timeline.entered.filter((slot) => timeline.open.isPure(slot)).length;
-      if (timeline.response === NO_CALL) break;
+      if (timeline.returning === NO_CALL) break;
       timeline.forward();
     }
     const reads = calls.operations().filter(({ f }, call) => f === 'read' && !calls.hasCrashed(call));

@@ -9,23 +9,26 @@
  */
 import { ABSENT, type Calls } from '../../calls.ts';
 import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
-import { conflictOf, type Contradicts, type Core } from './conflict.ts';
+import { minimizedVerdict, type Contradicts, type Contradiction } from './conflict.ts';
 import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';
 import { readContents, type ContainerNames } from './reading.ts';
 
 /** A linearizable history (in which elements may be assigned to crashed removes), a contradiction, or neither. */
-export type Decision = { readonly fits: Contents } | { readonly core: Core } | { readonly undecided: string };
+export type Decision =
+  | { readonly linearizable: Contents }
+  | { readonly core: Contradiction }
+  | { readonly undecided: string };
 
 /** What differs between the kinds of objects. */
 export interface Container extends ContainerNames {
   readonly name: string;
   /** Why the object cannot hold these elements; undefined if it can. */
-  refuses?(contents: Contents): string | undefined;
+  whyUnsupported?(contents: Contents): string | undefined;
   /** Decides without the crashed removes. */
   readonly contradicts: Contradicts;
   /** Decides where the answer depends on the crashed removes. */
-  withTakers(contents: Contents): Decision;
+  decideCrashedRemoves(contents: Contents): Decision;
   /** A linearization of contents without a contradiction. */
   order(contents: Contents): readonly number[];
 }
@@ -36,7 +39,7 @@ export function containerMonitor(kind: Container): Monitor {
     check(calls: Calls, initial: unknown): MonitorVerdict {
       const contents = readContents(calls, initial, kind);
       if ('valid' in contents) return contents;
-      const refused = kind.refuses?.(contents);
+      const refused = kind.whyUnsupported?.(contents);
       if (refused !== undefined) return inapplicable(refused);
       return verdictOf(kind, contents);
     },
@@ -47,24 +50,27 @@ function verdictOf(kind: Container, contents: Contents): MonitorVerdict {
   const { contradicts } = kind;
   const core = contradicts(contents);
   if (core === undefined) return { valid: true, order: () => kind.order(contents) };
-  const certain = contents.takers.length === 0 ? core : certainCore(contents, contradicts);
-  if (certain !== undefined) return conflictOf(contents, certain, contradicts);
+  const amongRemoved =
+    contents.crashedRemoves.length === 0 ? core : contradictionAmongRemoved(contents, contradicts);
+  if (amongRemoved !== undefined) return minimizedVerdict(contents, amongRemoved, contradicts);
 
-  const decision = kind.withTakers(contents);
+  const decision = kind.decideCrashedRemoves(contents);
   if ('undecided' in decision) return inapplicable(decision.undecided);
-  if ('fits' in decision) return { valid: true, order: () => kind.order(decision.fits) };
-  return conflictOf(contents, decision.core, (some) => coreDespiteTakers(kind, some));
+  if ('linearizable' in decision) return { valid: true, order: () => kind.order(decision.linearizable) };
+  return minimizedVerdict(contents, decision.core, (subset) =>
+    contradictionDespiteCrashedRemoves(kind, subset),
+  );
 }
 
 /** A contradiction that remains whatever the crashed removes took. */
-function coreDespiteTakers(kind: Container, contents: Contents): Core | undefined {
+function contradictionDespiteCrashedRemoves(kind: Container, contents: Contents): Contradiction | undefined {
   if (kind.contradicts(contents) === undefined) return undefined;
-  const decision = kind.withTakers(contents);
+  const decision = kind.decideCrashedRemoves(contents);
   return 'core' in decision ? decision.core : undefined;
 }
 
 /** A contradiction among the elements that completed calls removed, and the sightings of these or of no element. */
-function certainCore(contents: Contents, contradicts: Contradicts): Core | undefined {
+function contradictionAmongRemoved(contents: Contents, contradicts: Contradicts): Contradiction | undefined {
   const { elements, sightings } = contents;
   const removed: number[] = [];
   for (let element = 0; element < elements.length; element++) {

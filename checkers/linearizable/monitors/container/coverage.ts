@@ -6,12 +6,12 @@
  * element can leave before that moment or arrive after it.
  */
 import { ABSENT } from '../../calls.ts';
-import { type Core, namesOf } from './conflict.ts';
+import { type Contradiction, namesOf } from './conflict.ts';
 import { type Contents, isEmptySighting, type Windows } from './contents.ts';
-import type { Timed } from './moments.ts';
+import type { CallsByMoment } from './moments.ts';
 
 /** Answers which elements cover a moment. */
-export class Stays {
+export class Coverage {
   readonly #removeFirst: Int32Array;
   /** The result of `longestAt` for each moment. */
   readonly #longest: Int32Array;
@@ -21,15 +21,16 @@ export class Stays {
     this.#longest = new Int32Array(end + 1).fill(ABSENT);
     for (let element = 0; element < insertLast.length; element++) {
       const moment = insertLast[element];
-      if (includes(element) && this.#ends(element) > this.endAt(moment)) this.#longest[moment] = element;
+      if (includes(element) && this.#removeFirstOf(element) > this.endAt(moment))
+        this.#longest[moment] = element;
     }
     for (let moment = 1; moment <= end; moment++) {
       const before = this.#longest[moment - 1];
-      if (this.#ends(before) > this.endAt(moment)) this.#longest[moment] = before;
+      if (this.#removeFirstOf(before) > this.endAt(moment)) this.#longest[moment] = before;
     }
   }
 
-  #ends(element: number): number {
+  #removeFirstOf(element: number): number {
     return element === ABSENT ? ABSENT : this.#removeFirst[element];
   }
 
@@ -40,11 +41,12 @@ export class Stays {
 
   /** The first moment at which the element `longestAt(moment)` can leave; ABSENT if there is none. */
   endAt(moment: number): number {
-    return moment < 0 ? ABSENT : this.#ends(this.#longest[moment]);
+    return moment < 0 ? ABSENT : this.#removeFirstOf(this.#longest[moment]);
   }
 
   /** The first moment from here on that no element covers. */
   uncoveredFrom(moment: number): number {
+    // An element covers moment m if it has arrived by m - 1 and cannot leave before m + 1. Jump to where it can leave.
     let uncovered = moment;
     while (uncovered > 0 && this.endAt(uncovered - 1) > uncovered) uncovered = this.endAt(uncovered - 1);
     return uncovered;
@@ -65,38 +67,39 @@ export class Stays {
 }
 
 /** A call that found the object empty, although elements cover each of its moments. */
-export function wrongEmptiness(contents: Contents, windows: Windows): Core | undefined {
+export function findWrongEmptiness(contents: Contents, windows: Windows): Contradiction | undefined {
   const { sightings, end } = contents;
   if (!sightings.element.includes(ABSENT)) return undefined;
-  const stays = new Stays(windows, end, () => true);
+  const coverage = new Coverage(windows, end, () => true);
   for (let sighting = 0; sighting < sightings.length; sighting++) {
     if (!isEmptySighting(sightings, sighting)) continue;
-    const [first, last] = [sightings.first[sighting], sightings.last[sighting]];
-    if (stays.uncoveredFrom(first) <= last) continue;
-    const elements = stays.covering(first, last);
+    const first = sightings.first[sighting];
+    const last = sightings.last[sighting];
+    if (coverage.uncoveredFrom(first) <= last) continue;
+    const elements = coverage.covering(first, last);
     const name = contents.calls.nameOf(sightings.call[sighting]);
     const reason = `${name} found nothing while ${namesOf(contents, elements)} must have been there`;
-    return { elements, sightings: [sighting], takers: [], reason };
+    return { elements, sightings: [sighting], crashedRemoves: [], reason };
   }
   return undefined;
 }
 
 /** The moments at which an element arrives, is peeked at and leaves. */
-export interface Stay {
+export interface Placement {
   readonly element: number;
-  readonly comes: number;
-  readonly goes: number;
-  readonly seen: readonly (readonly [sighting: number, moment: number])[];
+  readonly arrives: number;
+  readonly leaves: number;
+  readonly peeks: readonly (readonly [sighting: number, moment: number])[];
 }
 
 /** Adds the insert, and right after it the peeks of the same moment. */
-export function addComing(
-  timed: Timed,
+export function addArrival(
+  schedule: CallsByMoment,
   { elements, sightings }: Contents,
-  { element, comes, seen }: Stay,
+  { element, arrives, peeks }: Placement,
 ): void {
-  timed.add(elements.insert[element], comes);
-  for (const [sighting, moment] of seen) {
-    if (moment <= comes) timed.add(sightings.call[sighting], comes);
+  schedule.add(elements.insert[element], arrives);
+  for (const [sighting, moment] of peeks) {
+    if (moment <= arrives) schedule.add(sightings.call[sighting], arrives);
   }
 }
